@@ -1,0 +1,152 @@
+// What a node knows about its own health: the look that it takes once a second, its status and its counts.
+#include <algorithm>
+#include <utility>
+
+#include "base/build.hpp"
+#include "base/check.hpp"
+#include "node/engine_driver.hpp"
+#include "node/incident_texts.hpp"
+#include "node/rule_advice.hpp"
+
+namespace starling {
+namespace {
+
+constexpr std::uint64_t watch_every_ms = 1000;
+
+}  // namespace
+
+void EngineDriver::start_watch() {
+  auto timer = std::make_unique<uv_timer_t>();
+  STARLING_CHECK(uv_timer_init(loop_.get(), timer.get()) == 0);
+  watch_timer_ = adopt(std::move(timer), this);
+  watched_at_ = Loop::now();
+  idle_at_watch_ = loop_.idle();
+  uv_timer_start(
+      watch_timer_.get(),
+      [](uv_timer_t* handle) {
+        if (auto* self = static_cast<EngineDriver*>(handle->data)) self->watch();
+      },
+      watch_every_ms, watch_every_ms);
+}
+
+void EngineDriver::watch() {
+  const Instant now = Loop::now();
+  const EngineCounts counts = engine_->counts();
+  const auto dropped = [&](ErrorCode code) { return counts.dropped[static_cast<std::size_t>(code)]; };
+  const auto both = [&](std::uint64_t UdpSocket::Counters::*field) {
+    return sync_socket_.counters().*field + heartbeat_socket_.counters().*field;
+  };
+  const std::pair<Incident, std::uint64_t> totals[] = {
+      {Incident::uncounted, counts.uncounted},
+      {Incident::truncated, counts.truncated},
+      {Incident::wrong_cluster, dropped(ErrorCode::wrong_cluster)},
+      {Incident::wrong_protocol, dropped(ErrorCode::wrong_protocol)},
+      {Incident::sealed, dropped(ErrorCode::sealed)},
+      {Incident::not_sealed, dropped(ErrorCode::not_sealed)},
+      {Incident::unknown_key, dropped(ErrorCode::unknown_key)},
+      {Incident::bad_seal, dropped(ErrorCode::bad_seal)},
+      {Incident::send_failed, both(&UdpSocket::Counters::send_failed)},
+      {Incident::send_dropped, both(&UdpSocket::Counters::send_dropped)},
+      {Incident::overrides_full, counts.overrides.refused_full},
+      {Incident::overrides_clock, counts.overrides.refused_clock},
+      {Incident::overrides_flawed, counts.overrides.refused_flawed},
+      {Incident::overrides_unknown, counts.overrides.refused_unknown},
+      {Incident::log_lost, log_->stats().dropped},
+      {Incident::calls_unended, counts.calls.expired}};
+  for (const auto& [incident, total] : totals) incidents_.observe(incident, total, now);
+  if (const std::uint64_t total = unmatched_.mistakes(),
+      told = incidents_.view(Incident::unmatched, now).total;
+      total > told)
+    report(Incident::unmatched, total - told, describe_unmatched(unmatched_.views(now)));
+  differing_rules_.look(engine_->peers(now), counts.rules_digest, now);
+  if (look_) look_();
+  const Duration passed = now - std::exchange(watched_at_, now);
+  const Duration idle = loop_.idle();
+  const Duration rested = idle - std::exchange(idle_at_watch_, idle);
+  // A process that was stopped (SIGSTOP, a frozen machine) was not busy.
+  if (loop_.counts_idle_time() && rested < passed / 10 && passed < std::chrono::seconds(5))
+    incidents_.add(Incident::loop_busy, 1, now);
+  log_due(incidents_, *log_, now);
+  peer_log_.tend(now);
+  if (denial_log_) denial_log_->tend(now, Loop::wall());
+}
+
+NodeStatus EngineDriver::status() const {
+  const Instant now = Loop::now();
+  const auto ms_since = [&](Instant then) {
+    return std::chrono::duration_cast<std::chrono::milliseconds>(now - then).count();
+  };
+  NodeStatus status;
+  status.name = name_;
+  status.origin = origin_;
+  status.counts_as = engine_->counts_as();
+  status.cluster = options_.settings.cluster;
+  status.uptime_ms = ms_since(started_);
+  status.state = engine_->state();
+  status.neighborhood = {.host = options_.settings.neighborhood_host,
+                         .addresses = last_resolution_.endpoints,
+                         .resolved_ms_ago = std::nullopt,
+                         .errors = last_resolution_.errors,
+                         .faults = last_resolution_.faults};
+  if (last_resolved_) status.neighborhood.resolved_ms_ago = ms_since(*last_resolved_);
+  status.listeners = {.sync = sync_socket_.local_endpoint(),
+                      .heartbeat = heartbeat_socket_.local_endpoint(),
+                      .http = http_,
+                      .grpc = grpc_,
+                      .admin = admin_};
+  status.settings = options_.setting_views;
+  status.rules = engine_->shared_rules();
+  status.rules_from = options_.rules_from;
+  status.reload_error = reload_error_;
+  status.config_vanished = config_vanished_;
+  status.reloads = reloads_;
+  if (last_reload_) status.reloads.last_ms_ago = ms_since(*last_reload_);
+  status.keys = keys_.status(options_.settings.key_file, now);
+  status.counts = engine_->counts();
+  status.sync_socket = sync_socket_.counters();
+  status.heartbeat_socket = heartbeat_socket_.counters();
+  status.peers = engine_->peers(now);
+  status.log = log_->stats();
+  for (std::size_t i = 0; i < incidents_count; ++i)
+    status.incidents[i] = incidents_.view(static_cast<Incident>(i), now);
+  status.decisions_failed = status[Incident::decisions_failed].total;
+  status.wrong_cluster_from = wrong_cluster_from_.list(Incidents::recent_for, now);
+  status.wrong_protocol_from = wrong_protocol_from_.list(Incidents::recent_for, now);
+  status.unmatched = unmatched_.views(now);
+  status.unmatched_totals = unmatched_.totals();
+  status.rules_differ_for = differing_rules_.lasted(now);
+  status.missing_keys = missing_keys_.keys();
+  status.untold_keys_requests = missing_keys_.requests();
+  status.receive_buffer_bytes =
+      std::min(sync_socket_.receive_buffer_bytes(), heartbeat_socket_.receive_buffer_bytes());
+  status.software = build_version();
+  if (keeper_) status.saved = keeper_->status(now);
+  return status;
+}
+
+NodeCounts EngineDriver::counts() const {
+  return NodeCounts{.name = name_,
+                    .cluster = options_.settings.cluster,
+                    .state = engine_->state(),
+                    .engine = engine_->counts(),
+                    .decisions_failed = incidents_.view(Incident::decisions_failed, Loop::now()).total,
+                    .unmatched = unmatched_.totals(),
+                    .rules = engine_->rule_tallies(),
+                    .rules_count = engine_->rules().rules.size(),
+                    .window_s_smallest = engine_->rules().window_s_smallest(),
+                    .peers = engine_->peers(Loop::now()),
+                    .sync_socket = sync_socket_.counters(),
+                    .heartbeat_socket = heartbeat_socket_.counters(),
+                    .log = log_->stats(),
+                    .dns_ok = dns_ok_,
+                    .dns_failed = dns_failed_,
+                    .reloads = reloads_,
+                    .last_reload_ok = reload_error_.empty(),
+                    .key_reloads = keys_.reloads(),
+                    .last_key_reload_ok = keys_.last_reload_ok(),
+                    .rules_since = rules_since_,
+                    .decisions = decision_times_,
+                    .saved = keeper_ ? keeper_->status(Loop::now()) : SavedCounts{}};
+}
+
+}  // namespace starling
