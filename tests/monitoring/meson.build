@@ -1,6 +1,6 @@
 # Checks the alert rules, the dashboard and the manifests of k8s/components/monitoring without a cluster.
 # interop/test_monitoring.py tests them with real nodes.
-foreach theme : ['alerts', 'dashboard', 'manifests']
+foreach theme : ['alerts', 'dashboard', 'manifests', 'runbook']
   test('monitoring ' + theme,
     python,
     args: files('test_@0@.py'.format(theme)),

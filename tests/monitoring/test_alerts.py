@@ -1,22 +1,21 @@
 #!/usr/bin/env python3
 """The alert rules: promtool accepts them and their tests, every alert has been seen to fire and to stay silent, clusters in which
-all is well are quiet, and each alert tells what to do next with commands that there are.
+all is well are quiet, and each alert tells what to do next. test_runbook.py runs their commands.
 """
 
 import functools
 import json
-import os
 import pathlib
 import re
 import sys
 import tempfile
 import unittest
 
+import scenarios
 import yaml_here
 from contract import labels_of, values_of
-from product import alert_tests, alerts_file, component, manual, need, run, tree
+from product import alert_tests, alerts_file, component, manual, need, run
 from promql import scan
-import scenarios
 
 
 @functools.cache
@@ -89,22 +88,6 @@ class Rules(unittest.TestCase):
             has = set.union(*(set(re.split(r",\s*", each)) for each in by))
             used = set(re.findall(r"\$labels\.(\w+)", rule["annotations"]["summary"] + rule["annotations"]["description"]))
             self.assertLessEqual(used, has, name)
-
-    def test_the_commands_and_settings_that_they_name_exist(self):
-        binary = os.environ.get("STARLING_BINARY") or tree / "build/src/app/starling"
-        if not os.access(binary, os.X_OK):
-            self.skipTest(f"needs {binary}")
-        text = " ".join(rule["annotations"]["description"] for rule in alert_rules().values())
-        commands = set(re.findall(r"\bstarling ((?:override|learning|config) [a-z]+|[a-z]+)\b", text)) - {"exec"}
-        commands = {each for each in commands if each.split()[0] not in ("in", "has")}
-        self.assertGreaterEqual(commands, {"status", "peers", "top", "rules", "override list", "learning clear", "config validate"})
-        for command in commands:
-            result = run(binary, *command.split(), "--help")
-            self.assertEqual(result.returncode, 0, f"{command}: {result.stderr}")
-            self.assertIn(command.split()[-1], result.stdout.splitlines()[0] + result.stdout, command)
-        told = run(binary, "node", "--help").stdout
-        for setting in re.findall(r"STARLING_[A-Z_]+|--(?:cluster|egress-limit|log-level)\b", text):
-            self.assertIn(setting, told)
 
 
 class Tests(unittest.TestCase):

@@ -2,7 +2,8 @@
 """Usage: generate.py [--check]
 
 Writes prometheusrule.yaml from alerts.yaml, and dashboard.json from panels.py, in the folder of this script. Both results are kept
-as files because kubectl reads only files. --check writes nothing and reports which of the two is out of date.
+as files because kubectl reads only files. Also writes the table of alerts in k8s/README.md from alerts.yaml, which needs PyYAML
+(python3-yaml). --check writes nothing and reports which files are out of date.
 
 Exit codes: 0 done, 1 out of date, 2 wrong usage.
 """
@@ -13,6 +14,7 @@ import re
 import sys
 
 import panels
+import runbook
 
 folder = pathlib.Path(__file__).resolve().parent
 grid_width = 24
@@ -135,8 +137,13 @@ def main(arguments):
               file=sys.stdout if wanted_help else sys.stderr)
         return 0 if wanted_help else 2
     verdict = 0
-    for name, text in {"prometheusrule.yaml": prometheus_rule(), "dashboard.json": as_lines(dashboard())}.items():
-        path = folder / name
+    manual = folder.parents[1] / "README.md"
+    results = {
+        folder / "prometheusrule.yaml": prometheus_rule(),
+        folder / "dashboard.json": as_lines(dashboard()),
+        manual: runbook.updated(manual.read_text(encoding="utf-8"), (folder / "alerts.yaml").read_text(encoding="utf-8")),
+    }
+    for path, text in results.items():
         if not arguments:
             path.write_text(text, encoding="utf-8")
         elif not path.exists() or path.read_text(encoding="utf-8") != text:

@@ -15,8 +15,10 @@ spec:
           annotations:
             summary: Prometheus scrapes no Starling node
             description: >-
-              No scrape target has a job name that begins with starling, so none of the other alerts can fire. Next: run kubectl get
-              podmonitors,pods -A -l app.kubernetes.io/name=starling, and check the targets page of this Prometheus.
+              No scrape target has a job name that begins with "starling", so none of the other alerts can fire. Next: Run `kubectl
+              get pods -A -l app.kubernetes.io/name=starling` and, with the Prometheus Operator, `kubectl get podmonitors -A -l
+              app.kubernetes.io/name=starling -o yaml`. Check the PodMonitor's selector and port name (`admin`), and the
+              `podMonitorSelector` and the targets page of Prometheus.
             runbook: k8s/README.md#starlingnotscraped
         - alert: StarlingNoNodeReady
           expr: max by (job, namespace) (starling_ready{job=~"starling.*"} or up{job=~"starling.*"} * 0) == 0
@@ -26,8 +28,9 @@ spec:
             summary: No Starling node in {{ $labels.namespace }} is ready to answer gateways
             description: >-
               Every node is down or not ready. Requests now pass without a limit or are refused, depending on each gateway's
-              configuration. Next: kubectl -n {{ $labels.namespace }} get pods -l app.kubernetes.io/name=starling, then kubectl logs
-              of one of them.
+              configuration. Next: Run `kubectl -n {{ $labels.namespace }} get pods -l app.kubernetes.io/name=starling`, then `kubectl
+              -n {{ $labels.namespace }} logs POD -c starling` for one of them. If it began with a new version, run `kubectl -n
+              {{ $labels.namespace }} rollout undo WORKLOAD`.
             runbook: k8s/README.md#starlingnonodeready
         - alert: StarlingNodeDown
           expr: up{job=~"starling.*"} == 0
@@ -36,8 +39,8 @@ spec:
           annotations:
             summary: Starling node {{ $labels.pod }} ({{ $labels.instance }}) does not answer Prometheus
             description: >-
-              The admin port has not answered for 5 minutes. Next: kubectl -n {{ $labels.namespace }} describe pod {{ $labels.pod
-              }}. If the pod runs and is ready, check whether a NetworkPolicy blocks Prometheus from TCP port 9090.
+              The admin port has not answered for 5 minutes. Next: Run `kubectl -n {{ $labels.namespace }} describe pod
+              {{ $labels.pod }}`. If the pod runs and is ready, check whether a NetworkPolicy blocks Prometheus from TCP port 9090.
             runbook: k8s/README.md#starlingnodedown
         - alert: StarlingNodeNotReady
           expr: starling_ready{job=~"starling.*"} == 0
@@ -46,8 +49,8 @@ spec:
           annotations:
             summary: Starling node {{ $labels.pod }} ({{ $labels.instance }}) has not been ready for 5 minutes
             description: >-
-              A node normally starts within seconds, and stops within its drain timeout. Next: kubectl -n {{ $labels.namespace }}
-              exec {{ $labels.pod }} -- starling status shows what the node is waiting for.
+              A node normally starts within seconds, and stops within its drain timeout. Next: `kubectl -n {{ $labels.namespace }}
+              exec {{ $labels.pod }} -c starling -- starling status` shows what the node is waiting for.
             runbook: k8s/README.md#starlingnodenotready
         - alert: StarlingRestarting
           expr: changes(process_start_time_seconds{job=~"starling.*"}[30m]) > 2
@@ -55,8 +58,10 @@ spec:
           annotations:
             summary: Starling node {{ $labels.pod }} ({{ $labels.instance }}) restarted {{ $value }} times in 30 minutes
             description: >-
-              Each crash loses the hits that the node had not sent to its peers yet. Next: kubectl -n {{ $labels.namespace }} logs
-              --previous {{ $labels.pod }}, and check kubectl describe pod for OOMKilled or a failed liveness probe.
+              More than two restarts cause this alert. Each crash loses the hits that the node had not sent to its peers yet. Next:
+              Run `kubectl -n {{ $labels.namespace }} logs {{ $labels.pod }} -c starling --previous`. Check `kubectl -n
+              {{ $labels.namespace }} describe pod {{ $labels.pod }}` for a failed liveness probe or OOMKilled. If OOMKilled, lower
+              `STARLING_MAX_COUNTERS` or raise the memory limit.
             runbook: k8s/README.md#starlingrestarting
         - alert: StarlingVersionsMixed
           expr: count by (job, namespace) (count by (job, namespace, version, commit, protocol) (starling_build_info{job=~"starling.*"})) > 1
@@ -65,8 +70,8 @@ spec:
           annotations:
             summary: "{{ $value }} versions of Starling are running in {{ $labels.namespace }}"
             description: >-
-              An upgrade has been incomplete for an hour. Next: kubectl -n {{ $labels.namespace }} rollout status deploy/starling,
-              then finish the rollout or revert it (kubectl rollout undo).
+              An upgrade has been incomplete for an hour. Next: Run `kubectl -n {{ $labels.namespace }} rollout status WORKLOAD
+              --watch=false`. Finish the rollout, or revert it with `kubectl -n {{ $labels.namespace }} rollout undo WORKLOAD`.
             runbook: k8s/README.md#starlingversionsmixed
 
     - name: starling-neighborhood
@@ -78,9 +83,10 @@ spec:
           annotations:
             summary: Starling node {{ $labels.pod }} ({{ $labels.instance }}) reaches no other node
             description: >-
-              The node cannot share counts, so each rule follows its when_isolated setting. Next: kubectl -n {{ $labels.namespace }}
-              exec {{ $labels.pod }} -- starling status. Check that UDP ports 4290 and 4291 are open in both directions between the
-              pods (kubectl get networkpolicies), and that --cluster and the version are the same on all nodes.
+              The node cannot share counts, so each rule follows its `when_isolated` setting. Next: Run `kubectl -n
+              {{ $labels.namespace }} exec {{ $labels.pod }} -c starling -- starling status`. Check DNS, and that UDP ports 4290 and
+              4291 are open in both directions between the pods (`kubectl -n {{ $labels.namespace }} get networkpolicies`).
+              `STARLING_CLUSTER` (`--cluster`) and the version must be the same on all nodes.
             runbook: k8s/README.md#starlingisolated
         - alert: StarlingPartition
           expr: >-
@@ -94,9 +100,9 @@ spec:
             summary: The Starling nodes in {{ $labels.namespace }} do not all reach each other
             description: >-
               One node sees only {{ $value }} live node(s), including itself, but more nodes are running. Each part of the cluster
-              enforces the limits separately. Next: kubectl -n {{ $labels.namespace }} exec POD -- starling peers, for each POD,
-              then check the network between the nodes that do not see each other. If nodes without neighborhood.host run alone on
-              purpose, give each of them its own scrape job.
+              enforces the limits separately. Next: Run `kubectl -n {{ $labels.namespace }} exec POD -c starling -- starling peers`
+              for each POD. Check the network between the nodes that do not see each other. If nodes without `neighborhood.host` run
+              alone on purpose, give each of them its own scrape job.
             runbook: k8s/README.md#starlingpartition
         - alert: StarlingPeersLost
           expr: >-
@@ -107,8 +113,8 @@ spec:
           annotations:
             summary: Starling node {{ $labels.pod }} ({{ $labels.instance }}) has not reached {{ $value }} known node(s) for 10 minutes
             description: >-
-              These nodes are listed in DNS or were reached before, but are dead or do not answer. Next: kubectl -n {{
-              $labels.namespace }} exec {{ $labels.pod }} -- starling peers lists them.
+              These nodes are listed in DNS or were reached before, but are dead or do not answer. Next: `kubectl -n
+              {{ $labels.namespace }} exec {{ $labels.pod }} -c starling -- starling peers` lists them.
             runbook: k8s/README.md#starlingpeerslost
         - alert: StarlingPeersFlapping
           expr: avg_over_time(starling_peers{job=~"starling.*", state="suspect"}[10m]) > 0.2
@@ -117,9 +123,10 @@ spec:
           annotations:
             summary: Starling node {{ $labels.pod }} ({{ $labels.instance }}) repeatedly misses heartbeats of its peers
             description: >-
-              On average {{ printf "%.1f" $value }} peers were in the state suspect during the last 10 minutes. Next: kubectl -n {{
-              $labels.namespace }} exec {{ $labels.pod }} -- starling peers. If one peer is affected, check whether it has enough
-              CPU (kubectl top pod, throttling). If all are affected, the network loses packets.
+              On average {{ printf "%.1f" $value }} peers were in the state suspect during the last 10 minutes. Next: Run `kubectl -n
+              {{ $labels.namespace }} exec {{ $labels.pod }} -c starling -- starling peers`. If one peer is affected, check whether it
+              is throttled or lacks CPU (`kubectl -n {{ $labels.namespace }} top pod -l app.kubernetes.io/name=starling`). If all are
+              affected, the network loses packets.
             runbook: k8s/README.md#starlingpeersflapping
         - alert: StarlingCountsLate
           expr: starling_peer_lag_seconds_max{job=~"starling.*"} > 2
@@ -128,9 +135,9 @@ spec:
           annotations:
             summary: Starling node {{ $labels.pod }} ({{ $labels.instance }}) is {{ $value | humanizeDuration }} behind a peer's counts
             description: >-
-              Heartbeats arrive but counts do not, so callers can exceed their limits. Next: kubectl -n {{ $labels.namespace }} exec
-              {{ $labels.pod }} -- starling peers -o wide shows the peer. Check UDP port 4290 between the two nodes, and whether
-              gossip traffic reaches --egress-limit.
+              Heartbeats arrive but counts do not, so callers can exceed their limits. Next: `kubectl -n {{ $labels.namespace }} exec
+              {{ $labels.pod }} -c starling -- starling peers -o wide` shows the peer. Check UDP port 4290 between the two nodes, and
+              whether gossip traffic reaches `--egress-limit`.
             runbook: k8s/README.md#starlingcountslate
         - alert: StarlingClockSkew
           expr: starling_peer_clock_skew_seconds_max{job=~"starling.*"} > starling_window_seconds_min{job=~"starling.*"} / 10
@@ -139,9 +146,10 @@ spec:
           annotations:
             summary: The clock of Starling node {{ $labels.pod }} ({{ $labels.instance }}) differs from a peer's by {{ $value | humanizeDuration }}
             description: >-
-              This is more than a tenth of the smallest window of the rules, so limits are inexact. Next: kubectl -n {{
-              $labels.namespace }} exec {{ $labels.pod }} -- starling peers -o wide shows the peer. Check time synchronisation
-              (chronyc tracking) on both machines.
+              This is more than a tenth of the smallest window of the rules, so limits are inexact. Next: `kubectl -n
+              {{ $labels.namespace }} exec {{ $labels.pod }} -c starling -- starling peers -o wide` shows the peer, and `kubectl -n
+              {{ $labels.namespace }} get pods -l app.kubernetes.io/name=starling -o wide` the machines. Check time synchronisation on
+              both: run `chronyc tracking` on the machine, not in the pod.
             runbook: k8s/README.md#starlingclockskew
         - alert: StarlingDnsFailing
           expr: >-
@@ -152,9 +160,9 @@ spec:
           annotations:
             summary: Starling node {{ $labels.pod }} ({{ $labels.instance }}) cannot resolve the DNS name of its peers
             description: >-
-              The node keeps the peers that it knows, but finds no new ones. Next: kubectl -n {{ $labels.namespace }} exec {{
-              $labels.pod }} -- starling status shows the answer from DNS. Check that the headless Service has
-              publishNotReadyAddresses, and that egress to port 53 is open for UDP and TCP.
+              No DNS query has succeeded for at least 5 minutes. The node keeps the peers that it knows, but finds no new ones. Next:
+              `kubectl -n {{ $labels.namespace }} exec {{ $labels.pod }} -c starling -- starling status` shows the answer from DNS.
+              Check that the headless Service has `publishNotReadyAddresses`, and that egress to port 53 is open for UDP and TCP.
             runbook: k8s/README.md#starlingdnsfailing
 
     - name: starling-gossip
@@ -166,9 +174,9 @@ spec:
           annotations:
             summary: Starling node {{ $labels.pod }} ({{ $labels.instance }}) receives packets from nodes with another --cluster name
             description: >-
-              Either two clusters share a DNS name, or nodes of one cluster have different --cluster names and do not share limits.
-              Next: kubectl -n {{ $labels.namespace }} exec {{ $labels.pod }} -- starling status, then compare STARLING_CLUSTER of
-              the pods.
+              Either two clusters share a DNS name, or nodes of one cluster have different names and do not share limits. Next: Run
+              `kubectl -n {{ $labels.namespace }} exec {{ $labels.pod }} -c starling -- starling status`, then compare
+              `STARLING_CLUSTER` of the pods.
             runbook: k8s/README.md#starlingwrongcluster
         - alert: StarlingKeysDiffer
           expr: >-
@@ -178,9 +186,9 @@ spec:
           annotations:
             summary: Starling node {{ $labels.pod }} ({{ $labels.instance }}) refuses gossip packets because of their keys
             description: >-
-              Nodes that do not have each other's keys do not share limits. Forged packets are another possible cause. Next: kubectl
-              -n {{ $labels.namespace }} exec {{ $labels.pod }} -- starling status shows where the packets come from and which key
-              is missing.
+              Nodes that do not have each other's keys do not share limits. Forged packets are another possible cause. Next: `kubectl
+              -n {{ $labels.namespace }} exec {{ $labels.pod }} -c starling -- starling status` shows where the packets come from and
+              which key is missing. Check the Secret, and whether a step of a change of keys missed some pods (k8s/README.md#keys).
             runbook: k8s/README.md#starlingkeysdiffer
         - alert: StarlingWrongProtocol
           expr: rate(starling_gossip_dropped_total{job=~"starling.*", reason="wrong_protocol"}[5m]) > 0
@@ -189,8 +197,8 @@ spec:
           annotations:
             summary: Starling node {{ $labels.pod }} ({{ $labels.instance }}) receives packets of an incompatible protocol version
             description: >-
-              Old and new nodes do not share limits until the upgrade is finished. Next: kubectl -n {{ $labels.namespace }} rollout
-              status deploy/starling, then finish the rollout.
+              Old and new nodes do not share limits until the upgrade is finished. Next: Run `kubectl -n {{ $labels.namespace }}
+              rollout status WORKLOAD --watch=false`, then finish the rollout.
             runbook: k8s/README.md#starlingwrongprotocol
         - alert: StarlingBadPackets
           expr: >-
@@ -202,8 +210,8 @@ spec:
             summary: Starling node {{ $labels.pod }} ({{ $labels.instance }}) receives invalid packets
             description: >-
               {{ printf "%.1f" $value }} packets/s are invalid. Either another program sends to UDP port 4290 or 4291, or nodes run
-              different versions. Next: kubectl -n {{ $labels.namespace }} exec {{ $labels.pod }} -- starling status -o json shows
-              the reasons (datagrams.dropped). Allow only the nodes to send to these two ports.
+              different versions. Next: `kubectl -n {{ $labels.namespace }} exec {{ $labels.pod }} -c starling -- starling status -o
+              json` shows the reasons (`datagrams.dropped`). Allow only the nodes to send to these two ports.
             runbook: k8s/README.md#starlingbadpackets
         - alert: StarlingGossipLoss
           expr: >-
@@ -216,8 +224,9 @@ spec:
           annotations:
             summary: Starling node {{ $labels.pod }} ({{ $labels.instance }}) sends more than a fifth of its counts again
             description: >-
-              Counts arrive late, so callers can exceed their limits. Next: check for UDP loss on the network and in the kernel
-              (netstat -su, receive buffer errors), and for peers without enough CPU (kubectl -n {{ $labels.namespace }} top pod).
+              Counts arrive late, so callers can exceed their limits. Next: Check for UDP loss on the network, and for peers without
+              enough CPU (`kubectl -n {{ $labels.namespace }} top pod -l app.kubernetes.io/name=starling`). Look for receive buffer
+              errors of the peers: run `nsenter -t PID -n netstat -su` on the machine, as root, with the PID of the peer's process.
             runbook: k8s/README.md#starlinggossiploss
         - alert: StarlingUdpErrors
           expr: >-
@@ -228,9 +237,9 @@ spec:
           annotations:
             summary: The {{ $labels.socket }} socket of Starling node {{ $labels.pod }} ({{ $labels.instance }}) loses packets
             description: >-
-              {{ printf "%.1f" $value }} packets/s could not be sent or received. Next: kubectl -n {{ $labels.namespace }} exec {{
-              $labels.pod }} -- starling status -o json shows the reason (datagrams.socket). For send_failed, check routes and
-              firewalls. For send_dropped, the send buffer is full; raise net.core.wmem_max.
+              {{ printf "%.1f" $value }} packets/s could not be sent or received. Next: `kubectl -n {{ $labels.namespace }} exec
+              {{ $labels.pod }} -c starling -- starling status -o json` shows the reason (`datagrams.socket`). For `send_failed`,
+              check routes and firewalls. For `send_dropped`, the send buffer is full; raise `net.core.wmem_max`.
             runbook: k8s/README.md#starlingudperrors
 
     - name: starling-limits
@@ -242,9 +251,9 @@ spec:
           annotations:
             summary: Starling node {{ $labels.pod }} ({{ $labels.instance }}) does not enforce all limits because its table of counters is full
             description: >-
-              {{ printf "%.1f" $value }} limits/s are not counted. Each rule's when_full setting decides whether such requests pass.
-              Next: kubectl -n {{ $labels.namespace }} exec {{ $labels.pod }} -- starling top shows the busiest callers. Raise
-              STARLING_MAX_COUNTERS and the memory limit, or let the rules match fewer distinct callers.
+              {{ printf "%.1f" $value }} limits/s are not counted. Each rule's `when_full` setting decides whether such requests pass.
+              Next: `kubectl -n {{ $labels.namespace }} exec {{ $labels.pod }} -c starling -- starling top` shows the busiest callers.
+              Raise `STARLING_MAX_COUNTERS` and the memory limit, or let the rules match fewer distinct callers.
             runbook: k8s/README.md#starlinglimitsuncounted
         - alert: StarlingCountersAlmostFull
           expr: starling_counters{job=~"starling.*"} / starling_counters_max{job=~"starling.*"} > 0.85
@@ -253,8 +262,9 @@ spec:
           annotations:
             summary: The table of counters of Starling node {{ $labels.pod }} ({{ $labels.instance }}) is {{ $value | humanizePercentage }} full
             description: >-
-              When it is full, further callers are not counted. Next: kubectl -n {{ $labels.namespace }} exec {{ $labels.pod }} --
-              starling top, then raise STARLING_MAX_COUNTERS on all nodes, shorten the windows of the rules, or let the rules match
+              More than 85% is in use. When the table is full, further callers are not counted. Next: `kubectl -n
+              {{ $labels.namespace }} exec {{ $labels.pod }} -c starling -- starling top` shows the busiest callers. Raise
+              `STARLING_MAX_COUNTERS` and the memory limit on all nodes, shorten the windows of the rules, or let the rules match
               fewer distinct callers.
             runbook: k8s/README.md#starlingcountersalmostfull
         - alert: StarlingCountersRefused
@@ -266,8 +276,8 @@ spec:
           annotations:
             summary: Starling node {{ $labels.pod }} ({{ $labels.instance }}) has no space for counters of its peers
             description: >-
-              The node drops {{ printf "%.1f" $value }} counters/s that its peers send, so callers can exceed their limits. Next:
-              set the same STARLING_MAX_COUNTERS on all nodes, and raise it.
+              The node drops {{ printf "%.1f" $value }} counters/s that its peers send, so callers can exceed their limits. Next: Set
+              the same `STARLING_MAX_COUNTERS` on all nodes, and raise it.
             runbook: k8s/README.md#starlingcountersrefused
         - alert: StarlingDecisionsTruncated
           expr: rate(starling_truncated_decisions_total{job=~"starling.*"}[10m]) > 0
@@ -276,8 +286,9 @@ spec:
           annotations:
             summary: Starling node {{ $labels.pod }} ({{ $labels.instance }}) checks requests against only some of their limits
             description: >-
-              More limits apply to these requests than a node checks for one request. Next: kubectl -n {{ $labels.namespace }} exec
-              {{ $labels.pod }} -- starling rules, then let fewer rules match one request, or let gateways send fewer descriptors.
+              More limits apply to these requests than a node checks for one request. Next: Run `kubectl -n {{ $labels.namespace }}
+              exec {{ $labels.pod }} -c starling -- starling rules`. Let fewer rules match one request, or let gateways send fewer
+              descriptors.
             runbook: k8s/README.md#starlingdecisionstruncated
         - alert: StarlingRequestsUnmatched
           expr: >-
@@ -288,9 +299,10 @@ spec:
           annotations:
             summary: "{{ $value | humanizePercentage }} of the requests in {{ $labels.namespace }} match no rule and pass without a limit"
             description: >-
-              No rule uses the domain or the keys of these requests. Next: kubectl -n {{ $labels.namespace }} exec deploy/starling
-              -- starling status lists the keys that gateways send and the keys that rules use. If these requests should pass, add a
-              rule with unlimited: true that matches them; this also ends the alert.
+              More than 1% of the requests have a domain or keys that no rule uses. Next: For any POD, `kubectl -n
+              {{ $labels.namespace }} exec POD -c starling -- starling status` lists the keys that gateways send and the keys that
+              rules use. Correct the gateway's keys, `STARLING_ATTRIBUTES` or the rules' `match`. If these requests should pass, add a
+              rule with `unlimited: true` that matches them; this also ends the alert.
             runbook: k8s/README.md#starlingrequestsunmatched
         - alert: StarlingDecisionsFailing
           expr: >-
@@ -301,9 +313,10 @@ spec:
           annotations:
             summary: "{{ $value | humanizePercentage }} of the requests in {{ $labels.namespace }} end in an error instead of a decision"
             description: >-
-              Gateways pass or refuse these requests, depending on their configuration. Next: kubectl -n {{ $labels.namespace }}
-              logs -l app.kubernetes.io/name=starling --since=10m shows the reason. If the errors began with a new version, run
-              kubectl rollout undo. Report the error as a bug.
+              More than 1% fail. Gateways pass or refuse these requests, depending on their configuration. Next: `kubectl -n
+              {{ $labels.namespace }} logs -l app.kubernetes.io/name=starling -c starling --since=10m --tail=-1 --prefix` shows the
+              reason. If the errors began with a new version, run `kubectl -n {{ $labels.namespace }} rollout undo WORKLOAD`. Report
+              the error as a bug.
             runbook: k8s/README.md#starlingdecisionsfailing
         - alert: StarlingDecisionFailed
           expr: increase(starling_verdicts_total{job=~"starling.*", result="failed"}[15m]) > 0
@@ -311,8 +324,8 @@ spec:
           annotations:
             summary: Starling node {{ $labels.pod }} ({{ $labels.instance }}) could not decide some requests
             description: >-
-              This should never happen. Next: kubectl -n {{ $labels.namespace }} logs {{ $labels.pod }} --since=30m shows the
-              reason. Report it as a bug.
+              At least one request ended in an error. This should never happen. Next: `kubectl -n {{ $labels.namespace }} logs
+              {{ $labels.pod }} -c starling --since=30m` shows the reason. Report it as a bug.
             runbook: k8s/README.md#starlingdecisionfailed
         - alert: StarlingDenialsSurge
           expr: >-
@@ -327,8 +340,9 @@ spec:
             summary: Rule {{ $labels.rule }} denies more than half of its requests, and three times as many as an hour ago
             description: >-
               {{ printf "%.0f" $value }} requests/s are denied. Either some callers send far too many requests, or the limit is too
-              low. Next: kubectl -n {{ $labels.namespace }} exec deploy/starling -- starling top shows the callers; starling
-              override set --rule {{ $labels.rule }} raises their limit for a while.
+              low. Next: For any POD, `kubectl -n {{ $labels.namespace }} exec POD -c starling -- starling top` shows the callers.
+              `kubectl -n {{ $labels.namespace }} exec POD -c starling -- starling override set --rule '{{ $labels.rule }}' --limit
+              LIMIT --expires 1h` raises the limit for an hour, to a LIMIT such as 2000/10s.
             runbook: k8s/README.md#starlingdenialssurge
         - alert: StarlingLearningWouldDeny
           expr: sum by (job, namespace, domain, rule) (rate(starling_decisions_total{job=~"starling.*", result="learning_denied"}[15m])) > 0
@@ -337,8 +351,9 @@ spec:
           annotations:
             summary: Rule {{ $labels.rule }} is in learning mode and would deny {{ printf "%.1f" $value }} requests/s
             description: >-
-              The rule does not deny requests yet. Next: kubectl -n {{ $labels.namespace }} exec deploy/starling -- starling top
-              shows the callers that are over the limit. Raise the limit, or enforce the rule (learning: false in the rules file).
+              The rule does not deny requests yet. Next: For any POD, `kubectl -n {{ $labels.namespace }} exec POD -c starling --
+              starling top` shows the callers that are over the limit. Raise the limit, or enforce the rule (`learning: false` in the
+              rules file).
             runbook: k8s/README.md#starlinglearningwoulddeny
         - alert: StarlingLearningLeftOn
           expr: max by (job, namespace) (starling_overrides{job=~"starling.*", kind="learning"}) > 0
@@ -347,8 +362,10 @@ spec:
           annotations:
             summary: An override has kept learning mode set in {{ $labels.namespace }} for more than a day
             description: >-
-              Such overrides are for emergencies; permanent settings belong in the rules file. Next: kubectl -n {{ $labels.namespace
-              }} exec deploy/starling -- starling override list shows who set it and when; starling learning clear removes it.
+              Such overrides are for emergencies; permanent settings belong in the rules file. Next: For any POD, `kubectl -n
+              {{ $labels.namespace }} exec POD -c starling -- starling override list` shows who set it and when. If it is for all
+              rules, `kubectl -n {{ $labels.namespace }} exec POD -c starling -- starling learning clear` removes it. If it is for
+              one, run `kubectl -n {{ $labels.namespace }} exec POD -c starling -- starling learning clear --rule 'RULE'`.
             runbook: k8s/README.md#starlinglearninglefton
 
     - name: starling-configuration
@@ -360,9 +377,9 @@ spec:
           annotations:
             summary: Starling node {{ $labels.pod }} ({{ $labels.instance }}) refused its changed rules and keeps the old ones
             description: >-
-              The node cannot start with the refused rules, so its next restart will fail. Next: kubectl -n {{ $labels.namespace }}
-              exec {{ $labels.pod }} -- starling status shows the file, line and column. Fix the file, and run starling config
-              validate before the next apply.
+              The node cannot start with the refused rules, so its next restart will fail. Next: `kubectl -n {{ $labels.namespace }}
+              exec {{ $labels.pod }} -c starling -- starling status` shows the file, line and column. Fix the file, and run `starling
+              config validate FILE` on your copy before the next apply.
             runbook: k8s/README.md#starlingreloadrefused
         - alert: StarlingKeyFileRefused
           expr: starling_key_last_reload_successful{job=~"starling.*"} == 0
@@ -371,8 +388,9 @@ spec:
           annotations:
             summary: Starling node {{ $labels.pod }} ({{ $labels.instance }}) refused its changed key file and keeps the old keys
             description: >-
-              The node loses contact with its peers when they remove the old keys. Next: kubectl -n {{ $labels.namespace }} exec {{
-              $labels.pod }} -- starling status shows the line and what was expected.
+              The old keys stay in force only until a restart. The node loses contact with its peers when they remove the old keys.
+              Next: `kubectl -n {{ $labels.namespace }} exec {{ $labels.pod }} -c starling -- starling status` shows the line and what
+              was expected. Check the Secret, its `defaultMode` and the pod's `fsGroup`.
             runbook: k8s/README.md#starlingkeyfilerefused
         - alert: StarlingRulesDiffer
           expr: >-
@@ -385,9 +403,10 @@ spec:
           annotations:
             summary: The Starling nodes in {{ $labels.namespace }} have different rules
             description: >-
-              A caller may get the whole limit from each part of the cluster. Next: kubectl -n {{ $labels.namespace }} exec POD --
-              starling peers lists the nodes whose rules differ from those of POD. Give all nodes the same file. A ConfigMap that is
-              mounted by subPath is never updated. If a node refused the file, StarlingReloadRefused fires too.
+              The rules have differed for 15 minutes. A caller may get the whole limit from each part of the cluster. Next: `kubectl
+              -n {{ $labels.namespace }} exec POD -c starling -- starling peers` lists the nodes whose rules differ from those of POD.
+              Give all nodes the same file. A ConfigMap that is mounted by `subPath` is never updated. If a node refused the file,
+              StarlingReloadRefused fires too.
             runbook: k8s/README.md#starlingrulesdiffer
         - alert: StarlingOverridesDiffer
           expr: >-
@@ -399,9 +418,9 @@ spec:
           annotations:
             summary: The Starling nodes in {{ $labels.namespace }} have different overrides ({{ $labels.kind }})
             description: >-
-              Overrides normally reach all live nodes within seconds. Next: kubectl -n {{ $labels.namespace }} exec POD -- starling
-              override list, for each POD. A node that lacks some of them is disconnected, has no space for more, or has a wrong
-              clock (starling status).
+              Overrides normally reach all live nodes within seconds. Next: Run `kubectl -n {{ $labels.namespace }} exec POD -c
+              starling -- starling override list` for each POD. A node that lacks some of them is disconnected, has no space for more,
+              or has a wrong clock; `kubectl -n {{ $labels.namespace }} exec POD -c starling -- starling status` says which.
             runbook: k8s/README.md#starlingoverridesdiffer
         - alert: StarlingOverridesRefused
           expr: increase(starling_overrides_refused_total{job=~"starling.*"}[15m]) > 0
@@ -410,9 +429,9 @@ spec:
           annotations:
             summary: Starling node {{ $labels.pod }} ({{ $labels.instance }}) refused overrides, reason {{ $labels.reason }}
             description: >-
-              These overrides have no effect on this node. Next: kubectl -n {{ $labels.namespace }} exec {{ $labels.pod }} --
-              starling status says what to do. For full, delete some overrides. For clock, synchronise the clocks. For flawed or
-              unknown, run the same version on all nodes.
+              These overrides have no effect on this node. Next: `kubectl -n {{ $labels.namespace }} exec {{ $labels.pod }} -c
+              starling -- starling status` says what to do. For `full` (no space), delete some overrides. For `clock`, synchronise the
+              clocks. For `flawed` (invalid) or `unknown`, run the same version on all nodes.
             runbook: k8s/README.md#starlingoverridesrefused
 
     - name: starling-front-ends
@@ -426,8 +445,9 @@ spec:
           annotations:
             summary: Starling node {{ $labels.pod }} ({{ $labels.instance }}) refuses {{ $labels.front_end }} connections
             description: >-
-              The node has as many connections open as its file descriptors allow. Next: let gateways keep their connections open
-              (keepalive, one HTTP/2 connection each), then raise the limit of open files (LimitNOFILE, ulimit -n) or add nodes.
+              The node has as many connections open as its file descriptors allow. It closes further ones. Next: Let gateways keep
+              their connections open (keepalive, one HTTP/2 connection each). Then add nodes, or raise the limit of open files:
+              `LimitNOFILE` of the service or the container runtime, or the ulimit of the shell that starts the node.
             runbook: k8s/README.md#starlingconnectionsrefused
         - alert: StarlingRequestsFailing
           expr: >-
@@ -438,8 +458,9 @@ spec:
           annotations:
             summary: "{{ $value | humanizePercentage }} of the {{ $labels.protocol }} requests in {{ $labels.namespace }} fail"
             description: >-
-              Gateways receive an error instead of a decision. Next: kubectl -n {{ $labels.namespace }} logs -l
-              app.kubernetes.io/name=starling --since=10m, and the codes in the dashboard's row "Front ends".
+              For more than 1% of the requests, gateways receive an error instead of a decision. Next: Run `kubectl -n
+              {{ $labels.namespace }} logs -l app.kubernetes.io/name=starling -c starling --since=10m --tail=-1 --prefix`, and see the
+              codes in the dashboard's row "Front ends".
             runbook: k8s/README.md#starlingrequestsfailing
         - alert: StarlingRequestsMalformed
           expr: >-
@@ -450,8 +471,10 @@ spec:
           annotations:
             summary: A gateway sends malformed {{ $labels.protocol }} requests to Starling in {{ $labels.namespace }}
             description: >-
-              {{ printf "%.1f" $value }} requests/s are refused as malformed, so no limit is enforced for them. Next: send the same
-              request with curl -i and read the answer. Compare the gateway's configuration with the examples in scripts/gateways.
+              {{ printf "%.1f" $value }} requests/s are refused as malformed, so no limit is enforced for them. Next: Run `kubectl -n
+              {{ $labels.namespace }} port-forward POD 8080` for any POD. In another terminal, send the gateway's request and read the
+              answer. A correct request is `curl -i 'http://127.0.0.1:8080/v1/check?principal=test'`. Compare the gateway's
+              configuration with the examples in scripts/gateways.
             runbook: k8s/README.md#starlingrequestsmalformed
 
     - name: starling-process
@@ -463,9 +486,9 @@ spec:
           annotations:
             summary: The event loop of Starling node {{ $labels.pod }} ({{ $labels.instance }}) is busy {{ $value | humanizePercentage }} of the time
             description: >-
-              A node uses one core. When it is busy, answers and gossip are delayed. Next: kubectl -n {{ $labels.namespace }} scale
-              deploy/starling --replicas=N+1, spread the gateways' connections evenly, and check for a CPU limit below one core
-              (throttling).
+              A node has one thread for requests, so it uses one core. Above 90%, answers and gossip are delayed. Next: Add nodes with
+              `kubectl -n {{ $labels.namespace }} scale WORKLOAD --replicas=COUNT` (a DaemonSet needs more machines instead). Spread
+              the gateways' connections evenly, and set no CPU limit below one core (throttling).
             runbook: k8s/README.md#starlingloopsaturated
         - alert: StarlingLoopStalls
           expr: >-
@@ -475,9 +498,9 @@ spec:
           annotations:
             summary: The event loop of Starling node {{ $labels.pod }} ({{ $labels.instance }}) blocks for {{ $value | humanizeDuration }}
             description: >-
-              One loop iteration in a hundred takes at least that long, and all requests wait meanwhile. Next: kubectl -n {{
-              $labels.namespace }} top pod {{ $labels.pod }}. The usual cause is a CPU limit that throttles the pod
-              (container_cpu_cfs_throttled_periods_total), the second a machine that swaps.
+              One loop iteration in a hundred takes at least that long, which is over 50 ms. All requests wait meanwhile. Next: Run
+              `kubectl -n {{ $labels.namespace }} top pod {{ $labels.pod }}`. The usual cause is a CPU limit that throttles the pod
+              (`container_cpu_cfs_throttled_periods_total`), the second a machine that swaps.
             runbook: k8s/README.md#starlingloopstalls
         - alert: StarlingFileDescriptorsLow
           expr: process_open_fds{job=~"starling.*"} / process_max_fds{job=~"starling.*"} > 0.85
@@ -486,8 +509,8 @@ spec:
           annotations:
             summary: Starling node {{ $labels.pod }} ({{ $labels.instance }}) uses {{ $value | humanizePercentage }} of its file descriptors
             description: >-
-              The node will soon refuse connections. Next: the dashboard's panel "Connections" shows which front end has them open.
-              Let gateways reuse connections, then raise the limit of open files.
+              More than 85% are in use. The node will soon refuse connections. Next: The dashboard's panel "Connections" shows which
+              front end has them open. Let gateways reuse connections, then raise the limit of open files.
             runbook: k8s/README.md#starlingfiledescriptorslow
         - alert: StarlingLogLinesDropped
           expr: increase(starling_log_lines_dropped_total{job=~"starling.*"}[10m]) > 0
@@ -496,6 +519,6 @@ spec:
           annotations:
             summary: Starling node {{ $labels.pod }} ({{ $labels.instance }}) drops log lines
             description: >-
-              The node's stderr is not read fast enough, and the node does not wait for its reader. Next: check the log collector on
-              that machine, or set --log-level to a less verbose level.
+              The node's stderr is not read fast enough, and the node does not wait for its reader. Next: Check the log collector on
+              that machine, or set `--log-level` to a less verbose level.
             runbook: k8s/README.md#starlingloglinesdropped

@@ -1,0 +1,51 @@
+"""Makes the table of alerts in k8s/README.md from the annotations of alerts.yaml, word for word."""
+
+import re
+from typing import Any
+
+import yaml  # type: ignore[import-untyped]
+
+BEGIN = "<!-- Written by components/monitoring/generate.py from alerts.yaml. Edit alerts.yaml, then run generate.py. -->\n"
+END = "<!-- End of what generate.py writes. -->\n"
+HEAD = "| alert | severity | meaning | what to do |\n|---|---|---|---|\n"
+VALUES = {
+    "$value": "N",
+    'printf "%.0f" $value': "N",
+    'printf "%.1f" $value': "N",
+    "$value | humanizePercentage": "N%",
+    "$value | humanizeDuration": "N seconds",
+}
+
+
+def placeholder(template: re.Match[str]) -> str:
+    """What stands in the table where Prometheus fills in a label or the value."""
+    inner = template.group(1).strip()
+    if label := re.fullmatch(r"\$labels\.(\w+)", inner):
+        return label.group(1).upper()
+    if inner not in VALUES:
+        raise SystemExit(f"alerts.yaml: expected a label or one of VALUES in runbook.py, found {template.group()}")
+    return VALUES[inner]
+
+
+def cell(text: str) -> str:
+    text = re.sub(r"{{(.*?)}}", placeholder, text)
+    return re.sub(r"k8s/README\.md(#[\w-]+)", r"[\g<0>](\1)", text).replace("|", r"\|")
+
+
+def row(rule: dict[str, Any]) -> str:
+    name, notes = rule["alert"], rule["annotations"]
+    meaning, _, action = notes["description"].partition(" Next: ")
+    if not action:
+        raise SystemExit(f"alerts.yaml: {name}: expected ' Next: ' and what to do in the description, found none")
+    return (f'| <a id="{name.lower()}"></a>`{name}` | {rule["labels"]["severity"]} '
+            f'| {cell(notes["summary"])}. {cell(meaning)} | {cell(action)} |\n')
+
+
+def updated(manual: str, alerts: str) -> str:
+    """The text of the manual, with a new table between its two marks."""
+    before, _, rest = manual.partition(BEGIN)
+    _, end, after = rest.partition(END)
+    if not end:
+        raise SystemExit(f"k8s/README.md: expected these lines around the table of alerts:\n{BEGIN}{END}")
+    rows = "".join(row(rule) for group in yaml.safe_load(alerts)["groups"] for rule in group["rules"])
+    return f"{before}{BEGIN}\n{HEAD}{rows}\n{END}{after}"
