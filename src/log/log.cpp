@@ -14,8 +14,8 @@ void Logger::write(LogLevel level, LogFields fields, fmt::string_view text, fmt:
 }
 
 LogStats Logger::stats() const {
-  LogStats stats = stats_;
-  if (sink_ != nullptr) stats.dropped = sink_->dropped();
+  LogStats stats = sink_ != nullptr ? sink_->losses() : LogStats{};
+  stats.lines = stats_.lines;
   return stats;
 }
 

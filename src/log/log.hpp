@@ -25,8 +25,8 @@ class LogSink {
   virtual ~LogSink() = default;
   /// `record` is valid during the call.
   virtual void take(const LogRecord& record) = 0;
-  /// Number of lines that were accepted and then dropped.
-  virtual std::uint64_t dropped() const { return 0; }
+  /// About lines that were accepted and then lost.
+  virtual LogStats losses() const { return {}; }
   /// Called after the last line. May block for a bounded time.
   virtual void close() {}
 };

@@ -63,6 +63,11 @@ void append_text_line(std::string& out, const LogRecord& record, bool is_coloure
   append_message(out, record);
 }
 
+void append_priority(std::string& out, LogLevel level) {
+  constexpr std::array<std::string_view, log_levels_count> priorities{"<7>", "<7>", "<6>", "<4>", "<3>"};
+  out += priorities[static_cast<std::size_t>(level)];
+}
+
 void append_json_line(std::string& out, const LogRecord& record, std::string_view node) {
   out += R"({"ts":")";
   append_time(out, record.at);

@@ -19,6 +19,9 @@ void append_message(std::string& out, const LogRecord& record);
 /// Appends time, level, message and fields. `is_coloured`: adds terminal colours to the level.
 void append_text_line(std::string& out, const LogRecord& record, bool is_coloured);
 
+/// Appends the level as the journal of systemd reads it at the start of a line: `<4>` (sd-daemon(3)).
+void append_priority(std::string& out, LogLevel level);
+
 /// Appends one JSON object: `ts` (RFC 3339, UTC, milliseconds), `level`, `msg`, `node`, then the fields.
 void append_json_line(std::string& out, const LogRecord& record, std::string_view node);
 

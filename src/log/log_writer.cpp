@@ -12,6 +12,7 @@
 #include <deque>
 #include <mutex>
 #include <string_view>
+#include <system_error>
 #include <utility>
 
 #include "io/loop.hpp"
@@ -48,21 +49,26 @@ struct LogWriter::Shared {
   explicit Shared(Options given) : options(std::move(given)) {}
 
   void format(std::string& out, const LogRecord& record) const {
+    if (options.is_journal) append_priority(out, record.level);
     if (options.format == LogFormat::json)
       append_json_line(out, record, options.node);
+    else if (options.is_journal)
+      append_message(out, record);  // the journal has the time and the level
     else
       append_text_line(out, record, options.is_coloured);
     out += '\n';
   }
-  void lose(std::uint64_t count) {
+  void lose(std::uint64_t count, int error) {
     lost_unreported += count;
-    dropped += count;
+    losses.dropped += count;
+    losses.error = error;
+    losses.is_failing = true;
   }
-  bool write_all(std::string_view text);
-  std::size_t take_batch(std::string& out);
+  int write_all(std::string_view& text);
+  std::string gap_line() const;
+  bool write_batch(std::unique_lock<std::mutex>& lock);
 
   const Options options;
-  std::atomic<std::uint64_t> dropped{0};
   std::atomic<std::uint64_t> pieces_written{0};
 
   std::mutex mutex;  // for all below
@@ -71,11 +77,14 @@ struct LogWriter::Shared {
   std::deque<std::string> lines;
   std::size_t bytes = 0;
   std::uint64_t lost_unreported = 0;
+  LogStats losses;
+  bool is_line_cut = false;  // the output ends in the middle of a line
   bool is_closing = false;
   bool has_ended = false;
 };
 
-bool LogWriter::Shared::write_all(std::string_view text) {
+/// Removes from `text` what was written. Returns the errno that has stopped it, or 0.
+int LogWriter::Shared::write_all(std::string_view& text) {
   while (!text.empty()) {
     const ssize_t written = ::write(options.fd, text.data(), std::min(text.size(), piece_bytes_max));
     if (written > 0) {
@@ -86,46 +95,59 @@ bool LogWriter::Shared::write_all(std::string_view text) {
       pollfd ready{.fd = options.fd, .events = POLLOUT, .revents = 0};
       ::poll(&ready, 1, -1);
     } else if (written == 0 || errno != EINTR) {
-      return false;
+      return written == 0 ? EIO : errno;
     }
   }
-  return true;
+  return 0;
 }
 
-/// Returns the number of lines taken, without the line about dropped lines. The caller holds the lock.
-std::size_t LogWriter::Shared::take_batch(std::string& out) {
-  if (lost_unreported != 0) {
-    const std::uint64_t count = std::exchange(lost_unreported, 0);
-    const LogField field("lines_lost", count);
-    format(out, {.at = Loop::wall(),
-                 .level = LogLevel::warn,
-                 .message = "log lines dropped: stderr was not read fast enough",
-                 .fields = {&field, 1}});
-  }
-  std::size_t count = 0;
-  while (!lines.empty() && (count == 0 || out.size() + lines.front().size() <= batch_bytes_max)) {
-    out += lines.front();
+/// The line that stands for the lost ones; empty if there are none. The caller holds the lock.
+std::string LogWriter::Shared::gap_line() const {
+  if (lost_unreported == 0) return {};
+  std::string out = is_line_cut ? "\n" : "";
+  const LogField field("lines_lost", lost_unreported);
+  const std::string message =
+      losses.error == 0 ? "log lines dropped: stderr was not read fast enough"
+                        : "log lines could not be written: " + std::generic_category().message(losses.error);
+  format(out, {.at = Loop::wall(), .level = LogLevel::warn, .message = message, .fields = {&field, 1}});
+  return out;
+}
+
+/// Releases the lock while it writes. False if the output has refused something.
+bool LogWriter::Shared::write_batch(std::unique_lock<std::mutex>& lock) {
+  std::string batch = gap_line();
+  const std::size_t gap_bytes = batch.size();
+  const std::uint64_t gap_count = lost_unreported;
+  while (!lines.empty() &&
+         (batch.size() == gap_bytes || batch.size() + lines.front().size() <= batch_bytes_max)) {
+    batch += lines.front();
     bytes -= lines.front().size();
     lines.pop_front();
-    ++count;
   }
-  return count;
+  std::string_view rest = batch;
+  lock.unlock();
+  const int error = write_all(rest);
+  lock.lock();
+  const std::size_t written = batch.size() - rest.size();
+  if (written > 0) is_line_cut = batch[written - 1] != '\n';
+  if (written >= gap_bytes) lost_unreported -= gap_count;
+  losses.is_failing = false;
+  const std::string_view lost = std::string_view(batch).substr(std::max(written, gap_bytes));
+  if (error != 0) lose(static_cast<std::uint64_t>(std::count(lost.begin(), lost.end(), '\n')), error);
+  return error == 0;
 }
 
 void LogWriter::run(const std::shared_ptr<Shared>& shared) {
-  std::string batch;
   std::unique_lock lock(shared->mutex);
+  const auto has_work = [&] { return !shared->lines.empty() || shared->is_closing; };
   for (;;) {
-    shared->wake.wait(lock, [&] { return !shared->lines.empty() || shared->is_closing; });
+    // A quiet node must notice too that the output works again.
+    if (shared->lost_unreported != 0)
+      shared->wake.wait_for(lock, patience, has_work);
+    else
+      shared->wake.wait(lock, has_work);
     if (shared->lines.empty() && shared->lost_unreported == 0) break;
-    batch.clear();
-    const std::size_t count = shared->take_batch(batch);
-    lock.unlock();
-    const bool is_written = shared->write_all(batch);
-    lock.lock();
-    if (is_written) continue;
-    shared->lose(count);
-    if (shared->is_closing && shared->lines.empty()) break;
+    if (!shared->write_batch(lock) && shared->is_closing && shared->lines.empty()) break;
   }
   shared->has_ended = true;
   shared->ended.notify_all();
@@ -142,7 +164,7 @@ void LogWriter::take(const LogRecord& record) {
   {
     const std::lock_guard lock(shared_->mutex);
     if (shared_->is_closing) {
-      ++shared_->dropped;
+      ++shared_->losses.dropped;
       return;
     }
     shared_->bytes += line.size();
@@ -151,14 +173,15 @@ void LogWriter::take(const LogRecord& record) {
            shared_->bytes > shared_->options.bytes_max) {
       shared_->bytes -= shared_->lines.front().size();
       shared_->lines.pop_front();
-      shared_->lose(1);
+      shared_->lose(1, 0);
     }
   }
   shared_->wake.notify_one();
 }
 
-std::uint64_t LogWriter::dropped() const {
-  return shared_->dropped;
+LogStats LogWriter::losses() const {
+  const std::lock_guard lock(shared_->mutex);
+  return shared_->losses;
 }
 
 void LogWriter::close() {

@@ -1,7 +1,8 @@
 /// Writes log lines to a file descriptor from a separate thread, so that logging never blocks the event loop.
 ///
 /// Lines go into a bounded queue. If the output is too slow (a full pipe, a slow disk), the oldest lines are
-/// dropped, and a line in their place says how many.
+/// dropped, and a line in their place says how many. The same holds for lines that the output refuses (a full
+/// disk).
 ///
 /// The thread writes in small pieces and without holding the lock. So `close` can distinguish a slow reader,
 /// for which it waits, from an output that is not read at all. A thread that never returns from `write` is
@@ -25,7 +26,8 @@ class LogWriter final : public LogSink {
     int fd = 2;  ///< never closed here; must stay open until the process ends
     LogFormat format = LogFormat::text;
     bool is_coloured = false;
-    std::string node;  ///< name of the node, for JSON lines
+    bool is_journal = false;  ///< `fd` leads to the journal of systemd
+    std::string node;         ///< name of the node, for JSON lines
     std::size_t lines_max = 8192;
     std::size_t bytes_max = std::size_t{4} * 1024 * 1024;
   };
@@ -37,7 +39,7 @@ class LogWriter final : public LogSink {
   LogWriter& operator=(const LogWriter&) = delete;
 
   void take(const LogRecord& record) override;
-  std::uint64_t dropped() const override;
+  LogStats losses() const override;
   /// Writes the queued lines. Gives up when the output accepts nothing for `patience`, and after
   /// `close_wait_max` in any case. Lines that are logged later are dropped. May be called more than once.
   void close() override;

@@ -1,5 +1,6 @@
 #include "node/open_log.hpp"
 
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <cstdlib>
@@ -19,6 +20,15 @@ bool wants_colour() {
          !(term != nullptr && std::string_view(term) == "dumb");
 }
 
+/// Children of a service inherit the variable, whatever their stderr is. So it names the stream
+/// (systemd.exec(5)).
+bool stderr_is_journal() {
+  const char* stream = std::getenv("JOURNAL_STREAM");
+  struct stat found {};
+  return stream != nullptr && fstat(STDERR_FILENO, &found) == 0 &&
+         stream == fmt::format("{}:{}", found.st_dev, found.st_ino);
+}
+
 }  // namespace
 
 tl::expected<Log, std::string> open_log(const Settings& settings) {
@@ -26,6 +36,7 @@ tl::expected<Log, std::string> open_log(const Settings& settings) {
     auto writer = std::make_unique<LogWriter>(LogWriter::Options{.fd = STDERR_FILENO,
                                                                  .format = settings.log_format,
                                                                  .is_coloured = wants_colour(),
+                                                                 .is_journal = stderr_is_journal(),
                                                                  .node = node_name_of(settings)});
     return std::make_shared<Logger>(std::move(writer), settings.log_level);
   } catch (const std::system_error& problem) {

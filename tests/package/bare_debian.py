@@ -89,6 +89,14 @@ class Scenarios:
                                                          if "denied" in line and "bob" in line])
         self.assertIn("per-client", denied[0])
 
+    def test_3_a_reload_of_broken_rules_fails_and_is_an_error_in_the_journal(self):
+        self.machine.shell("echo 'rules: 7' > /etc/starling/broken.yaml")
+        self.assertNotEqual(self.run_on("systemctl", "reload", "starling", check=False).returncode, 0)
+        wait_until("the error", lambda: "]: reload refused" in self.run_on("journalctl", "-p", "err", "-u", "starling").stdout)
+        self.run_on("rm", "/etc/starling/broken.yaml")
+        self.run_on("systemctl", "reload", "starling")
+        self.assertEqual(self.run_on("systemctl", "is-active", "starling").stdout, "active\n")
+
     def test_4_removed_it_leaves_its_settings_and_purged_it_leaves_nothing(self):
         self.run_on("apt-get", "remove", "--yes", "starling")
         self.assert_stopped_and_gone()

@@ -80,7 +80,7 @@ TEST_SUITE("log.log_writer") {
     for (int i = 0; i < count; ++i) writer.take(record_of("line " + std::to_string(i)));
     writer.close();
     reader.join();
-    CHECK(writer.dropped() == 0);
+    CHECK(writer.losses().dropped == 0);
     CHECK(lines_in(text) == count);
     std::size_t at = 0;
     for (int i = 0; i < count; ++i) {
@@ -97,11 +97,11 @@ TEST_SUITE("log.log_writer") {
       constexpr std::uint64_t count = 20'000;  // some 5 MB: far beyond what the pipe and the queue hold
       for (std::uint64_t i = 0; i < count; ++i) writer.take(record_of(filler));
       writer.take(record_of("the last"));
-      const std::uint64_t lost = writer.dropped();
+      const std::uint64_t lost = writer.losses().dropped;
       CHECK(lost > count / 2);
       const std::string text = pipe.read_until("the last");
       CHECK(sum_told(text, format == LogFormat::json ? "\"lines_lost\":" : "lines_lost=") == lost);
-      CHECK(writer.dropped() == lost);
+      CHECK(writer.losses().dropped == lost);
     }
   }
 
@@ -110,7 +110,7 @@ TEST_SUITE("log.log_writer") {
     LogWriter writer({.fd = pipe.writer(), .lines_max = 1'000'000, .bytes_max = 1'000'000});
     const std::string large(100'000, 'x');
     for (int i = 0; i < 100; ++i) writer.take(record_of(large));
-    CHECK(writer.dropped() >= 80);
+    CHECK(writer.losses().dropped >= 80);
     pipe.close_reader();
   }
 
@@ -119,9 +119,9 @@ TEST_SUITE("log.log_writer") {
     LogWriter writer({.fd = pipe.writer()});
     for (int i = 0; i < 3000; ++i) writer.take(record_of(std::string(100, 'x')));
     writer.close();  // returns, or the test hangs
-    const std::uint64_t before = writer.dropped();
+    const std::uint64_t before = writer.losses().dropped;
     writer.take(record_of("too late"));
-    CHECK(writer.dropped() == before + 1);
+    CHECK(writer.losses().dropped == before + 1);
     writer.close();
     pipe.leave_writer_open();
     pipe.close_reader();
@@ -133,7 +133,7 @@ TEST_SUITE("log.log_writer") {
     pipe.close_reader();
     for (int i = 0; i < 10; ++i) writer.take(record_of("a"));
     writer.close();
-    CHECK(writer.dropped() == 10);
+    CHECK(writer.losses().dropped == 10);
   }
 
   TEST_CASE("a non-blocking stderr is waited for") {
@@ -144,7 +144,7 @@ TEST_SUITE("log.log_writer") {
     writer.take(record_of("the last"));
     const std::string text = pipe.read_until("the last\n");
     CHECK(lines_in(text) == 3001);
-    CHECK(writer.dropped() == 0);
+    CHECK(writer.losses().dropped == 0);
   }
 }
 
