@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "admin/admin_json.hpp"
+#include "admin/nodes_json.hpp"
 #include "admin/rules_json.hpp"
 #include "admin/top_json.hpp"
 #include "base/shown_text.hpp"
@@ -36,7 +37,8 @@ std::size_t AdminApi::body_bytes_max(const http::RequestView& request) const {
 
 void AdminApi::on_request(const http::RequestView& request, http::Response& response) {
   if (check::CheckApi::serves(request.path)) {
-    if (!refuses_checks_) return check_.on_question_by_hand(request, response);
+    if (!refuses_checks_)
+      return check_.on_question_by_hand(request, response, access_.refusal(request).value_or(""));
     response.set_message(503, "this node is shutting down; ask another one");
     return;
   }
@@ -44,11 +46,12 @@ void AdminApi::on_request(const http::RequestView& request, http::Response& resp
   if (CountersApi::serves(request.path)) return counters_.on_request(request, response);
   const bool known = PageApi::serves(request.path) || request.path == "/livez" || request.path == "/readyz" ||
                      request.path == "/metrics" || request.path == "/v1/peers" ||
-                     request.path == "/v1/status" || request.path == "/v1/rules" || request.path == "/v1/top";
+                     request.path == "/v1/nodes" || request.path == "/v1/status" ||
+                     request.path == "/v1/rules" || request.path == "/v1/top";
   if (!known) {
     response.set_message(404,
                          "expected / (the status page), /livez, /readyz, /metrics, /v1/peers, /v1/status, "
-                         "/v1/rules, /v1/overrides, "
+                         "/v1/nodes, /v1/rules, /v1/overrides, "
                          "/v1/counters, /v1/corrections, /v1/top or /v1/check");
     return;
   }
@@ -65,6 +68,9 @@ void AdminApi::on_request(const http::RequestView& request, http::Response& resp
     answer_metrics(response);
   } else if (request.path == "/v1/peers") {
     answer_peers(response);
+  } else if (request.path == "/v1/nodes") {
+    service_.ask_peers();
+    set_document(response, nodes_document(service_.status()));
   } else if (request.path == "/v1/status") {
     answer_status(response);
   } else if (request.path == "/v1/rules") {

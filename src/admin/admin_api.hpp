@@ -7,7 +7,8 @@
 /// Frequent requests must not delay the gateways. The JSON text of the rules in `/v1/status` is built in the
 /// thread that reads the rules file (`short_rules.hpp`). The text of `/metrics` is cached for so long that
 /// building it takes at most a fifth of the loop's time, however many clients ask. `/v1/check` is answered
-/// here too, so that one `--server` serves all commands of the command line.
+/// here too, so that one `--server` serves all commands of the command line. It counts only for clients that
+/// may write.
 #pragma once
 
 #include <chrono>

@@ -22,11 +22,6 @@ Json or_null(const std::optional<T>& value) {
   return value ? Json(*value) : Json(nullptr);
 }
 
-/// The digest of a node's rules; 0 (null) for older nodes, which do not send one.
-Json digest_or_null(std::uint64_t digest) {
-  return digest == 0 ? Json(nullptr) : Json(fmt::format("{:016x}", digest));
-}
-
 std::string or_empty(const std::optional<Endpoint>& endpoint) {
   return endpoint ? endpoint->to_string() : "";
 }
@@ -59,6 +54,7 @@ Json datagrams_document(const NodeStatus& status) {
             {"send_dropped", both(&UdpSocket::Counters::send_dropped)},
             {"send_failed", both(&UdpSocket::Counters::send_failed)},
             {"receive_failed", both(&UdpSocket::Counters::receive_failed)},
+            {"receive_dropped", both(&UdpSocket::Counters::receive_dropped)},
             {"truncated", both(&UdpSocket::Counters::truncated)}}}};
 }
 
@@ -117,6 +113,15 @@ Json front_ends_document(const std::vector<FrontEndStatus>& front_ends) {
   return list;
 }
 
+Json request_document(const NodeStatus& status) {
+  const auto& request = status.last_request;
+  if (!request) return nullptr;
+  return {{"domain", request->domain.empty() ? status.rules->domain : request->domain},
+          {"keys", request->keys},
+          {"rules", request->rules},
+          {"ms_ago", request->ms_ago}};
+}
+
 Json neighborhood_document(const NodeStatus::Neighborhood& neighborhood) {
   Json addresses = Json::array();
   for (const Endpoint& endpoint : neighborhood.addresses) addresses.push_back(endpoint.to_string());
@@ -139,6 +144,10 @@ void set_document(http::Response& response, const Json& document) {
   response.set_json(text_of(document));
 }
 
+Json digest_or_null(std::uint64_t digest) {
+  return digest == 0 ? Json(nullptr) : Json(fmt::format("{:016x}", digest));
+}
+
 Json peers_document(const NodeStatus& status) {
   Json peers = Json::array();
   for (const PeerView& peer : status.peers)
@@ -148,6 +157,8 @@ Json peers_document(const NodeStatus& status) {
                      {"sync_endpoint", peer.sync.port == 0 ? "" : peer.sync.to_string()},
                      {"origin", hex(peer.origin)},
                      {"state", peer.state},
+                     {"replaced", peer.replaced},
+                     {"loss_percent", peer.loss_percent},
                      {"age_ms", peer.age_ms},
                      {"heard_ms_ago", peer.heard_ms_ago},
                      {"rtt_us", or_null(peer.rtt_us)},
@@ -229,8 +240,11 @@ Json status_document(const NodeStatus& status, const std::vector<FrontEndStatus>
                            {"uncounted", status.counts.uncounted},
                            {"truncated", status.counts.truncated},
                            {"failed", status.decisions_failed},
+                           {"per_s", status.figures.decisions_per_s},
+                           {"denied_per_s", status.figures.denied_per_s},
                            {"unmatched", unmatched_document(status.unmatched_totals)}};
   document["overrides"] = overrides_document(status.counts.overrides);
+  document["last_request"] = request_document(status);
   document["datagrams"] = datagrams_document(status);
   return document;
 }

@@ -28,6 +28,8 @@ struct OverrideChange {
 class AdminService {
  public:
   virtual NodeStatus status() const = 0;
+  /// Asks the peers how they are doing, if that is due. A later `status` has their answers.
+  virtual void ask_peers() {}
   /// The rules in force; never null.
   virtual std::shared_ptr<const RuleSet> rules() const = 0;
   /// The front ends (HTTP, gRPC, admin) with their listeners and counters.

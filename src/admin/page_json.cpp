@@ -8,6 +8,7 @@
 #include <starling/version.hpp>
 
 #include "admin/counters_api.hpp"
+#include "admin/nodes_json.hpp"
 #include "admin/top_json.hpp"
 
 namespace starling::admin {
@@ -31,7 +32,8 @@ Json datagrams_of(const NodeStatus& status) {
     if (const std::uint64_t count = status.counts.dropped[code]; count != 0)
       dropped[std::string(name(static_cast<ErrorCode>(code)))] = count;
   const auto lost = [](const UdpSocket::Counters& socket) {
-    return socket.send_dropped + socket.send_failed + socket.receive_failed + socket.truncated;
+    return socket.send_dropped + socket.send_failed + socket.receive_failed + socket.receive_dropped +
+           socket.truncated;
   };
   return {{"received", status.counts.datagrams_received},
           {"sent", packets},
@@ -44,6 +46,7 @@ Json datagrams_of(const NodeStatus& status) {
 Json peers_of(const NodeStatus& status) {
   constexpr std::array<std::string_view, 5> pressing{"dead", "suspect", "candidate", "alive", "left"};
   NodeStatus shown{.name = status.name, .peers = status.peers};
+  std::erase_if(shown.peers, [](const PeerView& peer) { return peer.replaced; });
   shown.counts.rules_digest = status.counts.rules_digest;
   std::stable_sort(shown.peers.begin(), shown.peers.end(), [&](const PeerView& a, const PeerView& b) {
     return std::find(pressing.begin(), pressing.end(), a.state) <
@@ -117,7 +120,10 @@ Json page_document(const PageView& view, std::string_view page) {
   document["datagrams"] = datagrams_of(status);
   document["front_ends"] = front_ends_of(view.front_ends);
   document["peers"] = peers_of(status);
-  if (status.peers.size() > page_peers_max) document["more_peers"] = status.peers.size() - page_peers_max;
+  const auto peers_count = static_cast<std::size_t>(std::count_if(
+      status.peers.begin(), status.peers.end(), [](const PeerView& peer) { return !peer.replaced; }));
+  if (peers_count > page_peers_max) document["more_peers"] = peers_count - page_peers_max;
+  document["nodes"] = std::move(nodes_document(status)["nodes"]);
   document["top"] = top_document(status, view.query, cut_shares(view.top));
   document["hottest"] = hottest_of(view.hottest);
   Json corrections = corrections_document(view.corrections, *status.rules);

@@ -116,7 +116,9 @@ Json top_document(const NodeStatus& status, const TopQuery& query, const TopView
           {"rows", std::move(rows)},
           {"unnamed", view.unnamed},
           {"asking", view.asking},
-          {"scanned", view.scanned}};
+          {"scanned", view.scanned},
+          {"decisions_per_s", status.figures.decisions_per_s},
+          {"denied_per_s", status.figures.denied_per_s}};
 }
 
 }  // namespace starling::admin

@@ -34,6 +34,8 @@ namespace {
 
 constexpr std::uint64_t drain_poll_ms = 20;
 constexpr std::size_t gateway_front_ends = 2;  // HTTP, gRPC
+constexpr std::size_t connections_plenty = 4000;
+constexpr Duration threads_patience = std::chrono::seconds(2);
 
 /// Raises the limit of open files and derives the maximum numbers of connections. Logs a warning if the limit
 /// is too low, so call this after the log is open.
@@ -43,7 +45,8 @@ ConnectionBounds descriptors_to_connections(const Log& log) {
   const ConnectionBounds wanted =
       connection_bounds(std::numeric_limits<std::uint64_t>::max(), gateway_front_ends);
   if (bounds != wanted)
-    log->warn(
+    log->log(
+        bounds.gateways < connections_plenty ? LogLevel::warn : LogLevel::debug,
         {{"descriptors", descriptors}, {"connections", bounds.gateways}},
         "this process may open {} files, so gateways can have {} connections by HTTP and as many by gRPC "
         "instead of {}; for more, raise the hard limit (ulimit -Hn, LimitNOFILE=)",
@@ -188,6 +191,15 @@ int fail_with(int code, std::string_view message) {
   return code;
 }
 
+/// A thread that waits for a stuck disk cannot be cancelled, and libuv would wait for it at the exit.
+int end_process(Loop& loop, Logger& log, int code) {
+  const bool is_finished = loop.finish(threads_patience);
+  if (!is_finished) log.warn("a file is still being read or written; exiting without waiting for the disk");
+  log.close();
+  if (!is_finished) std::_Exit(code);
+  return code;
+}
+
 }  // namespace
 
 int run_node(const std::map<std::string, std::string>& flags) {
@@ -244,8 +256,8 @@ int run_node(const std::map<std::string, std::string>& flags) {
         "no rule can use the client's address",
         set.trusted_hops);
   int code = 0;
+  Loop loop;
   {
-    Loop loop;
     EngineDriver::Options options{.settings = loaded->settings,
                                   .setting_views = loaded->views,
                                   .rules = std::move(file.rules),
@@ -267,8 +279,7 @@ int run_node(const std::map<std::string, std::string>& flags) {
       code = fail_with(1, started.error());
     }
   }
-  log->close();
-  return code;
+  return end_process(loop, *log, code);
 }
 
 }  // namespace starling

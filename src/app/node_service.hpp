@@ -36,10 +36,14 @@ class NodeService final : public CheckService, public admin::AdminService {
   NodeService& operator=(const NodeService&) = delete;
 
   Decision decide(const Request& request) override { return node_.decide(request); }
+  Decision decide_by_hand(Request request, bool counts) override {
+    return counts ? node_.decide_by_hand(request) : node_.peek(request);
+  }
   bool ready() const override { return node_.state() == EngineState::ready; }
   WallTime decided_at() const override { return node_.decided_at(); }
   void on_failure(std::string_view what) override { node_.report(Incident::decisions_failed, 1, what); }
   std::string_view node_name() const override { return node_.name(); }
+  void ask_peers() override { node_.ask_peers(); }
   NodeStatus status() const override { return node_.status(); }
   std::shared_ptr<const RuleSet> rules() const override { return node_.rules(); }
   std::vector<FrontEndStatus> front_ends() const override { return views_.front_ends(); }

@@ -29,7 +29,7 @@ bool CheckApi::serves(std::string_view path) {
 
 void CheckApi::on_request(const http::RequestView& request, http::Response& response) {
   try {
-    check(request, false, response);
+    check(request, {}, response);
   } catch (...) {
     answers_.add(500);  // the server responds with 500 to an exception
     throw;
@@ -37,8 +37,13 @@ void CheckApi::on_request(const http::RequestView& request, http::Response& resp
   answers_.add(response.status());
 }
 
-void CheckApi::on_question_by_hand(const http::RequestView& request, http::Response& response) {
-  check(request, true, response);
+void CheckApi::on_question_by_hand(const http::RequestView& request, http::Response& response,
+                                   std::string_view not_counted) {
+  check(request, {.is_operator = true, .not_counted = not_counted}, response);
+  if (not_counted.empty()) return;
+  response.add_header("Starling-Counted", "false");
+  if (response.body().empty())
+    response.set_message(200, fmt::format("allowed, but not counted: {}", not_counted));
 }
 
 void CheckApi::on_report(const http::RequestView& request, http::Response& response) {
@@ -51,7 +56,7 @@ void CheckApi::on_report(const http::RequestView& request, http::Response& respo
   answers_.add(response.status());
 }
 
-void CheckApi::check(const http::RequestView& request, bool by_hand, http::Response& response) {
+void CheckApi::check(const http::RequestView& request, const Asker& asker, http::Response& response) {
   if (!serves(request.path)) {
     response.set_message(404, fmt::format("nothing at '{}'; send checks to {}",
                                           request.path.substr(0, shown_bytes_max), check_path));
@@ -70,7 +75,7 @@ void CheckApi::check(const http::RequestView& request, bool by_hand, http::Respo
                                      report_path));
     return;
   }
-  if (by_hand || gather(request, below, *query, response)) answer(request, *query, response);
+  if (asker.is_operator || gather(request, below, *query, response)) answer(request, *query, asker, response);
 }
 
 void CheckApi::report(const http::RequestView& request, http::Response& response) {
@@ -91,7 +96,7 @@ void CheckApi::report(const http::RequestView& request, http::Response& response
   }
   if (!gather(request, {}, *query, response)) return;
   bool failed = false;
-  const Decision decision = decide(*query, true, failed);
+  const Decision decision = decide(*query, {}, true, failed);
   if (failed) {
     response.set_message(500, "the report could not be counted; the node's log says why");
     return;
@@ -100,7 +105,7 @@ void CheckApi::report(const http::RequestView& request, http::Response& response
   taken.allowed = true;
   names_.assign(decision.limits);
   headers_.add(taken, RankedLimits(taken), names_, service_.decided_at(), response);
-  if (query->explain) explain(*query, decision, false, response);
+  if (query->explain) explain(*query, {}, decision, false, response);
 }
 
 void CheckApi::end_call(std::span<const Entry> parameters, http::Response& response) {
@@ -139,13 +144,15 @@ bool CheckApi::gather(const http::RequestView& request, std::string_view below, 
   return true;
 }
 
-Decision CheckApi::decide(const http::CheckQuery& query, bool is_report, bool& failed) {
+Decision CheckApi::decide(const http::CheckQuery& query, const Asker& asker, bool is_report, bool& failed) {
   const Descriptor descriptor{.entries = query.entries,
                               .hits = is_report ? std::optional(query.hits) : std::nullopt,
                               .is_refund = query.is_refund || (is_report && query.hits == 0)};
   try {
-    return service_.decide(
-        {.domain = query.domain, .descriptors = std::span(&descriptor, 1), .hits = query.hits});
+    const Request request{
+        .domain = query.domain, .descriptors = std::span(&descriptor, 1), .hits = query.hits};
+    return asker.is_operator ? service_.decide_by_hand(request, asker.not_counted.empty())
+                             : service_.decide(request);
   } catch (const std::exception& error) {
     service_.on_failure(error.what());
   } catch (...) {
@@ -156,20 +163,21 @@ Decision CheckApi::decide(const http::CheckQuery& query, bool is_report, bool& f
   return {.allowed = true, .limits = {}, .learned = true};
 }
 
-void CheckApi::explain(const http::CheckQuery& query, const Decision& decision, bool failed,
-                       http::Response& response) {
+void CheckApi::explain(const http::CheckQuery& query, const Asker& asker, const Decision& decision,
+                       bool failed, http::Response& response) {
   response.add_header("Content-Type", "application/json");
   append_explanation(response.body(), decision,
                      {.domain = query.domain,
                       .entries = query.entries,
                       .node_name = service_.node_name(),
-                      .failed = failed});
+                      .failed = failed,
+                      .not_counted = asker.not_counted});
 }
 
-void CheckApi::answer(const http::RequestView& request, const http::CheckQuery& query,
+void CheckApi::answer(const http::RequestView& request, const http::CheckQuery& query, const Asker& asker,
                       http::Response& response) {
   bool failed = false;
-  const Decision decision = decide(query, false, failed);
+  const Decision decision = decide(query, asker, false, failed);
   const RankedLimits ranked(decision);
   DenialBody denial{.as_spinnaker = headers_.families().has(HeaderFamily::spinnaker),
                     .as_openai = headers_.families().has(HeaderFamily::openai)};
@@ -187,7 +195,7 @@ void CheckApi::answer(const http::RequestView& request, const http::CheckQuery& 
   }
   if (!decision.lease.empty()) response.add(lease_header, decision.lease);
   if (query.explain) {
-    explain(query, decision, failed, response);
+    explain(query, asker, decision, failed, response);
   } else if (!decision.allowed) {
     write_denial(denial, decision, ranked, names_, response);
   }

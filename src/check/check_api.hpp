@@ -59,8 +59,10 @@ class CheckApi final : public http::Handler {
   void on_report(const http::RequestView& request, http::Response& response);
 
   /// The same check for an operator, on the admin port. Only the query is used: the operator's own address
-  /// and headers must not become attributes and be counted.
-  void on_question_by_hand(const http::RequestView& request, http::Response& response);
+  /// and headers must not become attributes and be counted. With `not_counted`, a reason, it only looks and
+  /// says so.
+  void on_question_by_hand(const http::RequestView& request, http::Response& response,
+                           std::string_view not_counted = {});
 
   /// Requests that passed because deciding failed, since the start.
   std::uint64_t failures() const { return failures_; }
@@ -73,7 +75,12 @@ class CheckApi final : public http::Handler {
   const StatusCounts& answers() const { return answers_; }
 
  private:
-  void check(const http::RequestView& request, bool by_hand, http::Response& response);
+  struct Asker {
+    bool is_operator = false;
+    std::string_view not_counted;  ///< why it may only look; empty: it may count
+  };
+
+  void check(const http::RequestView& request, const Asker& asker, http::Response& response);
   void report(const http::RequestView& request, http::Response& response);
   /// A report that names a lease instead of a caller.
   void end_call(std::span<const Entry> parameters, http::Response& response);
@@ -82,10 +89,11 @@ class CheckApi final : public http::Handler {
   bool gather(const http::RequestView& request, std::string_view below, http::CheckQuery& query,
               http::Response& response);
   /// If deciding throws, allows the request and sets `failed`.
-  Decision decide(const http::CheckQuery& query, bool is_report, bool& failed);
-  void explain(const http::CheckQuery& query, const Decision& decision, bool failed,
+  Decision decide(const http::CheckQuery& query, const Asker& asker, bool is_report, bool& failed);
+  void explain(const http::CheckQuery& query, const Asker& asker, const Decision& decision, bool failed,
                http::Response& response);
-  void answer(const http::RequestView& request, const http::CheckQuery& query, http::Response& response);
+  void answer(const http::RequestView& request, const http::CheckQuery& query, const Asker& asker,
+              http::Response& response);
 
   CheckService& service_;
   RateLimitHeaders headers_;

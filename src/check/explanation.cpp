@@ -32,6 +32,10 @@ void append_explanation(std::string& out, const Decision& decision, const Explai
   }
   out += R"(},"node":)";
   append_json_string(out, about.node_name);
+  if (!about.not_counted.empty()) {
+    out += R"(,"not_counted":)";
+    append_json_string(out, about.not_counted);
+  }
   out += R"(,"limits":[)";
   bool first = true;
   for (const LimitStatus& limit : decision.limits) {

@@ -13,7 +13,8 @@ struct Explained {
   std::string_view domain;         ///< as in the query; empty: the domain of the rules file
   std::span<const Entry> entries;  ///< all entries of the check, from the query and from `--attributes`
   std::string_view node_name;
-  bool failed = false;  ///< deciding failed, so the request passed
+  bool failed = false;                ///< deciding failed, so the request passed
+  std::string_view not_counted = {};  ///< why the client may only look; empty: it may count
 };
 
 void append_explanation(std::string& out, const Decision& decision, const Explained& about);

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
+#include <poll.h>
 
 #include <algorithm>
 #include <array>
@@ -35,7 +36,12 @@ Json parse_answer(const std::string& text) {
 }
 
 tl::expected<Json, std::string> exchange(const Asking& asking, const std::string& target,
-                                         const http::ClientOptions& options) {
+                                         http::ClientOptions options) {
+  if (!asking.token_file.empty()) {
+    const auto token = admin::read_token_file(asking.token_file);
+    if (!token) return tl::unexpected(fmt::format("--token-file: {}", token.error()));
+    options.headers.emplace_back("Authorization", "Bearer " + *token);
+  }
   auto url = parse_server(asking.server);
   if (!url) return tl::unexpected(fmt::format("--server: {}", url.error()));
   url->target = target;
@@ -168,17 +174,25 @@ tl::expected<Json, std::string> ask(const Asking& asking, const std::string& tar
   return exchange(asking, target, {});
 }
 
+tl::expected<Json, std::string> ask_patiently(const Asking& asking, const std::string& target,
+                                              bool (*will_know_more)(const Json&), int patience_ms) {
+  auto document = ask(asking, target);
+  // The first pause is for a round trip between nodes.
+  for (int pause_ms = 20; patience_ms > 0 && document && will_know_more(*document);
+       pause_ms = std::min(2 * pause_ms, 180)) {
+    poll(nullptr, 0, pause_ms);
+    patience_ms -= pause_ms;
+    document = ask(asking, target);
+  }
+  return document;
+}
+
 tl::expected<Json, std::string> tell(const Asking& asking, std::string_view method, const std::string& target,
                                      const Json& body) {
   http::ClientOptions options{.method = std::string(method),
                               .headers = {{"Content-Type", "application/json"}},
                               .body = body.dump(-1, ' ', false, Json::error_handler_t::replace)};
-  if (!asking.token_file.empty()) {
-    const auto token = admin::read_token_file(asking.token_file);
-    if (!token) return tl::unexpected(fmt::format("--token-file: {}", token.error()));
-    options.headers.emplace_back("Authorization", "Bearer " + *token);
-  }
-  return exchange(asking, target, options);
+  return exchange(asking, target, std::move(options));
 }
 
 Paint Asking::paint() const {

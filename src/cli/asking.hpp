@@ -22,7 +22,7 @@ inline constexpr int exit_denied = 3;
 struct Asking {
   std::string title;  ///< the command: "override list"
   std::string server = "http://127.0.0.1:9090";
-  std::string token_file;  ///< sent with requests that change something; empty: no token
+  std::string token_file;  ///< empty: no token
   Format format = Format::table;
   bool watch = false;
   double interval_s = 1.0;
@@ -50,6 +50,9 @@ CLI::Validator expecting_entry();
 /// GETs `target`, a path of the admin API. Returns the JSON object of an answer with status 200 or 429
 /// (denied). Everything else is an error of one line.
 tl::expected<Json, std::string> ask(const Asking& asking, const std::string& target);
+/// The same, again and again while the node `will_know_more` soon, but with at most `patience_ms` of pauses.
+tl::expected<Json, std::string> ask_patiently(const Asking& asking, const std::string& target,
+                                              bool (*will_know_more)(const Json&), int patience_ms = 300);
 /// Changes something on the node: `method` is PUT or DELETE. Returns the same as `ask`.
 tl::expected<Json, std::string> tell(const Asking& asking, std::string_view method, const std::string& target,
                                      const Json& body);

@@ -42,6 +42,8 @@ tl::expected<Json, std::string> get(const Check& check) {
   if (document && !member_of(*document, "allowed").is_boolean())
     return tl::unexpected(
         fmt::format("{} answered without a verdict; is it the admin port of a node?", check.asking.server));
+  if (document && check.hits > 0 && document->contains("not_counted"))
+    warn("the request was not counted: " + text_of(*document, "not_counted"));
   if (!document || !check.asking.wide()) return document;
   auto counters = ask(check.asking, about(check, "/v1/counters"));
   if (!counters) return counters;
@@ -58,7 +60,7 @@ void add_check(CLI::App& app, int& exit_code) {
                                          "Check whether a node allows a request, and count it; exit 3 if "
                                          "denied; -o wide adds the hits per node");
   const auto check = std::make_shared<Check>();  // the callback outlives this function
-  add_asking(*command, check->asking, AsksFor::once);
+  add_change_options(*command, check->asking);
   command
       ->add_option("--hits", check->hits,
                    "Hits to count for the request; 0 checks without counting [default: 1]")

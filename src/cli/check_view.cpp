@@ -87,6 +87,7 @@ std::string decision_line(const Json& document, const Paint& paint) {
     line += ", which failed to decide";
   else if (flag_of(document, "learned"))
     line += ", only because the limit that would deny it is in learning mode";
+  if (document.contains("not_counted")) line += "; only looked, nothing was counted";
   if (flag_of(document, "truncated")) line += "; more limits apply than a node checks for one request";
   return line + "\n";
 }

@@ -25,7 +25,7 @@ struct Group {
 const std::vector<Group>& groups() {
   static const std::vector<Group> all{
       {"Run a node", {"node"}},
-      {"Inspect a node", {"peers", "status", "top", "counters", "rules"}},
+      {"Inspect a node", {"peers", "status", "nodes", "doctor", "top", "counters", "rules"}},
       {"Test a request", {"check"}},
       {"Change all nodes at runtime", {"override", "learning", "enforce", "ignore"}},
       {"Without a node", {"config", "keygen", "simulate", "completion", "version", "help"}},
@@ -47,12 +47,13 @@ void arrange(CLI::App& app) {
       "Examples:\n"
       "  starling node --bind 127.0.0.1       run one node; --neighborhood-host adds peers\n"
       "  starling status --server 10.0.0.7    state of a node, and what to do next\n"
+      "  starling doctor                      check DNS, ports, keys, clocks, rules and the gateway\n"
       "  starling check principal=alice       is this request allowed? Counts one hit\n"
       "  starling top --watch                 callers with the most hits, until Ctrl-C\n\n"
       "More help: `starling help COMMAND`, and the manual pages starling(1), starling-node(1), "
       "starling-rules(5).\n"
       "The environment variable STARLING_SERVER sets the node to ask, like --server.\n"
-      "Exit codes: 0 done, 1 failed, 2 wrong usage, 3 denied or not ready.");
+      "Exit codes: 0 done, 1 failed, 2 wrong usage, 3 denied, not ready or something to do.");
 }
 
 std::vector<std::string> names_below(const CLI::App& app) {
@@ -107,6 +108,27 @@ std::string wrong_command(CLI::App& app, const std::vector<std::string>& words) 
   }
 }
 
+/// Options belong to commands. But people write `starling --server X peers`, as with kubectl, and make an
+/// alias of its beginning.
+void move_options_behind_command(CLI::App& app, std::vector<std::string>& words) {
+  constexpr std::array<std::string_view, 5> with_value{"--server", "--token-file", "-o", "--output",
+                                                       "--color"};
+  auto command = words.begin();
+  while (command != words.end()) {
+    const std::size_t equals = command->find('=');
+    const bool has_value =
+        std::find(with_value.begin(), with_value.end(), command->substr(0, equals)) != with_value.end();
+    if (!has_value && *command != "--no-color") break;
+    ++command;
+    if (has_value && equals == std::string::npos && command != words.end()) ++command;
+  }
+  auto rest = command;
+  for (CLI::App* at = &app;
+       at != nullptr && rest != words.end() && !rest->starts_with('-') && !names_below(*at).empty(); ++rest)
+    at = find_below(*at, *rest);
+  std::rotate(words.begin(), command, rest);
+}
+
 /// A suggestion for the first unknown option that resembles a known one. Empty: none does.
 std::string meant_option(const CLI::App& app) {
   const CommandSpec command = command_tree(command_of(app));
@@ -126,6 +148,7 @@ std::string meant_option(const CLI::App& app) {
 
 std::optional<int> parse_command_line(CLI::App& app, std::vector<std::string> words) {
   arrange(app);
+  move_options_behind_command(app, words);
   // `starling help --help` shows the help of `help` itself.
   const bool about_help = words.size() == 2 && words.back().starts_with('-');
   if (!words.empty() && words.front() == "help" && !about_help) {

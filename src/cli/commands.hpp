@@ -1,4 +1,4 @@
-/// The subcommands `peers` and `status`, which show the state of a node.
+/// The subcommands `peers`, `status`, `nodes` and `doctor`, which show the state of a node and its cluster.
 #pragma once
 
 #include <CLI/CLI.hpp>

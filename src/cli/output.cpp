@@ -153,6 +153,13 @@ std::string amount_of(const Json& object, std::string_view key, bool with_unit) 
          (with_unit ? fmt::format(" {}", name(*unit)) : "");
 }
 
+std::string list_of(const Json& object, std::string_view key) {
+  std::string out;
+  for (const Json& item : member_of(object, key))
+    out += (out.empty() ? "" : ", ") + (item.is_string() ? printable(item.get<std::string>()) : "?");
+  return out;
+}
+
 std::int64_t number_of(const Json& object, std::string_view key, std::int64_t otherwise) {
   const auto found = object.is_object() ? object.find(std::string(key)) : object.end();
   if (found == object.end() || !found->is_number()) return otherwise;

@@ -42,6 +42,8 @@ const Json& member_of(const Json& object, std::string_view key);
 /// A member of a JSON object as printable text, or `otherwise` if it is missing, null or empty. Values that
 /// are not strings are written as JSON.
 std::string text_of(const Json& object, std::string_view key, std::string otherwise = "-");
+/// A member that is a list of texts, printable and with commas between them.
+std::string list_of(const Json& object, std::string_view key);
 /// A member as a number, or `otherwise` if it is not a number or does not fit.
 std::int64_t number_of(const Json& object, std::string_view key, std::int64_t otherwise = 0);
 /// Hits of a limit in the `unit` of the object. Nodes of earlier versions tell none: they count requests.

@@ -1,7 +1,6 @@
 #include "cli/top.hpp"
 
 #include <fmt/format.h>
-#include <poll.h>
 
 #include <array>
 #include <memory>
@@ -16,9 +15,6 @@ namespace {
 
 constexpr std::array<std::string_view, 3> orders{"hits", "denied", "usage"};
 constexpr std::uint32_t rows_max = 1000;  // the most that a node sends
-/// Pauses between queries, 300 ms in total. Missing names arrive after a round trip; a large table takes
-/// longer.
-constexpr int pauses_ms[] = {15, 35, 80, 170};
 
 struct TopFlags {
   Asking asking;
@@ -37,17 +33,6 @@ std::string target_of(const TopFlags& flags) {
 
 bool will_know_more(const Json& document) {
   return !flag_of(document, "complete") || number_of(document, "asking") > 0;
-}
-
-tl::expected<Json, std::string> look(const TopFlags& flags) {
-  const std::string target = target_of(flags);
-  auto document = ask(flags.asking, target);
-  for (const int pause_ms : pauses_ms) {
-    if (!document || !will_know_more(*document)) break;
-    poll(nullptr, 0, pause_ms);
-    document = ask(flags.asking, target);
-  }
-  return document;
 }
 
 }  // namespace
@@ -76,7 +61,7 @@ void add_top(CLI::App& app, int& exit_code) {
       }));
   command->callback([flags, &exit_code] {
     exit_code = run(
-        flags->asking, [flags] { return look(*flags); },
+        flags->asking, [flags] { return ask_patiently(flags->asking, target_of(*flags), will_know_more); },
         [flags](const Json& d) { return render_top(d, flags->asking.wide(), flags->asking.paint()); },
         [](const Json&) { return 0; });
   });

@@ -84,8 +84,12 @@ std::string render_top(const Json& document, bool wide, const Paint& paint) {
     return column == usage_column ? hue_of_usage(cell) : Hue::plain;
   };
   std::string out = render_table(header, rows, paint, hue_of);
-  out += fmt::format("top {} of {} by {} in the current windows, as seen by {}\n", rows.size(),
+  out += fmt::format("top {} of {} by {} in the current windows, as seen by {}", rows.size(),
                      text_of(document, "scanned"), by, node);
+  if (document.contains("decisions_per_s"))
+    out += fmt::format("; it decides {}/s now, {}/s denied", text_of(document, "decisions_per_s"),
+                       text_of(document, "denied_per_s"));
+  out += '\n';
   const std::int64_t unnamed = number_of(document, "unnamed");
   if (!flag_of(document, "complete"))
     out += "the node has not read its whole table yet: run this again, or use --watch\n";

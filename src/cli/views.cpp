@@ -44,12 +44,6 @@ std::string keys_line(const Json& keys, const Paint& paint) {
 
 constexpr std::size_t state_column = 2;
 
-Hue hue_of_state(std::string_view state) {
-  if (state == "alive") return Hue::good;
-  if (state == "suspect") return Hue::warning;
-  return state == "dead" ? Hue::bad : Hue::faint;
-}
-
 std::string counted(const std::map<std::string, int>& states) {
   std::string out;
   for (const std::string_view state : {"alive", "suspect", "dead", "left", "candidate"}) {
@@ -148,6 +142,9 @@ std::string decisions_line(const Json& decisions, const Paint& paint) {
   if (unmatched_count > 0) out += fmt::format(", {} matched no rule", unmatched_count);
   if (const std::int64_t undecided = number_of(decisions, "failed"); undecided > 0)
     out += ", " + paint(Hue::bad, fmt::format("{} allowed because of an error", undecided));
+  if (decisions.contains("per_s"))
+    out += fmt::format("; now {}/s, {}/s denied", text_of(decisions, "per_s"),
+                       text_of(decisions, "denied_per_s"));
   return out;
 }
 
@@ -193,6 +190,12 @@ std::string advice_lines(const Json& document) {
 
 }  // namespace
 
+Hue hue_of_state(std::string_view state) {
+  if (state == "alive") return Hue::good;
+  if (state == "suspect") return Hue::warning;
+  return state == "dead" ? Hue::bad : Hue::faint;
+}
+
 std::string render_peers(const Json& document, bool wide, const Paint& paint) {
   std::vector<std::string> header{"NAME", "ADDRESS", "STATE", "AGE", "RTT", "LAG", "VERSION"};
   if (wide)
@@ -203,6 +206,7 @@ std::string render_peers(const Json& document, bool wide, const Paint& paint) {
   std::string others;  // names of the peers with different rules
   std::int64_t slowest_ms = 0;
   for (const Json& peer : member_of(document, "peers")) {
+    if (flag_of(peer, "replaced")) continue;
     const std::string state = text_of(peer, "state");
     const bool candidate = state == "candidate";
     ++states[state];
@@ -273,9 +277,9 @@ std::string render_status(const Json& document, bool wide, const Paint& paint) {
   line("counters", fmt::format("{} of {}", text_of(counters, "used"), text_of(counters, "max")));
   if (const Json& saved = member_of(document, "saved"); saved.is_object()) {
     const std::int64_t ago_ms = number_of(saved, "last_ms_ago", -1);
-    line("saved counts", fmt::format("{} in {}",
-                                     ago_ms < 0 ? "not written yet" : "as of " + render_age(ago_ms) + " ago",
-                                     text_of(saved, "directory")));
+    line("saved counts",
+         fmt::format("{} in {}", ago_ms < 0 ? "not written yet" : "as of " + render_age(ago_ms) + " ago",
+                     text_of(saved, "directory")));
   }
   line("decisions", decisions_line(member_of(document, "decisions"), paint));
   for (const Json& front_end : member_of(document, "front_ends"))

@@ -8,6 +8,9 @@
 
 namespace starling::cli {
 
+/// The colour of "alive", "dead" and the other states of a peer.
+Hue hue_of_state(std::string_view state);
+
 /// A table with NAME ADDRESS STATE AGE RTT LAG VERSION, and a summary line. `wide` adds columns for
 /// debugging.
 std::string render_peers(const Json& document, bool wide, const Paint& paint = {});

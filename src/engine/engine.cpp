@@ -68,6 +68,7 @@ Engine::Engine(EngineOptions options, RuleSet rules, Instant now)
       top_(TopBoard::Options{.self = options_.origin,
                              .names_max = std::min<std::size_t>(names_max_default, options_.counters_max)},
            counters_, limiter_, membership_, gossip_),
+      vitals_(options_.origin, membership_, gossip_.egress(), gossip_.encoder()),
       decoder_(hash_.cluster_tag(), &unsealer_),
       plain_encoder_(hash_.cluster_tag()),
       plain_decoder_(hash_.cluster_tag()) {
@@ -143,6 +144,11 @@ Result<void> Engine::dispatch(const Endpoint& from, wire::Kind kind, std::size_t
       const auto query = decoder_.names_query();
       if (!query) return tl::unexpected(query.error());
       return top_.exchange().on_query(**query, from, gossip_.egress(), gossip_.encoder(), now, effects);
+    }
+    case wire::Kind::vitals: {
+      const auto vitals = decoder_.vitals();
+      if (!vitals) return tl::unexpected(vitals.error());
+      return vitals_.on_vitals(**vitals, from.address, now, effects);
     }
     case wire::Kind::names: {
       const auto names = decoder_.names();
@@ -252,7 +258,7 @@ inline void Engine::publish(std::span<const Charge> charges, Instant now) {
         {.own = store_.own(charge.counter), .limit = charge.limit, .wait_max = charge.wait_max}, now);
 }
 
-CountedDecision Engine::decide(const Request& request, Instant now, WallTime wall) {
+CountedDecision Engine::decide(const Request& request, Instant now, WallTime wall, BeginsCall begins) {
   if (overrides_are_stale(now, wall)) apply_overrides(now, wall);
   const Limiter::Found found = limiter_.find(request, wall, counters_);
   for (std::size_t i = 0; i < found.rows.size(); ++i) {
@@ -261,7 +267,7 @@ CountedDecision Engine::decide(const Request& request, Instant now, WallTime wal
     else
       gossip_.prefetch(found.rows[i]);
   }
-  const CountedDecision decision = limiter_.decide_found(cluster_state(now, wall), counters_);
+  const CountedDecision decision = limiter_.decide_found(cluster_state(now, wall), counters_, begins);
   publish(decision.charges, now);
   if (limiter_.leases().is_busy()) [[unlikely]]
     publish_calls(now);
@@ -412,6 +418,7 @@ EngineCounts Engine::counts() const {
   counts.peer_delay = membership_.peer_delay();
   counts.overrides = overrides_.counts(wall_);
   counts.rules_digest = membership_.rules_digest();
+  counts.window_s_smallest = membership_.window_s_smallest();
   counts.calls = limiter_.leases().totals();
   counts.calls_open = limiter_.leases().open().size();
   counts.keys.opened = unsealer_.counts().opened;
@@ -441,9 +448,18 @@ Hits Engine::look(const CounterId& id, std::vector<CounterView::Share>& shares) 
   return counters_.value(id);
 }
 
+Address Engine::listed_as() const {
+  for (const auto& [endpoint, candidate] : membership_.addresses().all())
+    if (candidate.is_self) return endpoint.address;
+  return {};
+}
+
 std::vector<PeerView> Engine::peers(Instant now) const {
   const auto ms_since = [&](Instant then) {
     return std::chrono::duration_cast<milliseconds>(now - then).count();
+  };
+  const auto is_heard = [&](const Candidate& at) {
+    return at.heard_sent_ns != 0 && now - at.heard_at < seconds(10);
   };
   std::vector<PeerView> views;
   for (const auto& [origin, peer] : membership_.peers()) {
@@ -463,7 +479,19 @@ std::vector<PeerView> Engine::peers(Instant now) const {
                   .software = peer.software,
                   .key = peer.key,
                   .rules_digest = peer.rules_digest,
-                  .counts_as = gossip_.counts_as(origin)};
+                  .counts_as = gossip_.counts_as(origin),
+                  .node_state = static_cast<EngineState>(peer.node_state),
+                  .loss_percent = peer.loss.percent()};
+    if (const Candidate* at = membership_.addresses().find(peer.heartbeat)) {
+      view.replaced = !peer.live() && at->origin != OriginId{} && at->origin != origin;
+      view.heard = at->origin == origin && is_heard(*at) && !peer.hears_us &&
+                   at->heard_at - peer.last_answer > seconds(1);
+    }
+    if (const VitalsExchange::Known* known = peer.live() ? vitals_.find(origin) : nullptr) {
+      view.figures = known->figures;
+      view.figures_ms_ago = ms_since(known->received_at);
+      view.unanswered_count = known->unanswered_count;
+    }
     if (peer.rtt) view.rtt_us = std::chrono::duration_cast<std::chrono::microseconds>(*peer.rtt).count();
     views.push_back(std::move(view));
   }
@@ -473,7 +501,8 @@ std::vector<PeerView> Engine::peers(Instant now) const {
     view.heartbeat = endpoint;
     view.sync.address = endpoint.address;
     view.state = "candidate";
-    view.heard = candidate.heard_sent_ns != 0;
+    view.expected = candidate.in_dns || (candidate.suggested && now - candidate.last_vouched < seconds(10));
+    view.heard = is_heard(candidate);
     view.heard_ms_ago = ms_since(candidate.heard_sent_ns == 0 ? candidate.last_vouched : candidate.heard_at);
     views.push_back(std::move(view));
   }

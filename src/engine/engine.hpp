@@ -14,6 +14,7 @@
 /// - `Membership` knows which nodes are live.
 /// - `OverrideTable` and `OverrideSync` keep and exchange runtime overrides (`engine_overrides.cpp`).
 /// - `TopBoard` finds the callers with the most hits.
+/// - `VitalsExchange` asks peers how they are doing.
 #pragma once
 
 #include <starling/request.hpp>
@@ -36,6 +37,7 @@
 #include "engine/top_board.hpp"
 #include "engine/top_view.hpp"
 #include "engine/view.hpp"
+#include "engine/vitals_exchange.hpp"
 #include "gossip/gossip.hpp"
 #include "limiter/limiter.hpp"
 #include "membership/membership.hpp"
@@ -82,7 +84,8 @@ class Engine {
 
   /// Decides whether a request may pass, and counts it if it does. Views in the result are valid until the
   /// next call. Cost: as `Limiter::decide`.
-  CountedDecision decide(const Request& request, Instant now, WallTime wall);
+  CountedDecision decide(const Request& request, Instant now, WallTime wall,
+                         BeginsCall begins = BeginsCall::yes);
 
   /// Returns what `decide` would return now, and counts nothing.
   CountedDecision peek(const Request& request, Instant now, WallTime wall) {
@@ -167,6 +170,8 @@ class Engine {
 
   EngineState state() const { return state_; }
   OriginId origin() const { return options_.origin; }
+  /// An address of the neighborhood that leads to this node; unspecified if none is known.
+  Address listed_as() const;
   std::vector<PeerView> peers(Instant now) const;
   /// The origin that this node continues in long windows (`succession.hpp`); its own if it continues none.
   OriginId counts_as() const { return gossip_.counts_as(); }
@@ -183,6 +188,12 @@ class Engine {
     return top_.top(query, now, wall, effects);
   }
   EngineSizes sizes() const;
+  VitalsExchange& vitals() { return vitals_; }
+  /// True if there are limits, and all rules with limits are in learning mode.
+  bool only_learns(Instant now, WallTime wall) {
+    if (overrides_are_stale(now, wall)) apply_overrides(now, wall);
+    return limiter_.only_learns();
+  }
 
  private:
   Result<void> dispatch(const Endpoint& from, wire::Kind kind, std::size_t bytes_count, Instant now,
@@ -230,6 +241,7 @@ class Engine {
   OverrideTable corrections_;
   OverrideSync correction_sync_;
   TopBoard top_;
+  VitalsExchange vitals_;
   wire::Decoder decoder_;
   wire::Encoder plain_encoder_;  // for what is saved
   wire::Decoder plain_decoder_;

@@ -8,5 +8,6 @@ engine_lib = static_library('starling_engine',
   'rules_digest.cpp',
   'top_board.cpp',
   'top_scan.cpp',
+  'vitals_exchange.cpp',
   dependencies: [overrides_dep], override_options: whole_folder)
 engine_dep = declare_dependency(link_with: engine_lib, dependencies: [overrides_dep])

@@ -54,16 +54,9 @@ void NameExchange::send(Egress& egress, wire::Encoder& encoder, Instant now, Eff
   outgoing_.clear();
 }
 
-const Peer* NameExchange::live_peer(OriginId sender, OriginId recipient, const Address& from) const {
-  const Peer* peer = membership_.find(sender);
-  const bool sound =
-      peer != nullptr && peer->live() && recipient == self_ && membership_.speaks_from(sender, from);
-  return sound ? peer : nullptr;
-}
-
 Result<void> NameExchange::on_query(const wire::NamesQuery& query, const Endpoint& from, Egress& egress,
                                     wire::Encoder& encoder, Instant now, Effects& effects) {
-  const Peer* peer = live_peer(query.sender, query.recipient, from.address);
+  const Peer* peer = membership_.live_sender(query.sender, query.recipient, from.address);
   if (peer == nullptr) return fail(ErrorCode::unknown_sender);
   wire::Names answer{.sender = self_, .recipient = query.sender, .names = {}};
   wire::NamesSize size;
@@ -97,7 +90,7 @@ Result<void> NameExchange::on_query(const wire::NamesQuery& query, const Endpoin
 }
 
 Result<void> NameExchange::on_names(const wire::Names& names, const Endpoint& from, Instant now) {
-  if (live_peer(names.sender, names.recipient, from.address) == nullptr)
+  if (membership_.live_sender(names.sender, names.recipient, from.address) == nullptr)
     return fail(ErrorCode::unknown_sender);
   for (const wire::CounterName& name : names.names) {
     const auto asked = asked_.find(name.key);

@@ -67,7 +67,6 @@ class NameExchange {
     std::uint32_t times = 0;  ///< since the last pause
   };
 
-  const Peer* live_peer(OriginId sender, OriginId recipient, const Address& from) const;
   bool makes_room(Instant now);
 
   OriginId self_;

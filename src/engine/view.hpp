@@ -44,7 +44,7 @@ struct PeerView {
   std::string_view state;   ///< "candidate", "alive", "suspect", "dead", "left"
   std::int64_t age_ms = 0;  ///< since it became a peer
   std::int64_t heard_ms_ago = 0;
-  /// Of a candidate: its heartbeats arrive, but it has not proven yet that ours arrive there.
+  /// Its heartbeats have arrived in the last 10 s, but they do not prove that ours arrive there.
   bool heard = false;
   std::optional<std::int64_t> rtt_us;
   /// How long something that it has published has been missing here; 0: nothing is missing.
@@ -56,6 +56,14 @@ struct PeerView {
   std::optional<wire::KeyId> key;  ///< that sealed its last heartbeat; nullopt: it was not sealed
   std::uint64_t rules_digest = 0;  ///< compare it with that in EngineCounts; 0: not reported
   OriginId counts_as;              ///< the origin under which it counts in long windows, usually its own
+  bool expected = true;   ///< false: a candidate that DNS lists no longer, and that is about to be forgotten
+  bool replaced = false;  ///< it has ended, and a later run of a node is at its address
+  EngineState node_state = EngineState::joining;  ///< as it reports
+  std::uint32_t loss_percent = 0;                 ///< of its last heartbeats
+  std::optional<wire::NodeFigures> figures;
+  std::int64_t figures_ms_ago = 0;
+  /// Questions on the sync port since its last answer; nullopt: it is not asked.
+  std::optional<std::uint32_t> unanswered_count;
 };
 
 /// The keys with which this node seals and unseals packets.
@@ -139,6 +147,7 @@ struct EngineCounts {
   OverrideCounts overrides;       ///< runtime overrides
   /// Of this node's rules; equal on peers whose rules lead to the same decisions.
   std::uint64_t rules_digest = 0;
+  std::uint32_t window_s_smallest = 1;  ///< of this node's rules
   KeysView keys;
   CallTotals calls;
   std::size_t calls_open = 0;  ///< leases of this node that hold something and have not come back

@@ -14,6 +14,11 @@ class CheckService {
   /// Decides and counts. The views in `request` must be valid during the call; those in the decision are
   /// valid until the next call.
   virtual Decision decide(const Request& request) = 0;
+  /// For an operator. Without `counts` nothing changes.
+  virtual Decision decide_by_hand(Request request, bool counts) {
+    if (!counts) request.hits = 0;
+    return decide(request);
+  }
   /// Wall clock time of the last decision; its `reset_ms` counts from then.
   virtual WallTime decided_at() const = 0;
   virtual std::string_view node_name() const = 0;

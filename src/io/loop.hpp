@@ -27,6 +27,9 @@ class Loop {
   /// Runs until `stop`, or until no active handle or request is left.
   void run();
   void stop();
+  /// Runs until no handle or request is left. False if work in a thread has not ended within `patience`:
+  /// the destructor would wait for it.
+  bool finish(Duration patience);
 
   /// Total time in which the loop waited for events. Zero if the loop does not measure it (a caller's loop).
   Duration idle() const { return Duration(static_cast<std::int64_t>(uv_metrics_idle_time(loop_))); }
@@ -34,6 +37,10 @@ class Loop {
 
   static Instant now();
   static WallTime wall();
+  /// CPU time of the calling thread.
+  static Duration cpu();
+  /// Total time in which the machine was suspended. `now` leaves it out.
+  static Duration suspended();
 
  private:
   uv_loop_t own_{};

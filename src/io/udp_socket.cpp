@@ -1,5 +1,6 @@
 #include "io/udp_socket.hpp"
 
+#include <linux/sock_diag.h>
 #include <netinet/in.h>
 #include <sys/socket.h>
 
@@ -110,6 +111,19 @@ void UdpSocket::receive_waiting() {
     receiver_.on_datagram(*this, endpoint_of(reinterpret_cast<const sockaddr*>(&senders[i])),
                           {reinterpret_cast<const std::byte*>(places[i].iov_base), messages[i].msg_len});
   }
+}
+
+void UdpSocket::ask_kernel() {
+  uv_os_fd_t descriptor = -1;
+  if (!is_open() || uv_fileno(reinterpret_cast<uv_handle_t*>(handle_.get()), &descriptor) != 0) return;
+  std::array<std::uint32_t, SK_MEMINFO_VARS> memory{};
+  socklen_t bytes = sizeof memory;
+  if (getsockopt(descriptor, SOL_SOCKET, SO_MEMINFO, memory.data(), &bytes) != 0)
+    return;  // Linux before 4.12
+  receive_buffer_bytes_ = static_cast<int>(memory[SK_MEMINFO_RCVBUF] / 2);
+  // The kernel's count has 32 bits and goes around.
+  counters_.receive_dropped +=
+      memory[SK_MEMINFO_DROPS] - static_cast<std::uint32_t>(counters_.receive_dropped);
 }
 
 void UdpSocket::send(const Endpoint& to, std::span<const std::byte> bytes) {

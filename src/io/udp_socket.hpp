@@ -36,7 +36,8 @@ class UdpSocket {
     std::uint64_t send_dropped = 0;  ///< the kernel did not accept it, and the queue was full
     std::uint64_t send_failed = 0;   ///< the kernel refused it: no route, no such network
     std::uint64_t receive_failed = 0;
-    std::uint64_t truncated = 0;  ///< received, but longer than the buffer
+    std::uint64_t truncated = 0;        ///< received, but longer than the buffer
+    std::uint64_t receive_dropped = 0;  ///< by the kernel, as of the last `ask_kernel`
   };
 
   /// `loop` and `receiver` must outlive the socket.
@@ -50,6 +51,9 @@ class UdpSocket {
   /// Reads the datagrams that already wait in the kernel, at most `datagrams_per_call`, and passes them to
   /// the receiver. Must not be called from the receiver.
   void receive_waiting();
+
+  /// Updates `receive_buffer_bytes` and `Counters::receive_dropped`.
+  void ask_kernel();
 
   /// False after a program that embeds the node has closed the socket.
   bool is_open() const { return handle_ != nullptr && !is_closing(handle_.get()); }

@@ -287,13 +287,20 @@ inline bool Limiter::match_rules(RuleIndex::Domain& domain, const Asked& asked, 
   });
 }
 
+void Limiter::index_overrides() {
+  find_calendars();
+  rules_.index.set_override(*rules_.rules, runtime_overrides_);
+  overrides_changed_ = false;
+}
+
+bool Limiter::only_learns() {
+  if (overrides_changed_) index_overrides();
+  return rules_.index.only_learns();
+}
+
 inline bool Limiter::match(const Request& request, WallTime wall) {
   limits_count_ = 0;
-  if (overrides_changed_) {
-    find_calendars();
-    rules_.index.set_override(*rules_.rules, runtime_overrides_);
-  }
-  overrides_changed_ = false;
+  if (overrides_changed_) index_overrides();
   RuleIndex::Domain* domain = rules_.index.find_domain(request.domain);
   if (domain == nullptr) return true;
   domain_number_ = domain->number;
@@ -551,10 +558,11 @@ CountedDecision Limiter::decide(const Request& request, const ClusterState& arou
   return decide_found(around, counters);
 }
 
-CountedDecision Limiter::decide_found(const ClusterState& around, CounterTable& counters) {
+CountedDecision Limiter::decide_found(const ClusterState& around, CounterTable& counters, BeginsCall begins) {
   CountedDecision decision = judge_all(around, counters);
   tallies_.on_decision(decision.limits, domain_number_);
   for (std::size_t i = 0; i < limits_count_; ++i) {
+    if (begins == BeginsCall::no && limits_[i].window_s == 0) continue;
     const Hits hits = decision.allowed ? limits_[i].hits : incurred_[i];
     if (hits > 0 && !limits_[i].unlimited) count(i, hits, around, counters);
     if (!gives_back_ || given_back_[i] == 0 || limits_[i].unlimited) continue;
@@ -563,7 +571,7 @@ CountedDecision Limiter::decide_found(const ClusterState& around, CounterTable& 
     else
       give_back(i, around, counters);
   }
-  if (leases_.is_busy()) [[unlikely]]
+  if (leases_.is_busy() && begins == BeginsCall::yes) [[unlikely]]
     finish_calls(decision, around, counters);
   decision.charges = {charges_.data(), charges_count_};
   decision.tightest = tightest(decision.allowed);  // after `count`, which changes `remaining`

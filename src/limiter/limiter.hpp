@@ -66,6 +66,9 @@ struct CountedDecision : Decision {
   std::span<const Charge> charges;
 };
 
+/// `no` is for a request whose end no gateway will report.
+enum class BeginsCall : std::uint8_t { no, yes };
+
 class Limiter {
  public:
   /// `counters_max`: the maximum of the counter table; `Guard` needs a row for each of its counters.
@@ -89,7 +92,10 @@ class Limiter {
     std::span<const CounterRow> rows;  ///< probable rows of `counters`; `no_counter_row`: there is none yet
   };
   Found find(const Request& request, WallTime wall, const CounterTable& counters);
-  CountedDecision decide_found(const ClusterState& around, CounterTable& counters);
+  CountedDecision decide_found(const ClusterState& around, CounterTable& counters,
+                               BeginsCall begins = BeginsCall::yes);
+  /// True if there are limits, and all rules with limits are in learning mode.
+  bool only_learns();
 
   /// Returns what `decide` would return, but counts nothing.
   CountedDecision look(const Request& request, const ClusterState& around, const CounterTable& counters);
@@ -167,6 +173,7 @@ class Limiter {
                           WallTime wall);
   /// Gives limits of runtime overrides that name a calendar period the calendar of their rule.
   void find_calendars();
+  void index_overrides();
   /// The same for a rule that is concerned with calls.
   bool add_call_limits(const Rule& rule, std::uint32_t rule_index, const Asked& asked, const Terms& terms,
                        const PrincipalHasher& hasher, WallTime wall);

@@ -130,6 +130,16 @@ void RuleIndex::set_runtime_limits(const Rule& rule, Indexed& indexed, const Run
   indexed.terms.override_index = index;
 }
 
+bool RuleIndex::only_learns() const {
+  bool has_limits = false;
+  for (const Indexed& rule : rules_) {
+    if (rule.terms.unlimited) continue;
+    if (!rule.terms.learning) return false;
+    has_limits = true;
+  }
+  return has_limits;
+}
+
 Terms RuleIndex::own_terms(const RuleSet& set, const Rule& rule, const RuntimeOverrides& learning) {
   const Learning decided = learning_of(set, rule, learning);
   return Terms{

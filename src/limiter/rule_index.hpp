@@ -72,6 +72,8 @@ class RuleIndex {
   /// Whether a limit that came with the request is enforced. It is treated like a rule that does not set this
   /// and that distinguishes callers by every entry. The calling code fills in `limits`.
   Terms request_terms(const Descriptor& descriptor) const;
+  /// True if there are limits, and all rules with limits are in learning mode.
+  bool only_learns() const;
 
  private:
   struct Indexed {

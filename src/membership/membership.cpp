@@ -32,6 +32,7 @@ constexpr Duration silent_interval_max = seconds(5);
 constexpr std::size_t greetings_per_tick_max = 128;
 constexpr std::int64_t silent_greetings_per_s_max = 100;
 constexpr std::int64_t skew_gain_inverse = 8;
+constexpr Duration packet_wait_min = milliseconds(50);
 
 Notice notice_of(Notice::Kind kind, const Peer& peer) {
   return Notice{.kind = kind, .peer = peer.origin, .endpoint = peer.heartbeat, .name = peer.name};
@@ -169,6 +170,8 @@ Result<Membership::Heard> Membership::on_heartbeat(const Endpoint& from, const w
       is_direct || (is_indirect && known != nullptr && known->live() && known->heartbeat == from);
 
   set_origin(*candidate, heartbeat.sender);
+  if (known != nullptr && is_for_us && speaks_from(heartbeat.sender, from.address))
+    known->loss.on_heartbeat(heartbeat.number);
   if (proven) return on_answer(from, *candidate, heartbeat, now, wall, effects);
 
   // Nothing is proven, so at most a reply is sent, because the source may be forged. The sender needs one if
@@ -271,9 +274,13 @@ void Membership::estimate(Peer& peer, const wire::Heartbeat& heartbeat, Instant 
   const Duration sample = std::max(now.time_since_epoch(), sent) - sent - held;
   if (sample < Duration::zero()) return;  // it claims to have held our clock for longer than since we sent it
   peer.on_rtt(sample);
-  const std::int64_t one_way_ms = std::chrono::duration_cast<milliseconds>(*peer.rtt / 2).count();
+  // The skew is `least_ms` plus the heartbeat's time on its way, which is a part of the round trip. Usually
+  // it is a half. If a packet has waited, as it does for a node that stands still, it can be any part.
+  const std::int64_t least_ms = (heartbeat.wall - wall).count();
+  const std::int64_t trip_ms = std::chrono::duration_cast<milliseconds>(sample).count();
+  const bool has_waited = sample > peer.rtt_least + packet_wait_min;
   const std::int64_t skew_ms =
-      heartbeat.wall.time_since_epoch().count() + one_way_ms - wall.time_since_epoch().count();
+      has_waited ? std::clamp(peer.clock_skew_ms, least_ms, least_ms + trip_ms) : least_ms + trip_ms / 2;
   // The estimate is smoothed, but a step of a clock by more than 1 s is followed at once.
   const bool step = std::abs(skew_ms - peer.clock_skew_ms) > 1000;
   peer.clock_skew_ms =
@@ -305,6 +312,13 @@ bool Membership::speaks_from(OriginId origin, const Address& from) const {
   const Peer* peer = find(origin);
   if (peer != nullptr && peer->heartbeat.address == from) return true;
   return addresses_.heard_at(from, origin, peer != nullptr);
+}
+
+const Peer* Membership::live_sender(OriginId sender, OriginId recipient, const Address& from) const {
+  const Peer* peer = find(sender);
+  const bool sound =
+      peer != nullptr && peer->live() && recipient == options_.self && speaks_from(sender, from);
+  return sound ? peer : nullptr;
 }
 
 void Membership::on_sign_of_life(OriginId origin, const Address& from, Instant now, Effects& effects) {
@@ -453,11 +467,13 @@ void Membership::compose(const Endpoint& to, wire::NodeState state, Instant now,
   if (!candidate->was_heard()) greetings_.remember(out.sent_ns, to);
   candidate->last_heartbeat = now;
   if (candidate->unanswered_count < 1000) ++candidate->unanswered_count;
-  const Peer* recipient = find(candidate->origin);
+  Peer* recipient = find(candidate->origin);
   out.wants_answer =
       recipient != nullptr && recipient->live() && now - recipient->last_heard > patience(*recipient).suspect;
   if (!candidate->proven) return;  // an answer must not be larger than three times its question
   list_own_addresses(to, out);
+  if (recipient != nullptr && recipient->heartbeat == to)
+    out.number = recipient->number_sent = HeartbeatLoss::after(recipient->number_sent);
 
   // A rotating sample of the live peers, so that every peer learns of every other within N / sample
   // heartbeats.

@@ -99,6 +99,8 @@ class Membership {
   /// True if a packet of `origin` may come from `from`. For a peer, these are the addresses that it has
   /// proven (two, if it is dual stack). For any other node, it is the address from which its heartbeats come.
   bool speaks_from(OriginId origin, const Address& from) const;
+  /// The sender of a message, if it is a live peer at a proven address and the message is for this node.
+  const Peer* live_sender(OriginId sender, OriginId recipient, const Address& from) const;
 
   /// Call for a delta from a known peer: it is a sign of life too.
   void on_sign_of_life(OriginId origin, const Address& from, Instant now, Effects& effects);
@@ -152,6 +154,7 @@ class Membership {
   Duration peer_delay() const { return peer_delay_; }
 
   void set_window_s_smallest(std::uint32_t window_s) { options_.window_s_smallest = window_s; }
+  std::uint32_t window_s_smallest() const { return options_.window_s_smallest; }
   void set_rules_digest(std::uint64_t digest) { options_.rules_digest = digest; }
   std::uint64_t rules_digest() const { return options_.rules_digest; }
 

@@ -20,6 +20,7 @@ void Peer::on_heartbeat(const wire::Heartbeat& heard, Instant written, Instant n
 
 void Peer::on_rtt(Duration sample) {
   round_trips.add(sample);
+  rtt_least = std::min(rtt_least, sample);
   if (!rtt) {
     rtt = sample;
     rtt_deviation = sample / 2;

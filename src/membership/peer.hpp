@@ -10,6 +10,7 @@
 #include "base/endpoint.hpp"
 #include "base/ids.hpp"
 #include "base/time.hpp"
+#include "membership/heartbeat_loss.hpp"
 #include "membership/peer_delay.hpp"
 #include "membership/sent_clocks.hpp"
 #include "wire/key_ring.hpp"
@@ -90,6 +91,10 @@ struct Peer {
   std::uint64_t rules_digest = 0;  ///< of its rules, as it reports; 0: not reported
   std::int64_t clock_skew_ms = 0;  ///< its wall clock minus ours, smoothed
   bool skew_reported = false;
+  /// The shortest round trip so far. No network takes longer than the initial value.
+  Duration rtt_least = std::chrono::milliseconds(500);
+  HeartbeatLoss loss;
+  std::uint16_t number_sent = 0;  ///< in our last heartbeat to it
 
   /// Alive or suspect: it is sent packets and counted in N.
   bool live() const { return state == PeerState::alive || state == PeerState::suspect; }

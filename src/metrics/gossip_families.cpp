@@ -19,6 +19,7 @@ void add_socket(std::string_view name, const UdpSocket::Counters& counters, Fami
   add("send_dropped", counters.send_dropped);
   add("send_failed", counters.send_failed);
   add("receive_failed", counters.receive_failed);
+  add("receive_dropped", counters.receive_dropped);
   add("truncated", counters.truncated);
 }
 

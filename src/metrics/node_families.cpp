@@ -1,5 +1,6 @@
 #include <starling/version.hpp>
 
+#include <set>
 #include <string>
 
 #include "base/build.hpp"
@@ -56,8 +57,23 @@ void add_log(const LogStats& log, FamilyList& out) {
   for (std::size_t i = 0; i < log.lines.size(); ++i)
     out.add({{"level", name(static_cast<LogLevel>(i))}}, log.lines[i]);
   out.counter("starling_log_lines_dropped_total",
-              "Log lines that were dropped because stderr was not read fast enough.",
+              "Log lines that were lost: stderr was not read fast enough, or its disk was full.",
               static_cast<double>(log.dropped));
+}
+
+void add_advice(const NodeCounts& node, FamilyList& out) {
+  out.gauge("starling_advice", "1 for each item that `starling status` lists now. kind: to_do or note.");
+  std::set<std::string_view> told;
+  double to_do = 0;
+  for (const Advice& item : node.advice) {
+    to_do += flag(!item.is_note);
+    if (told.insert(item.code).second)
+      out.add({{"code", item.code}, {"kind", item.is_note ? "note" : "to_do"}}, 1.0);
+  }
+  out.gauge("starling_things_to_do", "Things to do that `starling status` lists now.", to_do);
+  out.counter("starling_stood_still_seconds_total",
+              "Time in which the node had work and got no CPU: a paused machine, a throttled container.",
+              static_cast<double>(node.stood_still_ms) * 1e-3);
 }
 
 }  // namespace
@@ -90,6 +106,7 @@ void add_node(const Snapshot& snapshot, FamilyList& out) {
   add_overrides(engine.overrides, out);
   add_saved(node.saved, out);
   add_log(node.log, out);
+  add_advice(node, out);
   out.gauge("starling_build_info",
             "Always 1. The labels are the version, the commit and the protocol version of this node.");
   out.add({{"version", version},

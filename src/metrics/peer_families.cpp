@@ -72,8 +72,9 @@ void add_peers(const Snapshot& snapshot, FamilyList& out) {
   out.gauge("starling_peers", "Other nodes, and addresses that DNS lists for nodes, by state.");
   for (const std::string_view state : states)
     out.add({{"state", state}},
-            static_cast<std::uint64_t>(std::count_if(
-                peers.begin(), peers.end(), [&](const PeerView& peer) { return peer.state == state; })));
+            static_cast<std::uint64_t>(std::count_if(peers.begin(), peers.end(), [&](const PeerView& peer) {
+              return peer.state == state && !peer.replaced;
+            })));
 
   out.gauge("starling_peers_with_other_rules",
             "Live peers whose rules differ from those of this node. Peers of older versions do not report "

@@ -152,6 +152,19 @@ tl::expected<void, std::string> EngineDriver::start() {
   return {};
 }
 
+Decision EngineDriver::decide_by_hand(const Request& request) {
+  const Instant now = Loop::now();
+  wall_ = Loop::wall();
+  const CountedDecision decision = engine_->decide(request, now, wall_, BeginsCall::no);
+  if (denial_log_) denial_log_->on_decision(request, decision, engine_->rules(), now, wall_);
+  return decision;
+}
+
+Decision EngineDriver::peek(const Request& request) {
+  wall_ = Loop::wall();
+  return engine_->peek(request, Loop::now(), wall_);
+}
+
 void EngineDriver::send(Port via, const Endpoint& to, std::span<const std::byte> datagram) {
   (via == Port::sync ? sync_socket_ : heartbeat_socket_).send(to, datagram);
 }
@@ -162,11 +175,8 @@ void EngineDriver::on_datagram(UdpSocket& socket, const Endpoint& from, std::spa
   heard_ = true;
   const WallTime wall = caught_up_by_ ? *caught_up_by_ : Loop::wall();
   const auto outcome = engine_->on_datagram(from, port, bytes, Loop::now(), wall, *this);
-  if (!outcome && outcome.error().code == ErrorCode::wrong_cluster)
-    wrong_cluster_from_.add(from.address, Loop::now());
-  if (!outcome && outcome.error().code == ErrorCode::wrong_protocol)
-    wrong_protocol_from_.add(from.address, Loop::now());
-  if (!outcome) keys_.on_dropped(outcome.error(), from.address, Loop::now());
+  if (!outcome) refused_.on_refused(outcome.error(), from, port, Loop::now());
+  if (outcome && port == Port::heartbeat) refused_.on_heartbeat(from);
   // DNS also lists this node, so it receives its own heartbeats all the time.
   if (!outcome && outcome.error().code != ErrorCode::from_self && log_->should_log(LogLevel::debug))
     log_->debug({{"address", from.to_string()},
@@ -181,12 +191,15 @@ void EngineDriver::on_timer() {}  // the timer only wakes the loop; `before_slee
 void EngineDriver::before_sleep() {
   if (!std::exchange(caught_up_, false)) catch_up_after_ = catch_up_after_min;  // a short iteration
   decisions_to_catch_up_ = catch_up_after_;
-  if (const Instant now = Loop::now(); engine_->next_deadline() <= now) {
+  const Instant now = Loop::now();
+  if (engine_->next_deadline() <= now) {
     engine_busy_ = true;
     engine_->on_tick(now, Loop::wall(), *this);
     engine_busy_ = false;
   }
-  timer_.arm(engine_->next_deadline());
+  const Instant deadline = engine_->next_deadline();
+  standstill_.on_turn(now, deadline);
+  timer_.arm(deadline);
 }
 
 void EngineDriver::catch_up(WallTime wall) noexcept {

@@ -19,6 +19,7 @@
 #include "io/precise_timer.hpp"
 #include "io/udp_socket.hpp"
 #include "log/log.hpp"
+#include "node/advice_log.hpp"
 #include "node/denial_log.hpp"
 #include "node/differing_rules.hpp"
 #include "node/incidents.hpp"
@@ -26,9 +27,11 @@
 #include "node/missing_keys.hpp"
 #include "node/node_counts.hpp"
 #include "node/peer_log.hpp"
-#include "node/recent_senders.hpp"
+#include "node/refused_senders.hpp"
+#include "node/request_sample.hpp"
 #include "node/resolver.hpp"
 #include "node/settings.hpp"
+#include "node/standstill.hpp"
 #include "node/state_keeper.hpp"
 #include "node/status.hpp"
 #include "node/unmatched_requests.hpp"
@@ -73,6 +76,7 @@ class EngineDriver final : private Effects,
     const CountedDecision decision = engine_->decide(request, now, wall);
     if (decision.limits.empty() && request.lease.empty()) unmatched_.on_request(request, now);
     missing_keys_.on_request(request);
+    sample_.on_decision(request, decision, now);
     if (denial_log_) denial_log_->on_decision(request, decision, engine_->rules(), now, wall);
     if (--decisions_to_sample_ == 0) {
       decisions_to_sample_ = decisions_per_sample;
@@ -80,6 +84,10 @@ class EngineDriver final : private Effects,
     }
     return decision;
   }
+  /// For an operator. It begins no call, and the advice does not take it for the request of a gateway.
+  Decision decide_by_hand(const Request& request);
+  /// What `decide` would say; counts nothing.
+  Decision peek(const Request& request);
   /// The wall clock time that the last decision used.
   WallTime decided_at() const { return wall_; }
   /// Decisions within this time share one reading of the wall clock. This is precise enough: windows are
@@ -97,6 +105,8 @@ class EngineDriver final : private Effects,
     return engine_->counters(request, Loop::wall());
   }
   TopView top(const TopQuery& query) { return engine_->top(query, Loop::now(), Loop::wall(), *this); }
+  /// Asks all peers how they are doing. A later `status` has their answers.
+  void ask_peers() { engine_->vitals().ask_all(Loop::now(), *this); }
   NodeStatus status() const;
   NodeCounts counts() const;
   std::vector<PeerView> peers() const { return engine_->peers(Loop::now()); }
@@ -180,6 +190,9 @@ class EngineDriver final : private Effects,
   void log_resolution(const Resolution& resolution);
   void log_override(const Notice& notice);
   void watch();
+  void observe_totals(const EngineCounts& counts, Instant now);
+  void update_figures(const EngineCounts& counts, Instant now);
+  Standstill::Clocks clocks() const;
   /// Call this when new rules are in force: restarts the checks for rules that no request can match.
   void compare_keys();
   void start_watch();
@@ -224,15 +237,19 @@ class EngineDriver final : private Effects,
   bool engine_busy_ = false;
   std::optional<WallTime> caught_up_by_;  ///< the wall clock for datagrams that `catch_up` receives
   Incidents incidents_;
-  RecentSenders wrong_cluster_from_;
-  RecentSenders wrong_protocol_from_;
+  RefusedSenders refused_;
+  RequestSample sample_;
   KeyStanding keys_;
   UnmatchedRequests unmatched_;
   MissingKeys missing_keys_;
   DifferingRules differing_rules_;
   std::function<void()> look_;
   Instant watched_at_{};
-  Duration idle_at_watch_{};
+  std::uint64_t decisions_at_watch_ = 0;
+  Standstill standstill_{{}};
+  wire::NodeFigures figures_;   // as of the last `watch`
+  std::vector<Advice> advice_;  // likewise
+  AdviceLog advice_log_{log_};
   std::optional<Endpoint> http_;
   std::optional<Endpoint> grpc_;
   std::optional<Endpoint> admin_;

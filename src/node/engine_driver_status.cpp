@@ -1,5 +1,6 @@
 // What a node knows about its own health: the look that it takes once a second, its status and its counts.
 #include <algorithm>
+#include <cmath>
 #include <utility>
 
 #include "base/build.hpp"
@@ -20,7 +21,9 @@ void EngineDriver::start_watch() {
   STARLING_CHECK(uv_timer_init(loop_.get(), timer.get()) == 0);
   watch_timer_ = adopt(std::move(timer), this);
   watched_at_ = Loop::now();
-  idle_at_watch_ = loop_.idle();
+  standstill_ = Standstill(clocks());
+  update_figures(engine_->counts(), watched_at_);
+  engine_->vitals().tend(figures_, watched_at_, *this);
   uv_timer_start(
       watch_timer_.get(),
       [](uv_timer_t* handle) {
@@ -29,9 +32,16 @@ void EngineDriver::start_watch() {
       watch_every_ms, watch_every_ms);
 }
 
-void EngineDriver::watch() {
-  const Instant now = Loop::now();
-  const EngineCounts counts = engine_->counts();
+Standstill::Clocks EngineDriver::clocks() const {
+  return {.now = Loop::now(),
+          .cpu = Loop::cpu(),
+          .idle = loop_.counts_idle_time() ? std::optional(loop_.idle()) : std::nullopt,
+          .suspended = Loop::suspended()};
+}
+
+void EngineDriver::observe_totals(const EngineCounts& counts, Instant now) {
+  sync_socket_.ask_kernel();
+  heartbeat_socket_.ask_kernel();
   const auto dropped = [&](ErrorCode code) { return counts.dropped[static_cast<std::size_t>(code)]; };
   const auto both = [&](std::uint64_t UdpSocket::Counters::*field) {
     return sync_socket_.counters().*field + heartbeat_socket_.counters().*field;
@@ -47,6 +57,7 @@ void EngineDriver::watch() {
       {Incident::bad_seal, dropped(ErrorCode::bad_seal)},
       {Incident::send_failed, both(&UdpSocket::Counters::send_failed)},
       {Incident::send_dropped, both(&UdpSocket::Counters::send_dropped)},
+      {Incident::receive_dropped, both(&UdpSocket::Counters::receive_dropped)},
       {Incident::overrides_full, counts.overrides.refused_full},
       {Incident::overrides_clock, counts.overrides.refused_clock},
       {Incident::overrides_flawed, counts.overrides.refused_flawed},
@@ -58,15 +69,44 @@ void EngineDriver::watch() {
       told = incidents_.view(Incident::unmatched, now).total;
       total > told)
     report(Incident::unmatched, total - told, describe_unmatched(unmatched_.views(now)));
-  differing_rules_.look(engine_->peers(now), counts.rules_digest, now);
   if (look_) look_();
-  const Duration passed = now - std::exchange(watched_at_, now);
-  const Duration idle = loop_.idle();
-  const Duration rested = idle - std::exchange(idle_at_watch_, idle);
-  // A process that was stopped (SIGSTOP, a frozen machine) was not busy.
-  if (loop_.counts_idle_time() && rested < passed / 10 && passed < std::chrono::seconds(5))
-    incidents_.add(Incident::loop_busy, 1, now);
+}
+
+void EngineDriver::update_figures(const EngineCounts& counts, Instant now) {
+  const double seconds = std::chrono::duration<double>(now - std::exchange(watched_at_, now)).count();
+  const auto per_s = [&](std::uint64_t count) {
+    return seconds > 0 ? static_cast<std::uint64_t>(std::llround(static_cast<double>(count) / seconds)) : 0;
+  };
+  const std::uint64_t decisions = counts.allowed + counts.denied + counts.exceeded;
+  std::size_t memory_bytes = 0;
+  (void)uv_resident_set_memory(&memory_bytes);  // stays 0 without /proc
+  figures_ = {.uptime_ms = static_cast<std::uint64_t>((now - started_) / std::chrono::milliseconds(1)),
+              .requests = sample_.requests(),
+              .denied = counts.denied,
+              .decisions_per_s = per_s(decisions - std::exchange(decisions_at_watch_, decisions)),
+              .denied_per_s = per_s(counts.denied - figures_.denied),
+              .counters = counts.counters_used,
+              .counters_max = counts.counters_max,
+              .memory_bytes = memory_bytes,
+              .to_do = codes_to_do(advice_)};
+}
+
+void EngineDriver::watch() {
+  const Instant now = Loop::now();
+  const EngineCounts counts = engine_->counts();
+  observe_totals(counts, now);
+  const Standstill::Found found = standstill_.look(clocks());
+  incidents_.add(Incident::stood_still,
+                 static_cast<std::uint64_t>(found.stood / std::chrono::milliseconds(1)), now);
+  if (found.is_overloaded) incidents_.add(Incident::loop_busy, 1, now);
+  refused_.tend(now);
+  const NodeStatus current = status();
+  differing_rules_.look(current.peers, counts.rules_digest, now);
+  advice_ = advice_of(current);
+  update_figures(counts, now);
+  engine_->vitals().tend(figures_, now, *this);
   log_due(incidents_, *log_, now);
+  advice_log_.look(advice_, now);
   peer_log_.tend(now);
   if (denial_log_) denial_log_->tend(now, Loop::wall());
 }
@@ -110,8 +150,7 @@ NodeStatus EngineDriver::status() const {
   for (std::size_t i = 0; i < incidents_count; ++i)
     status.incidents[i] = incidents_.view(static_cast<Incident>(i), now);
   status.decisions_failed = status[Incident::decisions_failed].total;
-  status.wrong_cluster_from = wrong_cluster_from_.list(Incidents::recent_for, now);
-  status.wrong_protocol_from = wrong_protocol_from_.list(Incidents::recent_for, now);
+  status.refused = refused_.list();
   status.unmatched = unmatched_.views(now);
   status.unmatched_totals = unmatched_.totals();
   status.rules_differ_for = differing_rules_.lasted(now);
@@ -121,6 +160,12 @@ NodeStatus EngineDriver::status() const {
       std::min(sync_socket_.receive_buffer_bytes(), heartbeat_socket_.receive_buffer_bytes());
   status.software = build_version();
   if (keeper_) status.saved = keeper_->status(now);
+  status.only_learns = engine_->only_learns(now, Loop::wall());
+  status.listed_as = engine_->listed_as();
+  status.is_waking = standstill_.is_waking(now);
+  status.figures = figures_;
+  status.figures.requests = sample_.requests();
+  status.last_request = sample_.last(now);
   return status;
 }
 
@@ -133,7 +178,7 @@ NodeCounts EngineDriver::counts() const {
                     .unmatched = unmatched_.totals(),
                     .rules = engine_->rule_tallies(),
                     .rules_count = engine_->rules().rules.size(),
-                    .window_s_smallest = engine_->rules().window_s_smallest(),
+                    .window_s_smallest = engine_->counts().window_s_smallest,
                     .peers = engine_->peers(Loop::now()),
                     .sync_socket = sync_socket_.counters(),
                     .heartbeat_socket = heartbeat_socket_.counters(),
@@ -146,7 +191,9 @@ NodeCounts EngineDriver::counts() const {
                     .last_key_reload_ok = keys_.last_reload_ok(),
                     .rules_since = rules_since_,
                     .decisions = decision_times_,
-                    .saved = keeper_ ? keeper_->status(Loop::now()) : SavedCounts{}};
+                    .saved = keeper_ ? keeper_->status(Loop::now()) : SavedCounts{},
+                    .advice = advice_,
+                    .stood_still_ms = incidents_.view(Incident::stood_still, Loop::now()).total};
 }
 
 }  // namespace starling

@@ -20,7 +20,7 @@ void Incidents::observe(Incident incident, std::uint64_t total, Instant now) {
 
 Incidents::View Incidents::view(Incident incident, Instant now) const {
   const Kept& kept = of(incident);
-  return {.total = kept.total, .recent = kept.recent.at(now)};
+  return {.total = kept.total, .recent = kept.recent.at(now), .quiet_for = kept.recent.quiet_for(now)};
 }
 
 std::optional<Incidents::Due> Incidents::due(Incident incident, Duration repeat_after, Instant now) {

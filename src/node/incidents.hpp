@@ -45,11 +45,13 @@ enum class Incident : std::uint8_t {
   overrides_unknown,
   override_weak,      ///< an override was set that has less effect than it says
   override_orphaned,  ///< an override was set for a rule that this node does not have
-  log_lost,           ///< log lines dropped because stderr was not read fast enough
+  log_lost,           ///< log lines that stderr did not take
   loop_busy,          ///< a second of which the event loop was busy for more than 90 %
   unmatched,          ///< a request that no rule can match because of its domain or its keys
   forwarded_ignored,  ///< a check had an X-Forwarded-For header, and --trusted-hops is 0
   calls_unended,      ///< a call was over by its lease, because no gateway reported its end
+  stood_still,        ///< a millisecond in which the process had work and did not run
+  receive_dropped,    ///< the kernel dropped a datagram because the receive buffer was full
   reports_refused,    ///< the report of a call made no sense
 };
 inline constexpr std::size_t incidents_count = static_cast<std::size_t>(Incident::reports_refused) + 1;
@@ -62,6 +64,7 @@ class Incidents {
   struct View {
     std::uint64_t total = 0;   ///< since the start
     std::uint64_t recent = 0;  ///< within `recent_for`
+    Duration quiet_for{};      ///< since the last one
   };
   struct Due {
     std::uint64_t count = 0;  ///< since it was last due

@@ -12,6 +12,7 @@
 #include "io/udp_socket.hpp"
 #include "limiter/rule_tallies.hpp"
 #include "log/log_stats.hpp"
+#include "node/advice.hpp"
 #include "node/status.hpp"
 #include "node/unmatched_requests.hpp"
 
@@ -41,6 +42,8 @@ struct NodeCounts {
   /// Durations of decisions; only one in `EngineDriver::decisions_per_sample` is measured.
   DurationHistogram decisions{{}};
   SavedCounts saved;
+  std::vector<Advice> advice;  ///< at most a second old
+  std::uint64_t stood_still_ms = 0;
 };
 
 }  // namespace starling

@@ -1,4 +1,5 @@
-/// Determines the name of a node: from its settings, else the host name.
+/// Determines the name of a node: from its settings, else the host name. Nodes that share a machine add their
+/// address or port.
 #pragma once
 
 #include <string>

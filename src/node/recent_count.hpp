@@ -21,7 +21,11 @@ class RecentCount {
     const std::size_t bucket = static_cast<std::uint64_t>(minute) % minutes_count;
     if (std::exchange(minutes_[bucket], minute) != minute) counts_[bucket] = 0;
     counts_[bucket] += count;
+    last_ = now;
   }
+
+  /// Time since it last happened.
+  Duration quiet_for(Instant now) const { return now - last_; }
 
   std::uint64_t at(Instant now) const {
     const std::int64_t minute = minute_of(now);
@@ -38,6 +42,7 @@ class RecentCount {
 
   std::array<std::uint64_t, minutes_count> counts_{};  // index: minute modulo `minutes_count`
   std::array<std::int64_t, minutes_count> minutes_{};  // the minute that each count belongs to
+  Instant last_{};
 };
 
 }  // namespace starling

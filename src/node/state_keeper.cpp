@@ -198,19 +198,31 @@ void StateKeeper::on_timer() {
 void StateKeeper::finish() {
   if (!timer_) return;
   uv_timer_stop(timer_.get());
-  const Instant deadline = Loop::now() + disk_patience;
-  while (job_ && !job_->is_done && Loop::now() < deadline) std::this_thread::sleep_for(milliseconds(1));
-  if (job_ && !job_->is_done)
-    return log_->error({{"file", path_}}, "the disk does not answer: counts are not saved");
-  if (job_) harvest();
+  if (job_ && !await_job()) return;
   if (!is_collecting_) begin_pass();
   while (!collect(entries_per_turn)) {
   }
   const std::vector<std::byte> will = engine_.will(Loop::now(), Loop::wall());
   if (!will.empty()) append_saved_record(bytes_, will);
   submit(true);
-  job_->run();
+  // Not in libuv's threads: a stuck disk may hold all of them.
+  try {
+    std::thread([job = job_] { job->run(); }).detach();
+  } catch (const std::system_error&) {
+    job_->run();
+  }
+  await_job();
+}
+
+bool StateKeeper::await_job() {
+  const Instant deadline = Loop::now() + disk_patience;
+  while (!job_->is_done && Loop::now() < deadline) std::this_thread::sleep_for(milliseconds(1));
+  if (!job_->is_done) {
+    log_->error({{"file", path_}}, "the disk does not answer: counts are not saved");
+    return false;
+  }
   harvest();
+  return true;
 }
 
 SavedCounts StateKeeper::status(Instant now) const {

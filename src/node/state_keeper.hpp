@@ -83,6 +83,8 @@ class StateKeeper {
   bool collect(std::size_t entries_max);
   void submit(bool commits);
   void harvest();
+  /// Blocks until the job is done, and takes its result. False: the disk does not answer.
+  bool await_job();
   void failed(const std::string& error);
 
   Loop& loop_;

@@ -19,6 +19,8 @@
 #include "node/dns_fault.hpp"
 #include "node/incidents.hpp"
 #include "node/missing_keys.hpp"
+#include "node/refused_senders.hpp"
+#include "node/request_sample.hpp"
 #include "node/settings.hpp"
 #include "node/state_keeper.hpp"
 #include "node/unmatched_requests.hpp"
@@ -63,10 +65,6 @@ struct NodeStatus {
     std::string file;   ///< empty: no key file, packets are not sealed
     std::string error;  ///< of the last reload; empty: it succeeded
     Reloads reloads;
-    std::vector<std::string> sealed_from;      ///< the last few senders of the last ten minutes
-    std::vector<std::string> not_sealed_from;  ///< likewise
-    std::vector<std::string> bad_seal_from;    ///< likewise
-    std::vector<std::string> unknown;  ///< likewise, each after the id of its key: "ab12cd34 from 10.0.0.7"
   } keys;
   EngineCounts counts;
   std::uint64_t decisions_failed = 0;  ///< since the start: allowed because an error prevented the decision
@@ -75,21 +73,30 @@ struct NodeStatus {
   std::vector<PeerView> peers;
   LogStats log;
   std::array<Incidents::View, incidents_count> incidents{};
-  std::vector<std::string> wrong_cluster_from;   ///< the last few senders of the last ten minutes
-  std::vector<std::string> wrong_protocol_from;  ///< likewise
-  UnmatchedViews unmatched;                      ///< requests that no rule applied to, recent ones
-  UnmatchedTotals unmatched_totals{};            ///< likewise, since the start
-  std::vector<MissingKeys::Key> missing_keys;    ///< used by rules, but sent by no request
-  std::optional<Duration> rules_differ_for;  ///< how long live peers have had other rules; empty: none has
-  std::uint64_t untold_keys_requests = 0;    ///< requests without any of `missing_keys`
+  std::vector<RefusedSender> refused;
+  UnmatchedViews unmatched;                    ///< requests that no rule applied to, recent ones
+  UnmatchedTotals unmatched_totals{};          ///< likewise, since the start
+  std::vector<MissingKeys::Key> missing_keys;  ///< used by rules, but sent by no request
+  std::optional<Duration> rules_differ_for;    ///< how long live peers have had other rules; empty: none has
+  std::uint64_t untold_keys_requests = 0;      ///< requests without any of `missing_keys`
   int receive_buffer_bytes = UdpSocket::receive_buffer_bytes_wanted;  ///< granted, the smaller of both
   std::string software;                                               ///< version of this node
   SavedCounts saved;
+  Address listed_as;                           ///< its address in the neighborhood; unspecified: not known
+  bool is_waking = false;                      ///< it has just stood still for seconds
+  bool only_learns = false;                    ///< all rules with limits are in learning mode
+  wire::NodeFigures figures;                   ///< rates are those of the last second
+  std::optional<SampledRequest> last_request;  ///< of a gateway
 
   const Incidents::View& operator[](Incident incident) const {
     return incidents[static_cast<std::size_t>(incident)];
   }
   Incidents::View& operator[](Incident incident) { return incidents[static_cast<std::size_t>(incident)]; }
+
+  /// True if it has happened within this time.
+  bool goes_on(Incident incident, Duration within) const {
+    return (*this)[incident].recent != 0 && (*this)[incident].quiet_for < within;
+  }
 
   bool ready() const { return state == EngineState::ready; }
 };

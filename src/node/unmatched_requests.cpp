@@ -31,6 +31,8 @@ std::string keys_text(const Items& items) {
   return text;
 }
 
+}  // namespace
+
 std::string brought_by(const Request& request) {
   std::string text;
   const std::size_t count = std::min(request.descriptors.size(), RuleKeys::descriptors_max);
@@ -38,8 +40,6 @@ std::string brought_by(const Request& request) {
     if (!descriptor.entries.empty()) text += (text.empty() ? "" : ", ") + keys_text(descriptor.entries);
   return count < request.descriptors.size() ? text + ", ..." : text;
 }
-
-}  // namespace
 
 void UnmatchedRequests::on_rules(std::shared_ptr<const RuleSet> rules) {
   rule_keys_ = RuleKeys(std::move(rules));
@@ -99,7 +99,8 @@ UnmatchedViews UnmatchedRequests::views(Instant now) const {
                 .domain = shown(top.domain),
                 .brought = top.brought,
                 .asked = asked(static_cast<UnmatchedReason>(i), top.domain),
-                .has_others = kinds.size() > 1};
+                .has_others = kinds.size() > 1,
+                .quiet_for = recent.quiet_for(now)};
   }
   return views;
 }

@@ -40,8 +40,12 @@ struct UnmatchedView {
   std::string brought;             ///< its keys: "path + user"; of several descriptors: "path, user"
   std::vector<std::string> asked;  ///< combinations of keys (or domains) that the rules have
   bool has_others = false;         ///< there are other kinds of requests
+  Duration quiet_for{};            ///< since the last request
 };
 using UnmatchedViews = std::array<UnmatchedView, unmatched_reason_names.size()>;  ///< by UnmatchedReason
+
+/// The keys of a request, as `UnmatchedView::brought` has them.
+std::string brought_by(const Request& request);
 
 class UnmatchedRequests {
  public:

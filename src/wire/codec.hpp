@@ -59,6 +59,8 @@ class Encoder {
   std::span<const std::byte> encode(const NamesQuery& query);
   /// `names.names` must fit (see NamesSize).
   std::span<const std::byte> encode(const Names& names);
+  /// `to_do` is cut to its maximum length.
+  std::span<const std::byte> encode(const Vitals& vitals);
 
  private:
   void build(const Delta& delta);
@@ -140,6 +142,7 @@ class Decoder {
   Result<const OverridesQuery*> overrides_query();
   Result<const NamesQuery*> names_query();
   Result<const Names*> names();
+  Result<const Vitals*> vitals();
 
  private:
   template <class Table>
@@ -166,6 +169,7 @@ class Decoder {
   OverridesQuery overrides_query_;
   NamesQuery names_query_;
   Names names_;
+  Vitals vitals_;
 };
 
 template <class Table>

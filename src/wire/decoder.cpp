@@ -181,6 +181,7 @@ Result<const Heartbeat*> Decoder::heartbeat() {
         out.bequests.push_back({OriginId{each->origin()}, Version{each->version()}, each->turn()});
   out.counts_as = OriginId{table->counts_as()};
   out.corrections = table->corrections();
+  out.number = table->number();
   return &out;
 }
 
@@ -207,6 +208,27 @@ Result<const Witness*> Decoder::witness() {
   if (!may_speak_for(witness_.sender)) return tl::unexpected(bad(Field::sender));
   if (witness_.origin == OriginId{}) return tl::unexpected(bad(Field::origin));
   return &witness_;
+}
+
+Result<const Vitals*> Decoder::vitals() {
+  const auto* table = verified_root<fb::Vitals>();
+  if (table == nullptr) return fail(ErrorCode::malformed);
+  if (!may_speak_for(OriginId{table->sender()})) return tl::unexpected(bad(Field::sender));
+  const std::string_view to_do = table->to_do() == nullptr ? "" : table->to_do()->string_view();
+  if (to_do.size() > to_do_bytes_max || !printable(to_do)) return tl::unexpected(bad(Field::vitals_to_do));
+  vitals_ = Vitals{.sender = OriginId{table->sender()},
+                   .recipient = OriginId{table->recipient()},
+                   .wants_answer = table->wants_answer(),
+                   .figures = {.uptime_ms = table->uptime_ms(),
+                               .requests = table->requests(),
+                               .denied = table->denied(),
+                               .decisions_per_s = table->decisions_per_s(),
+                               .denied_per_s = table->denied_per_s(),
+                               .counters = table->counters(),
+                               .counters_max = table->counters_max(),
+                               .memory_bytes = table->memory_bytes(),
+                               .to_do = std::string(to_do)}};
+  return &vitals_;
 }
 
 }  // namespace starling::wire

@@ -159,7 +159,7 @@ std::span<const std::byte> Encoder::encode(const Heartbeat& heartbeat) {
       heartbeat.echo_held_us, peers_at, holdings_at, heartbeat.holdings_count, heartbeat.lists_holdings,
       heartbeat.interval_ms, heartbeat.wants_answer, heartbeat.peer_delay_us, heartbeat.overrides,
       heartbeat.rules, own_at, static_cast<fb::Heirship>(heartbeat.heirship), bequests_at,
-      heartbeat.counts_as.value, heartbeat.corrections));
+      heartbeat.counts_as.value, heartbeat.corrections, heartbeat.number));
   return finish(Kind::heartbeat);
 }
 
@@ -175,6 +175,17 @@ std::span<const std::byte> Encoder::encode(const Witness& witness) {
   builder_.Finish(fb::CreateWitness(builder_, witness.sender.value, witness.recipient.value,
                                     witness.origin.value, witness.echo_ns, witness.heard_us));
   return finish(Kind::witness);
+}
+
+std::span<const std::byte> Encoder::encode(const Vitals& vitals) {
+  builder_.Clear();
+  const NodeFigures& figures = vitals.figures;
+  const std::string_view to_do = cut(figures.to_do, to_do_bytes_max);
+  builder_.Finish(fb::CreateVitals(
+      builder_, vitals.sender.value, vitals.recipient.value, vitals.wants_answer, figures.uptime_ms,
+      figures.requests, figures.denied, figures.decisions_per_s, figures.denied_per_s, figures.counters,
+      figures.counters_max, figures.memory_bytes, builder_.CreateString(to_do.data(), to_do.size())));
+  return finish(Kind::vitals);
 }
 
 bool DeltaSize::add(const DeltaEntry& entry) {

@@ -35,6 +35,7 @@ enum class Field : std::uint32_t {
   names_list = 32,
   names_rule = 33,
   names_principal = 34,
+  vitals_to_do = 40,
 };
 
 inline Error bad(Field field) {

@@ -31,7 +31,7 @@ Result<Header> Header::read(std::span<const std::byte> datagram) {
   if (form > static_cast<std::uint8_t>(Form::sealed))
     return fail(ErrorCode::wrong_protocol, std::uint32_t{form} << 8 | version);
   const auto kind = static_cast<std::uint8_t>(datagram[kind_at]);
-  if (kind < static_cast<std::uint8_t>(Kind::delta) || kind > static_cast<std::uint8_t>(Kind::names))
+  if (kind < static_cast<std::uint8_t>(Kind::delta) || kind > kinds_count)
     return fail(ErrorCode::unknown_kind, kind);
   Header header{.kind = static_cast<Kind>(kind), .form = static_cast<Form>(form), .cluster_tag = 0};
   for (int i = 0; i < 8; ++i) header.cluster_tag |= static_cast<std::uint64_t>(datagram[8 + i]) << (8 * i);

@@ -32,6 +32,7 @@ inline constexpr std::size_t keys_per_query_max = 128;
 inline constexpr std::size_t names_per_answer_max = 24;
 inline constexpr std::size_t rule_name_bytes_max = 256;
 inline constexpr std::size_t principal_bytes_max = 256;
+inline constexpr std::size_t to_do_bytes_max = 256;
 
 /// The places of runtime overrides are divided into this many ranges of equal length, each with a digest.
 inline constexpr std::size_t override_buckets_count = 64;
@@ -56,17 +57,18 @@ enum class Kind : std::uint8_t {
   overrides_query = 7,
   names_query = 8,
   names = 9,
+  vitals = 10,
 };
 
-inline constexpr std::size_t kinds_count = 9;
+inline constexpr std::size_t kinds_count = 10;
 /// Index of a kind in arrays by kind.
 constexpr std::size_t index_of(Kind kind) {
   return static_cast<std::size_t>(kind) - 1;
 }
 constexpr std::string_view name(Kind kind) {
-  constexpr std::array<std::string_view, kinds_count> names{"delta",           "pull",        "heartbeat",
-                                                            "inquiry",         "witness",     "overrides",
-                                                            "overrides_query", "names_query", "names"};
+  constexpr std::array<std::string_view, kinds_count> names{
+      "delta",           "pull",        "heartbeat", "inquiry", "witness", "overrides",
+      "overrides_query", "names_query", "names",     "vitals"};
   return names[index_of(kind)];
 }
 
@@ -83,6 +85,7 @@ constexpr Port port_of(Kind kind) {
     case Kind::overrides_query:
     case Kind::names_query:
     case Kind::names:
+    case Kind::vitals:
       break;
   }
   return Port::sync;
@@ -174,6 +177,7 @@ struct Heartbeat {
   std::vector<Bequest> bequests;  ///< the sender gives these to `recipient`
   OriginId counts_as;             ///< the origin that the sender continues; 0: it counts under its own
   std::uint64_t corrections = 0;  ///< digest of the sender's corrections; 0: it does not support them
+  std::uint16_t number = 0;       ///< counts the heartbeats to `recipient`; 0: not counted
 
   friend bool operator==(const Heartbeat&, const Heartbeat&) = default;
 };
@@ -282,6 +286,30 @@ struct Names {
   std::vector<CounterName> names;
 
   friend bool operator==(const Names&, const Names&) = default;
+};
+
+/// How a node is doing, for `starling nodes`.
+struct NodeFigures {
+  std::uint64_t uptime_ms = 0;
+  std::uint64_t requests = 0;  ///< of gateways, since the start
+  std::uint64_t denied = 0;    ///< since the start
+  std::uint64_t decisions_per_s = 0;
+  std::uint64_t denied_per_s = 0;
+  std::uint64_t counters = 0;
+  std::uint64_t counters_max = 0;
+  std::uint64_t memory_bytes = 0;
+  std::string to_do;  ///< codes of advice, with commas between them
+
+  friend bool operator==(const NodeFigures&, const NodeFigures&) = default;
+};
+
+struct Vitals {
+  OriginId sender;
+  OriginId recipient;
+  bool wants_answer = false;
+  NodeFigures figures;
+
+  friend bool operator==(const Vitals&, const Vitals&) = default;
 };
 
 }  // namespace starling::wire

@@ -7,6 +7,6 @@ using namespace starling;
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t bytes_count) {
   using enum wire::Kind;
-  static constexpr std::array kinds{delta, pull, overrides, overrides_query, names_query, names};
+  static constexpr std::array kinds{delta, pull, overrides, overrides_query, names_query, names, vitals};
   return fuzz::try_packet(Port::sync, kinds, data, bytes_count);
 }

@@ -251,7 +251,7 @@ inline void World::check(Side& side) {
   }
   REQUIRE_THAT(counts.datagrams_received == counts.datagrams_accepted + dropped_count);
   REQUIRE_THAT(counts.datagrams_accepted >= before.datagrams_accepted);
-  REQUIRE_THAT(counts.allowed + counts.denied == side.decided_count);
+  REQUIRE_THAT(counts.allowed + counts.denied + counts.exceeded == side.decided_count);
   REQUIRE_THAT(counts.allowed >= before.allowed && counts.denied >= before.denied);
   REQUIRE_THAT(counts.learned <= counts.allowed);
   REQUIRE_THAT(counts.counters_expired >= before.counters_expired);

@@ -17,9 +17,9 @@
 namespace starling::fuzz {
 
 inline constexpr std::array wire_kinds{
-    wire::Kind::delta,           wire::Kind::pull,        wire::Kind::heartbeat,
-    wire::Kind::inquiry,         wire::Kind::witness,     wire::Kind::overrides,
-    wire::Kind::overrides_query, wire::Kind::names_query, wire::Kind::names};
+    wire::Kind::delta,   wire::Kind::pull,      wire::Kind::heartbeat,       wire::Kind::inquiry,
+    wire::Kind::witness, wire::Kind::overrides, wire::Kind::overrides_query, wire::Kind::names_query,
+    wire::Kind::names,   wire::Kind::vitals};
 
 /// Few origins, so that messages have to do with each other; and what engines told an address, to be told
 /// back.
@@ -218,6 +218,11 @@ inline std::span<const std::byte> encode_made(wire::Encoder& encoder, wire::Kind
       return encoder.encode(make_overrides_query(input, scene));
     case wire::Kind::names_query:
       return encoder.encode(make_names_query(input, scene));
+    case wire::Kind::vitals:
+      return encoder.encode(wire::Vitals{.sender = scene.from(input),
+                                         .recipient = scene.to(input),
+                                         .wants_answer = input.flag(),
+                                         .figures = {.requests = input.number()}});
     case wire::Kind::names:
       break;
   }

@@ -33,6 +33,7 @@ foreach theme : [
   'network',
   'overrides',
   'cli',
+  'doctor',
   'import',
   'top',
   'metrics',
@@ -51,6 +52,20 @@ foreach theme : [
     suite: 'integration',
     timeout: 120,
     is_parallel: true)
+endforeach
+
+# libfaketime cannot set the clock of a static binary.
+starling_dynamic = executable('starling-dynamic', objects: starling_exe.extract_all_objects(recursive: false),
+  dependencies: starling_deps)
+foreach part : ['Settings', 'Wires', 'Machines', 'Overload']
+  test('breakages ' + part.to_lower(),
+    python,
+    args: [files('test_breakages.py'), part],
+    env: integration_env + {'STARLING_DYNAMIC': starling_dynamic.full_path()},
+    depends: [starling_exe, starling_dynamic],
+    suite: 'integration',
+    timeout: 400,
+    is_parallel: part != 'Overload')  # a node that has to share its CPU is starved, not overloaded
 endforeach
 
 # Each of these keeps the machine busy for seconds. STARLING_BOUNDS=100 runs them at full size, which takes minutes.

@@ -244,10 +244,10 @@ class Sealed(ClusterCase):
 
         inside, stranger, keyless = nodes[0], nodes[2], nodes[3]
         wait_until("a word at n1", lambda: said(
-            inside, f"{self.ids[other]} from {stranger.address}", f"arrived unsealed (not encrypted) in the last 10 minutes, but this node accepts only sealed ones, "
-                                                                  f"last from {keyless.address}"))
-        wait_until("a word at n3", lambda: said(stranger, f"{self.ids[line]} from ", "last from " + keyless.address))
-        wait_until("a word at n4", lambda: said(keyless, "this node has no keys, last from "))
+            inside, f"({self.ids[other]}; here: {self.ids[line]}) share no counts with this one: {stranger.address}",
+            f"only encrypted packets ({self.ids[line]}), and those of {keyless.address} are not"))
+        wait_until("a word at n3", lambda: said(stranger, f"differs from the key ({self.ids[line]}) of ", "those of " + keyless.address))
+        wait_until("a word at n4", lambda: said(keyless, "This node has no keys", "packets of " + inside.address))
         for node in (stranger, keyless):
             self.assertEqual((node.alive_peers(), node.total(principal="alice")), ([], 0))
         wait_until("a line in the log", lambda: "sealed with keys that this node does not have" in inside.log())

@@ -249,9 +249,9 @@ class StatusWords(ClusterCase):
         second = self.node(2, config=rules, neighborhood_host=hosts, cluster="green")
         wait_until("the advice", lambda: "wrong_cluster" in self.codes(first))
         (text,) = [item["text"] for item in first.status()["advice_items"] if item["code"] == "wrong_cluster"]
-        self.assertIn(f"last from {second.address}", text)
+        self.assertIn(f"send to this one: {second.address}", text)
         wait_until("a line", lambda: "datagrams from nodes with another --cluster name were dropped" in first.log())
-        self.assertRegex(self.status_text(first).splitlines()[0], r"^[2-9] things to do")
+        self.assertRegex(self.status_text(first).splitlines()[0], r"^1 thing to do")
 
     def test_a_name_that_does_not_exist_and_a_refused_and_vanished_file(self):
         path = self.one_rule(10)

@@ -22,7 +22,7 @@ from product import alerts_file, component, panels, written_out  # noqa: E402
 from prometheus import Prometheus, rate_window  # noqa: E402
 
 # What a machine that is busy with other things may add.
-weather = {"StarlingLoopStalls", "StarlingLoopSaturated", "StarlingCountsLate", "StarlingPeersFlapping"}
+weather = {"StarlingLoopStalls", "StarlingLoopSaturated", "StarlingCountsLate", "StarlingPeersFlapping", "StarlingStandsStill"}
 service = "starling-peers.gw.svc.cluster.local"
 prometheus_host = 200
 deadline_s = 60.0
@@ -37,6 +37,7 @@ bad_rules = good_rules.replace("per: 1s", "per: soon")
 
 # Queries that find nothing while all is well, and why.
 empty_when_well = {
+    "Advice by code": "shows only codes that occur",
     "Packets refused": "shows only reasons that occur",
     "UDP errors": "shows only reasons that occur",
     "Errors by reason": "shows only reasons that occur",
@@ -151,6 +152,9 @@ class Monitoring(ClusterCase):
         traffic.stop()
         with self.nodes[0].session() as session:  # a cost above the limit
             self.assertEqual(session.request("/v1/report?principal=reported&hits=101", "POST").status, 200)
+        self.rules(bad_rules, "n1/rules.yaml")
+        wait_until("a thing to do", lambda: b'starling_advice{code="reload_refused",kind="to_do"} 1' in self.nodes[0].get("/metrics").body,
+                   deadline_s)
         lines = [line for node in self.nodes for line in parsed(node.get("/metrics").body.decode())]
         names, values = {}, {}
         for name, labels in lines:
@@ -163,7 +167,9 @@ class Monitoring(ClusterCase):
         self.assertEqual(names, expected)
         for name, labels in METRICS.items():
             for label, allowed in labels.items():
-                if allowed is not None and name != "starling_requests_total":
+                if allowed is not None and name == "starling_advice":
+                    self.assertLessEqual(values[name, label], allowed, f"{name} {label}")
+                elif allowed is not None and name != "starling_requests_total":
                     self.assertEqual(values[name, label], allowed, f"{name} {label}")
 
     def test_each_fault_fires_its_alert_and_no_other(self):

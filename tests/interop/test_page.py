@@ -333,11 +333,14 @@ class Screens(PageCase):
         nodes[1].hit(97, principal="alice")
         nodes[2].hit(40, principal="bob")
         page = self.look(nodes[0])
+        page.wait("the memory of three nodes", lambda: sum("B" in cell for cell in page.texts("#nodes td:last-child")) == 3)
         page.wait_text("#callers", "97 %")
         for name, width, scheme in (("light", 1280, "light"), ("dark", 1280, "dark"), ("phone", 390, "light"), ("phone-dark", 390, "dark")):
             with self.subTest(name):
                 page.screen(width, scheme=scheme)
                 page.wait("the page to fit", lambda: page.run("return document.documentElement.scrollWidth") <= width)
+                for table in ("callers", "nodes"):
+                    self.assertLessEqual(page.run(f"return document.getElementById('{table}').getBoundingClientRect().right"), width)
                 ratio, text = self.contrast()
                 self.assertGreaterEqual(ratio, 4.5, f"{text!r}, {name}")
                 self.keep(name)

@@ -1,7 +1,7 @@
 """Every metric of /metrics and its labels. Dashboard and alerts may use these and no others; test_monitoring compares them
 with what real nodes serve."""
 
-GOSSIP_KINDS = {"delta", "pull", "heartbeat", "inquiry", "witness", "overrides", "overrides_query", "names_query", "names"}
+GOSSIP_KINDS = {"delta", "pull", "heartbeat", "inquiry", "witness", "overrides", "overrides_query", "names_query", "names", "vitals"}
 
 # name -> {label: its values, or None if they are not a fixed set}; histograms by their name without _bucket, _sum, _count
 METRICS = {
@@ -44,7 +44,7 @@ METRICS = {
     "starling_gossip_retransmissions_total": {},
     "starling_gossip_flushes_total": {"cause": {"urgent", "lazy"}},
     "starling_udp_errors_total": {"socket": {"sync", "heartbeat"}, "reason": {
-        "send_queued", "send_dropped", "send_failed", "receive_failed", "truncated"}},
+        "send_queued", "send_dropped", "send_failed", "receive_dropped", "receive_failed", "truncated"}},
     "starling_counters": {},
     "starling_counters_max": {},
     "starling_counters_expired_total": {},
@@ -64,6 +64,9 @@ METRICS = {
     "starling_saved_counts_age_seconds": {},
     "starling_saved_counts_failures_total": {},
     "starling_loop_busy_seconds": {},
+    "starling_stood_still_seconds_total": {},
+    "starling_things_to_do": {},
+    "starling_advice": {"code": None, "kind": {"to_do", "note"}},  # no series while `starling status` lists nothing
     "starling_log_lines_total": {"level": None},
     "starling_log_lines_dropped_total": {},
     "starling_build_info": {"version": None, "commit": None, "protocol": None},

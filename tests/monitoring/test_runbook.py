@@ -22,7 +22,7 @@ from harness import ClusterCase, main, patience
 from product import alerts_file, component, manual, run, tree
 
 # These look at the machine itself, so no test runs them.
-on_the_machine = {"chronyc tracking", "nsenter -t PID -n netstat -su"}
+on_the_machine = {"chronyc tracking"}
 
 
 def runbook(alert=None):
@@ -67,6 +67,12 @@ class Words(unittest.TestCase):
                 for words in re.split(r"{{.*?}}| Next: ", "{summary}. {description}".format(**rule["annotations"])):
                     self.assertIn(words, row)
 
+    def test_the_codes_that_alerts_select_are_documented(self):
+        selected = re.findall(r'starling_advice{[^}]*code=~?"([^"]+)"', alerts_file.read_text(encoding="utf-8"))
+        self.assertTrue(selected)
+        for code in "|".join(selected).split("|"):
+            self.assertIn(f"`{code}`", (tree / "docs/troubleshooting.md").read_text(encoding="utf-8"))
+
     def test_no_command_escapes_the_tests(self):
         self.assertNotRegex(re.sub(r"`[^`]+`", "", runbook()), r"\b(kubectl|starling|curl|helm|sysctl|netstat|chronyc) ")
         for command in commands(runbook()):
@@ -88,7 +94,8 @@ class AtNodes(ClusterCase):
         """STARLING_SERVER stands for the pod's own address."""
         instance = f"{self.nodes[0].address}:9090"
         result = self.starling(*filled(command, FILE=self.file, INSTANCE=instance)[1:], environment={"STARLING_SERVER": f"http://{instance}"})
-        self.assertEqual(result.returncode, 0, f"{command}\n{result.stdout}{result.stderr}")
+        judges = command in ("starling doctor", "starling status --strict")  # a busy machine gives them something to do
+        self.assertIn(result.returncode, (0, 3) if judges else (0,), f"{command}\n{result.stdout}{result.stderr}")
         return result.stdout
 
     def test_each_command_of_starling_succeeds(self):

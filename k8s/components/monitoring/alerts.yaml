@@ -74,7 +74,8 @@ groups:
         annotations:
           summary: "{{ $value }} versions of Starling are running in {{ $labels.namespace }}"
           description: >-
-            An upgrade has been incomplete for an hour. Next: Run `kubectl -n {{ $labels.namespace }} rollout status WORKLOAD
+            An upgrade has been incomplete for an hour. Next: For any POD, `kubectl -n {{ $labels.namespace }} exec POD -c starling
+            -- starling nodes` shows the version of each node. Run `kubectl -n {{ $labels.namespace }} rollout status WORKLOAD
             --watch=false`. Finish the rollout, or revert it with `kubectl -n {{ $labels.namespace }} rollout undo WORKLOAD`.
           runbook: k8s/README.md#starlingversionsmixed
 
@@ -88,7 +89,7 @@ groups:
           summary: Starling node {{ $labels.pod }} ({{ $labels.instance }}) reaches no other node
           description: >-
             The node cannot share counts, so each rule follows its `when_isolated` setting. Next: Run `kubectl -n
-            {{ $labels.namespace }} exec {{ $labels.pod }} -c starling -- starling status`. Check DNS, and that UDP ports 4290 and
+            {{ $labels.namespace }} exec {{ $labels.pod }} -c starling -- starling doctor`. Check DNS, and that UDP ports 4290 and
             4291 are open in both directions between the pods (`kubectl -n {{ $labels.namespace }} get networkpolicies`).
             `STARLING_CLUSTER` (`--cluster`) and the version must be the same on all nodes.
           runbook: k8s/README.md#starlingisolated
@@ -132,6 +133,20 @@ groups:
             is throttled or lacks CPU (`kubectl -n {{ $labels.namespace }} top pod -l app.kubernetes.io/name=starling`). If all are
             affected, the network loses packets.
           runbook: k8s/README.md#starlingpeersflapping
+      - alert: StarlingPortBlocked
+        expr: >-
+          max without (code, kind) (starling_advice{job=~"starling.*", kind="to_do", code=~"sync_blocked|one_way|peer_unheard"}) == 1
+          unless on (job, namespace, instance) starling_isolated{job=~"starling.*"} == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: A UDP port is blocked between Starling node {{ $labels.pod }} ({{ $labels.instance }}) and a peer
+          description: >-
+            The peer runs, but packets get through on only one port or in only one direction. Callers can exceed their limits. Next:
+            `kubectl -n {{ $labels.namespace }} exec {{ $labels.pod }} -c starling -- starling doctor` names the peer and the port.
+            Open UDP 4290 and 4291 in both directions: check `kubectl -n {{ $labels.namespace }} get networkpolicies`, the service
+            mesh and the firewalls.
+          runbook: k8s/README.md#starlingportblocked
       - alert: StarlingCountsLate
         expr: starling_peer_lag_seconds_max{job=~"starling.*"} > 2
         for: 5m
@@ -229,13 +244,14 @@ groups:
           summary: Starling node {{ $labels.pod }} ({{ $labels.instance }}) sends more than a fifth of its counts again
           description: >-
             Counts arrive late, so callers can exceed their limits. Next: Check for UDP loss on the network, and for peers without
-            enough CPU (`kubectl -n {{ $labels.namespace }} top pod -l app.kubernetes.io/name=starling`). Look for receive buffer
-            errors of the peers: run `nsenter -t PID -n netstat -su` on the machine, as root, with the PID of the peer's process.
+            enough CPU (`kubectl -n {{ $labels.namespace }} top pod -l app.kubernetes.io/name=starling`). `kubectl -n
+            {{ $labels.namespace }} exec {{ $labels.pod }} -c starling -- starling nodes` shows which nodes report `packet_loss`, or
+            `receive_dropped` for a full receive buffer.
           runbook: k8s/README.md#starlinggossiploss
       - alert: StarlingUdpErrors
         expr: >-
           sum without (reason) (rate(starling_udp_errors_total{job=~"starling.*",
-          reason=~"send_dropped|send_failed|receive_failed|truncated"}[5m])) > 0.1
+          reason=~"send_dropped|send_failed|receive_dropped|receive_failed|truncated"}[5m])) > 0.1
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -243,7 +259,9 @@ groups:
           description: >-
             {{ printf "%.1f" $value }} packets/s could not be sent or received. Next: `kubectl -n {{ $labels.namespace }} exec
             {{ $labels.pod }} -c starling -- starling status -o json` shows the reason (`datagrams.socket`). For `send_failed`,
-            check routes and firewalls. For `send_dropped`, the send buffer is full; raise `net.core.wmem_max`.
+            check routes and firewalls. For `send_dropped`, the send buffer is full; raise `net.core.wmem_max`. For
+            `receive_dropped`, the receive buffer is full; give the node more CPU, or raise `net.core.rmem_max` and restart the
+            node.
           runbook: k8s/README.md#starlingudperrors
 
   - name: starling-limits
@@ -409,7 +427,8 @@ groups:
           description: >-
             The rules have differed for 15 minutes. A caller may get the whole limit from each part of the cluster. Next: `kubectl
             -n {{ $labels.namespace }} exec POD -c starling -- starling peers` lists the nodes whose rules differ from those of POD.
-            Give all nodes the same file. A ConfigMap that is mounted by `subPath` is never updated. If a node refused the file,
+            `kubectl -n {{ $labels.namespace }} exec POD -c starling -- starling nodes` shows the rules digest of each. Give all
+            nodes the same file. A ConfigMap that is mounted by `subPath` is never updated. If a node refused the file,
             StarlingReloadRefused fires too.
           runbook: k8s/README.md#starlingrulesdiffer
       - alert: StarlingOverridesDiffer
@@ -490,9 +509,10 @@ groups:
         annotations:
           summary: The event loop of Starling node {{ $labels.pod }} ({{ $labels.instance }}) is busy {{ $value | humanizePercentage }} of the time
           description: >-
-            A node has one thread for requests, so it uses one core. Above 90%, answers and gossip are delayed. Next: Add nodes with
-            `kubectl -n {{ $labels.namespace }} scale WORKLOAD --replicas=COUNT` (a DaemonSet needs more machines instead). Spread
-            the gateways' connections evenly, and set no CPU limit below one core (throttling).
+            A node has one thread for requests, so it uses one core. Above 90%, answers and gossip are delayed. Next: `kubectl -n
+            {{ $labels.namespace }} exec {{ $labels.pod }} -c starling -- starling nodes` shows the decisions per second of each
+            node. Add nodes with `kubectl -n {{ $labels.namespace }} scale WORKLOAD --replicas=COUNT` (a DaemonSet needs more
+            machines instead). Spread the gateways' connections evenly, and set no CPU limit below one core (throttling).
           runbook: k8s/README.md#starlingloopsaturated
       - alert: StarlingLoopStalls
         expr: >-
@@ -506,6 +526,21 @@ groups:
             `kubectl -n {{ $labels.namespace }} top pod {{ $labels.pod }}`. The usual cause is a CPU limit that throttles the pod
             (`container_cpu_cfs_throttled_periods_total`), the second a machine that swaps.
           runbook: k8s/README.md#starlingloopstalls
+      - alert: StarlingStandsStill
+        expr: >-
+          increase(starling_stood_still_seconds_total{job=~"starling.*"}[30m])
+          and changes(starling_stood_still_seconds_total{job=~"starling.*"}[30m]) > 2
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: Starling node {{ $labels.pod }} ({{ $labels.instance }}) stands still again and again
+          description: >-
+            The node had work and got no CPU at least three times in 30 minutes, for {{ $value | humanizeDuration }} in all. It
+            answered neither gateways nor peers meanwhile. Next: Look for a CPU limit in `kubectl -n {{ $labels.namespace }}
+            describe pod {{ $labels.pod }}`, and remove it. If there is none, check whether the machine is paused, migrated or
+            swapping. `kubectl -n {{ $labels.namespace }} exec {{ $labels.pod }} -c starling -- starling nodes` shows whether other
+            nodes report `stood_still` now.
+          runbook: k8s/README.md#starlingstandsstill
       - alert: StarlingFileDescriptorsLow
         expr: process_open_fds{job=~"starling.*"} / process_max_fds{job=~"starling.*"} > 0.85
         for: 5m
@@ -523,6 +558,7 @@ groups:
         annotations:
           summary: Starling node {{ $labels.pod }} ({{ $labels.instance }}) drops log lines
           description: >-
-            The node's stderr is not read fast enough, and the node does not wait for its reader. Next: Check the log collector on
-            that machine, or set `--log-level` to a less verbose level.
+            The node's stderr is not read fast enough, or the disk of the log is full. The node does not wait. Next: `kubectl -n
+            {{ $labels.namespace }} exec {{ $labels.pod }} -c starling -- starling status` says which. Check the log collector and
+            the free disk space on that machine, or set `--log-level` to a less verbose level.
           runbook: k8s/README.md#starlingloglinesdropped

@@ -45,6 +45,11 @@ ROWS = [
               "firing"), thresholds=GREEN_RED),
         stat("Versions", "Versions that are running now. There should be more than one only during an upgrade.", "none",
              ("count by (version, commit, protocol) (starling_build_info{})", "{{version}} {{commit}}, protocol {{protocol}}"), text="value_and_name"),
+        graph("Things to do", "Things to do that `starling status` lists on each node. `starling doctor` names the next one.", "none",
+              (f"max {NODE} (starling_things_to_do{{}})", NODE_LEGEND), width=12),
+        graph("Advice by code", "Nodes that report each thing to do or note. `starling nodes` shows which have something to do; "
+              "docs/troubleshooting.md explains the codes.", "none",
+              ("sum by (code, kind) (starling_advice{})", "{{code}} ({{kind}})"), width=12),
     ]),
     ("Decisions", [
         graph("Verdicts", "One result per request: all its limits allowed it, at least one denied it, or an error prevented the "
@@ -124,7 +129,7 @@ ROWS = [
     ]),
     ("Gossip", [
         graph("Packets", "Received packets are drawn below zero. Packets of kind delta carry counts; heartbeats carry the state of "
-              "nodes.", "pps",
+              "nodes; vitals carry the figures for `starling nodes`.", "pps",
               ('sum by (kind) (rate(starling_gossip_packets_total{direction="sent"}[rate]))', "{{kind}} sent"),
               ('-sum by (kind) (rate(starling_gossip_packets_total{direction="received"}[rate]))', "{{kind}} received")),
         graph("Bytes", "Received bytes are drawn below zero.", "Bps",
@@ -152,7 +157,7 @@ ROWS = [
               ("sum by (result) (increase(starling_key_reloads_total{}[rate]))", "reloads {{result}}"),
               ("min(starling_key_last_reload_successful{})", "last reload successful")),
         graph("UDP errors", "Packets that the sockets could not send or receive. Those under send_queued were only sent late; all "
-              "others were lost.", "pps",
+              "others were lost. receive_dropped: the receive buffer was full.", "pps",
               ("sum by (socket, reason) (rate(starling_udp_errors_total{}[rate])) > 0", "{{socket}} {{reason}}")),
     ]),
     ("Counters and memory", [
@@ -181,7 +186,7 @@ ROWS = [
               "ops", ("sum by (front_end) (rate(starling_connections_accepted_total{}[rate]))", "{{front_end}} accepted"),
               ("sum by (front_end) (rate(starling_connections_refused_total{}[rate]))", "{{front_end}} refused")),
         graph("Errors by reason", "Requests and connections that were refused or aborted before a decision.", "ops",
-              ("sum by (front_end, reason) (rate(starling_front_end_errors_total{}[rate])) > 0", "{{front_end}} {{reason}}"), width=24),
+              ("sum by (front_end, reason) (rate(starling_front_end_errors_total{}[rate])) > 0", "{{front_end}} {{reason}}"), width=16),
     ]),
     ("Configuration and overrides", [
         graph("Last reload successful", "1: the rules of the file are in force. 0: the file was refused, and the old rules stay in "
@@ -204,6 +209,8 @@ ROWS = [
     ("Process", [
         graph("CPU", "Cores in use. A node does its work in one thread.", "none",
               (f"sum {NODE} (rate(process_cpu_seconds_total{{}}[rate]))", NODE_LEGEND)),
+        graph("Stood still", "Share of the time in which a node had work and got no CPU: a paused machine, a throttled container.",
+              "percentunit", (f"sum {NODE} (rate(starling_stood_still_seconds_total{{}}[rate]))", NODE_LEGEND)),
         graph("Memory", "Resident memory, and reserved address space (virtual).", "bytes",
               (f"max {NODE} (process_resident_memory_bytes{{}})", "resident " + NODE_LEGEND),
               (f"max {NODE} (process_virtual_memory_bytes{{}})", "virtual " + NODE_LEGEND)),
@@ -213,7 +220,7 @@ ROWS = [
               (f"time() - max {NODE} (process_start_time_seconds{{}})", NODE_LEGEND)),
         graph("Log lines", "Log lines per second, by level.", "ops",
               ("sum by (level) (rate(starling_log_lines_total{}[rate]))", "{{level}}"), stack=True),
-        graph("Log lines dropped", "Lines dropped because stderr was not read fast enough. The node does not wait for its reader.",
+        graph("Log lines dropped", "Lines dropped because stderr was not read fast enough, or its disk was full. The node does not wait.",
               "ops",
               (f"sum {NODE} (rate(starling_log_lines_dropped_total{{}}[rate]))", NODE_LEGEND)),
         graph("Node names", "The name and the cluster of the node at each scrape target.", "none",

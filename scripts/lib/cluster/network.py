@@ -203,6 +203,10 @@ class Network:
             "table bridge deaf { chain forward { type filter hook forward priority 1;\n"
             f'iifname "n{number}" meta protocol ip udp dport {port} drop\noifname "n{number}" meta protocol ip udp dport {port} drop\n}}\n}}\n'))
 
+    def close_port(self, number: int, port: int) -> None:
+        """Drops what arrives at this UDP port of host `number`, as its firewall would."""
+        self._add(f'oifname "n{number}" meta protocol ip udp dport {port}')
+
     def heal(self):
         run("nft", "flush chain bridge faults forward")
 

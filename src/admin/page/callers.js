@@ -76,7 +76,9 @@ class CallersTable {
   }
 
   makeRow() {
-    return el("tr", {}, el("td", { class: "caller" }, named("")), el("td", {}, named("")), el("td", { class: "number" }), el("td", { class: "number" }), el("td", {}, meter()), el("td", { class: "number" }), el("td", { class: "quiet line" }, el("bdi")));
+    const row = el("tr", {}, el("td", { class: "caller" }, named("")), el("td", {}, named("")), el("td", { class: "number" }), el("td", { class: "number" }), el("td", {}, meter()), el("td", { class: "number" }), el("td", { class: "quiet line" }, el("bdi")));
+    for (const cell of row.cells) cell.dataset.title = byId("callers").tHead.rows[0].cells[cell.cellIndex].textContent;
+    return row;
   }
 
   updateRow(node, row) {

@@ -82,6 +82,7 @@ function show(page) {
   map.put({ name: page.node.name, state: page.state }, peers, adminPort);
   peersTable.put(peers, page.more_peers ?? 0, adminPort);
   setText(byId("peers-none"), status !== null && status.neighborhood.host === "" ? "None: this is a single node. Set --neighborhood-host to form a cluster." : "None yet.");
+  putNodes(page.nodes ?? []);
   chart.put(series);
   putVitals(page, rate);
   rules.putHottest(page.hottest, page.others_at_most ?? 0);

@@ -76,13 +76,13 @@ class ClusterCase(unittest.TestCase):
             self.addCleanup(self._dns.close)
         return self._dns
 
-    def node(self, number, environment=None, **settings):
+    def node(self, number, environment=None, program=None, log_path=None, **settings):
         """Node `number` on host `number` of the test's network; starts it, waits for nothing."""
         name = f"n{number}"
         settings.setdefault("cluster", "test-" + self.subnet.host(0))
         settings.setdefault("log_level", "debug")
-        log_path = str(self.directory / f"{len(self._nodes) + 1}-{name}.log")
-        made = Node(binary(), self.subnet.host(number), name, log_path,
+        log_path = log_path or str(self.directory / f"{len(self._nodes) + 1}-{name}.log")
+        made = Node(program or binary(), self.subnet.host(number), name, log_path,
                     {**free_of_settings(), **(environment or {})}, settings, lambda: self.subnet.enter(number))
         self._nodes.append(made)
         self.addCleanup(made.close)

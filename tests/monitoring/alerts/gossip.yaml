@@ -137,3 +137,12 @@ tests:
     promql_expr_test:
       - {expr: *firing, eval_time: 10m, exp_samples: []}
       - {expr: *firing, eval_time: 28m, exp_samples: []}
+  - name: StarlingUdpErrors fires when the receive buffer overflows
+    interval: 1m
+    input_series:
+      - {series: 'up{job="starling", namespace="gw", pod="a", instance="a:9090"}', values: '1+0x120'}
+      - {series: 'starling_ready{job="starling", namespace="gw", pod="a", instance="a:9090"}', values: '1+0x120'}
+      - {series: 'starling_udp_errors_total{job="starling", namespace="gw", pod="a", instance="a:9090", socket="sync", reason="receive_dropped"}', values: '0+60x30'}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 10m, exp_samples: []}
+      - {expr: *firing, eval_time: 14m, exp_samples: [{labels: '{alertname="StarlingUdpErrors"}', value: 1}]}

@@ -214,3 +214,36 @@ tests:
       - {series: 'starling_dns_resolutions_total{job="starling", namespace="gw", pod="b", instance="b:9090", result="error"}', values: '0+0x30'}
     promql_expr_test:
       - {expr: *firing, eval_time: 28m, exp_samples: []}
+  - name: StarlingPortBlocked fires for each of its codes, once for a node, until the port is open
+    interval: 1m
+    input_series:
+      - {series: 'up{job="starling", namespace="gw", pod="a", instance="a:9090"}', values: '1+0x120'}
+      - {series: 'starling_ready{job="starling", namespace="gw", pod="a", instance="a:9090"}', values: '1+0x120'}
+      - {series: 'starling_advice{job="starling", namespace="gw", pod="a", instance="a:9090", code="sync_blocked", kind="to_do"}', values: '1+0x9 stale'}
+      - {series: 'starling_advice{job="starling", namespace="gw", pod="b", instance="b:9090", code="one_way", kind="to_do"}', values: '1+0x9 stale'}
+      - {series: 'starling_advice{job="starling", namespace="gw", pod="c", instance="c:9090", code="peer_unheard", kind="to_do"}', values: '1+0x9 stale'}
+      - {series: 'starling_advice{job="starling", namespace="gw", pod="d", instance="d:9090", code="one_way", kind="to_do"}', values: '1+0x9 stale'}
+      - {series: 'starling_advice{job="starling", namespace="gw", pod="d", instance="d:9090", code="sync_blocked", kind="to_do"}', values: '1+0x9 stale'}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 4m, exp_samples: []}
+      - {expr: *firing, eval_time: 6m, exp_samples: [{labels: '{alertname="StarlingPortBlocked"}', value: 4}]}
+      - {expr: *firing, eval_time: 11m, exp_samples: []}
+  - name: StarlingPortBlocked stays silent for two minutes, and for other codes
+    interval: 1m
+    input_series:
+      - {series: 'up{job="starling", namespace="gw", pod="a", instance="a:9090"}', values: '1+0x120'}
+      - {series: 'starling_ready{job="starling", namespace="gw", pod="a", instance="a:9090"}', values: '1+0x120'}
+      - {series: 'starling_advice{job="starling", namespace="gw", pod="a", instance="a:9090", code="one_way", kind="to_do"}', values: '1 1 stale'}
+      - {series: 'starling_advice{job="starling", namespace="gw", pod="a", instance="a:9090", code="packet_loss", kind="to_do"}', values: '1+0x9 stale'}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 1m, exp_samples: []}
+      - {expr: *firing, eval_time: 6m, exp_samples: []}
+  - name: StarlingPortBlocked stays silent when the node is isolated
+    interval: 1m
+    input_series:
+      - {series: 'up{job="starling", namespace="gw", pod="a", instance="a:9090"}', values: '1+0x120'}
+      - {series: 'starling_ready{job="starling", namespace="gw", pod="a", instance="a:9090"}', values: '1+0x120'}
+      - {series: 'starling_advice{job="starling", namespace="gw", pod="a", instance="a:9090", code="one_way", kind="to_do"}', values: '1+0x9 stale'}
+      - {series: 'starling_isolated{job="starling", namespace="gw", pod="a", instance="a:9090"}', values: '1+0x9'}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 6m, exp_samples: [{labels: '{alertname="StarlingIsolated"}', value: 1}]}

@@ -86,3 +86,30 @@ tests:
       - {series: 'starling_log_lines_dropped_total{job="starling", namespace="gw", pod="a", instance="a:9090"}', values: '10+0x20'}
     promql_expr_test:
       - {expr: *firing, eval_time: 18m, exp_samples: []}
+  - name: StarlingStandsStill fires after the third pause, and ends when they do
+    interval: 1m
+    input_series:
+      - {series: 'up{job="starling", namespace="gw", pod="a", instance="a:9090"}', values: '1+0x120'}
+      - {series: 'starling_ready{job="starling", namespace="gw", pod="a", instance="a:9090"}', values: '1+0x120'}
+      - {series: 'starling_stood_still_seconds_total{job="starling", namespace="gw", pod="a", instance="a:9090"}', values: '0+0x4 2+0x4 4+0x4 6+0x40'}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 19m, exp_samples: []}
+      - {expr: *firing, eval_time: 21m, exp_samples: [{labels: '{alertname="StarlingStandsStill"}', value: 1}]}
+      - {expr: *firing, eval_time: 40m, exp_samples: []}
+  - name: StarlingStandsStill fires for a container that is always throttled
+    interval: 1m
+    input_series:
+      - {series: 'up{job="starling", namespace="gw", pod="a", instance="a:9090"}', values: '1+0x120'}
+      - {series: 'starling_ready{job="starling", namespace="gw", pod="a", instance="a:9090"}', values: '1+0x120'}
+      - {series: 'starling_stood_still_seconds_total{job="starling", namespace="gw", pod="a", instance="a:9090"}', values: '0+40x30'}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 10m, exp_samples: [{labels: '{alertname="StarlingStandsStill"}', value: 1}]}
+  - name: StarlingStandsStill stays silent for one long pause and a restart
+    interval: 1m
+    input_series:
+      - {series: 'up{job="starling", namespace="gw", pod="a", instance="a:9090"}', values: '1+0x120'}
+      - {series: 'starling_ready{job="starling", namespace="gw", pod="a", instance="a:9090"}', values: '1+0x120'}
+      - {series: 'starling_stood_still_seconds_total{job="starling", namespace="gw", pod="a", instance="a:9090"}', values: '0+0x4 50+0x4 0+0x30'}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 12m, exp_samples: []}
+      - {expr: *firing, eval_time: 20m, exp_samples: []}

@@ -201,7 +201,7 @@ TEST_SUITE("embed.node_misuse") {
     const auto differ = [](const Node& node) { return !node.peers().empty() && node.peers()[0].other_rules; };
     run_until([&] { return differ(one) && differ(two); });
     REQUIRE(one.status().advice.size() == 1);
-    CHECK(one.status().advice[0].starts_with("1 peer(s) have other rules than this node (127.76.8.4)."));
+    CHECK(one.status().advice[0].starts_with("1 peer(s) have other rules than this node: 127.76.8.4."));
     run_until([&] { return lines.size() == 2; });
     CHECK(lines[0].starts_with("peers have other rules than this node: 127.76.8."));
 

@@ -5,8 +5,6 @@
 
 #include <chrono>
 
-#include "node/recent_senders.hpp"
-
 namespace starling {
 namespace {
 
@@ -79,16 +77,6 @@ TEST_SUITE("node.incidents") {
     Incidents incidents;
     incidents.add(some, 1, at(seconds(0)), std::string(10'000, 'x'));
     CHECK(incidents.due(some, seconds(10), at(seconds(0)))->detail.size() == Incidents::detail_bytes_max);
-  }
-
-  TEST_CASE("the last few senders, the latest first, and none that are long ago") {
-    RecentSenders senders;
-    CHECK(senders.list(minutes(10), at(seconds(0))).empty());
-    for (std::uint8_t i = 1; i <= 6; ++i) senders.add(Address::v4(10, 0, 0, i), at(seconds(i)));
-    senders.add(Address::v4(10, 0, 0, 4), at(seconds(7)));  // again: no second row
-    using Texts = std::vector<std::string>;
-    CHECK(senders.list(minutes(10), at(seconds(8))) == Texts{"10.0.0.4", "10.0.0.6", "10.0.0.5", "10.0.0.3"});
-    CHECK(senders.list(minutes(10), at(minutes(10) + seconds(5))) == Texts{"10.0.0.4", "10.0.0.6"});
   }
 }
 

@@ -41,7 +41,9 @@ struct Said {
 
 Said said(const NodeStatus& status) {
   Said all;
-  advise_on_keys(status, all.out, all.notes);
+  AdviceList list;
+  advise_on_keys(status, list);
+  for (const Advice& item : std::move(list).sorted()) (item.is_note ? all.notes : all.out).push_back(item);
   return all;
 }
 
@@ -57,10 +59,6 @@ bool contains(const std::string& text, std::string_view part) {
   return text.find(part) != std::string::npos;
 }
 
-void happened(NodeStatus& status, Incident incident, std::uint64_t count) {
-  status[incident] = {.total = count + 100, .recent = count};
-}
-
 }  // namespace
 
 TEST_SUITE("node.key_advice") {
@@ -71,32 +69,6 @@ TEST_SUITE("node.key_advice") {
     open.peers = {peer("n2", std::nullopt)};
     CHECK(said(open).out.empty());
     CHECK(said(open).notes.empty());
-  }
-
-  TEST_CASE("each kind of datagram that does not fit the ring says where it came from and what to do") {
-    NodeStatus status = sealed();
-    happened(status, Incident::not_sealed, 4);
-    status.keys.not_sealed_from = {"10.0.0.7"};
-    CHECK(only(status).code == "not_sealed");
-    CHECK(
-        contains(only(status).text, "4 datagram(s) arrived unsealed (not encrypted) in the last 10 minutes"));
-    CHECK(contains(only(status).text, "last from 10.0.0.7"));
-    CHECK(contains(only(status).text, "(11111111; --key-file)"));
-    status = sealed();
-    happened(status, Incident::unknown_key, 5);
-    status.keys.unknown = {"22222222 from 10.0.0.7"};
-    CHECK(only(status).code == "unknown_key");
-    CHECK(contains(only(status).text, "last 22222222 from 10.0.0.7"));
-    status = sealed();
-    happened(status, Incident::bad_seal, 6);
-    CHECK(only(status).code == "bad_seal");
-    CHECK(contains(only(status).text, "(here: blue)"));
-    CHECK(contains(only(status).text, "UDP 4291 and 4290"));
-    status = NodeStatus{};
-    happened(status, Incident::sealed, 7);
-    status.keys.sealed_from = {"10.0.0.7"};
-    CHECK(only(status).code == "sealed");
-    CHECK(contains(only(status).text, "--key-file"));
   }
 
   TEST_CASE("a refused file says what holds meanwhile") {
@@ -133,22 +105,6 @@ TEST_SUITE("node.key_advice") {
     CHECK(contains(all.notes[0].text, "If it is a new key"));  // who has done the first step must not undo it
     status.peers = {peer("n2", one), peer("n3", two)};
     CHECK(said(status).notes.empty());
-  }
-
-  TEST_CASE("what is kept of dropped datagrams: the last few senders by reason, unknown keys by their id") {
-    KeyStanding standing;
-    const Instant now{std::chrono::hours(1)};
-    const Address from = Address::v4(10, 0, 0, 7);
-    standing.on_dropped({ErrorCode::unknown_key, two.value}, from, now);
-    standing.on_dropped({ErrorCode::unknown_key, one.value}, from, now + std::chrono::seconds(1));
-    standing.on_dropped({ErrorCode::not_sealed, 0}, from, now);
-    standing.on_dropped({ErrorCode::malformed, 0}, from, now);
-    const NodeStatus::Keys keys = standing.status("keys", now + std::chrono::seconds(2));
-    CHECK(keys.unknown == std::vector<std::string>{"11111111 from 10.0.0.7", "22222222 from 10.0.0.7"});
-    CHECK(keys.not_sealed_from == std::vector<std::string>{"10.0.0.7"});
-    CHECK(keys.sealed_from.empty());
-    CHECK(keys.bad_seal_from.empty());
-    CHECK(standing.status("keys", now + std::chrono::minutes(11)).unknown.empty());
   }
 
   TEST_CASE("a refused reload stands until one that is good") {

@@ -93,11 +93,12 @@ TEST_SUITE("node.rule_advice") {
       status.peers.push_back(peer);
     }
     status.rules_differ_for = DifferingRules::quiet_for - std::chrono::seconds(1);
-    CHECK(advice_of(status).empty());
+    CHECK(only(status).code == "rules_changing");
+    CHECK(only(status).is_note);
     status.rules_differ_for = DifferingRules::quiet_for;
     CHECK(only(status).code == "rules_differ");
     CHECK_FALSE(only(status).is_note);
-    CHECK(contains(only(status).text, "1 peer(s) have other rules than this node (n8). "));
+    CHECK(contains(only(status).text, "1 peer(s) have other rules than this node: n8 ("));
   }
 
   TEST_CASE("X-Forwarded-For that no hop is trusted with") {

@@ -14,7 +14,7 @@ namespace {
 
 PeerView peer(std::string_view state, std::uint8_t last_byte = 2) {
   PeerView view;
-  view.name = "n2";
+  view.name = state == "candidate" ? "" : "n2";
   view.heartbeat = Endpoint{Address::v4(10, 0, 0, last_byte), 4291};
   view.state = state;
   return view;
@@ -31,6 +31,7 @@ NodeStatus well() {
   status.listeners.sync = Endpoint{Address{}, 4290};
   status.listeners.heartbeat = Endpoint{Address{}, 4291};
   status.rules = std::make_shared<RuleSet>(RuleSet::built_in());  // windows of 10 s
+  status.counts.window_s_smallest = 10;
   status.counts.counters_max = 1000;
   status.peers = {peer("alive")};
   return status;
@@ -128,7 +129,7 @@ TEST_SUITE("node.status") {
     NodeStatus status = well();
     status.peers.push_back(peer("candidate", 3));
     const std::string text = only_advice(status);
-    CHECK(contains(text, "1 address(es) never answered a heartbeat (10.0.0.3). "));
+    CHECK(contains(text, "1 address(es) never answered a heartbeat: 10.0.0.3. "));
     CHECK(contains(text, "UDP 4291 and 4290"));
     CHECK(contains(text, "--cluster"));
     CHECK(only_code(status) == "never_answered");
@@ -138,8 +139,9 @@ TEST_SUITE("node.status") {
     NodeStatus status = well();
     status.peers.push_back(peer("candidate", 3));
     status.peers.back().heard = true;
-    CHECK(contains(only_advice(status),
-                   "1 address(es) send heartbeats but do not receive those of this node (10.0.0.3). UDP"));
+    CHECK(
+        contains(only_advice(status),
+                 "Heartbeats of 10.0.0.3 arrive here, but those of this node do not arrive there. Open UDP"));
     CHECK(only_code(status) == "one_way");
   }
 
@@ -153,7 +155,7 @@ TEST_SUITE("node.status") {
 
   TEST_CASE("isolated: what each rule does about it") {
     NodeStatus status = well();
-    status.peers = {peer("dead", 9)};
+    status.peers = {peer("dead", 9), peer("candidate", 10)};
     status.counts.isolated = true;
     status.counts.known_count = 3;
     RuleSet rules = *status.rules;
@@ -163,12 +165,12 @@ TEST_SUITE("node.status") {
     rules.rules.push_back(open);
     status.rules = std::make_shared<RuleSet>(std::move(rules));
     const std::vector<Advice> all = advice_of(status);
-    REQUIRE(all.size() == 2);
+    REQUIRE(all.size() == 1);
     CHECK(all[0].code == "isolated");
     CHECK(contains(all[0].text, "This node reaches none of the 2 other node(s)"));
     CHECK(contains(all[0].text,
                    "full limit on this node alone (" + status.rules->rules[0].name + "); open: learning"));
-    CHECK(all[1].code == "peers_dead");
+    CHECK(contains(all[0].text, "n2 (10.0.0.9), 10.0.0.10."));
   }
 
   TEST_CASE("what happened long ago is not worth advice, whatever the totals") {
@@ -190,8 +192,8 @@ TEST_SUITE("node.status") {
         {Incident::connections_refused, "connections_refused"},
         {Incident::send_failed, "send_failed"},
         {Incident::send_dropped, "send_dropped"},
-        {Incident::wrong_cluster, "wrong_cluster"},
-        {Incident::wrong_protocol, "wrong_protocol"},
+        {Incident::stood_still, "stood_still"},
+        {Incident::receive_dropped, "receive_dropped"},
         {Incident::peer_table_full, "peer_table_full"},
         {Incident::own_origin_from_afar, "own_origin_from_afar"},
         {Incident::overrides_full, "overrides_full"},
@@ -209,18 +211,14 @@ TEST_SUITE("node.status") {
     }
   }
 
-  TEST_CASE("ready without all counts: a note that says who is missing") {
+  TEST_CASE("ready without all counts: a note, unless an item says who is missing") {
     NodeStatus status = well();
     happened(status, Incident::joined_incomplete, 1);
     CHECK(only_code(status) == "joined_incomplete");
     CHECK(contains(only_advice(status), "(in the last 10 minutes). All peers are connected now"));
     CHECK(verdict(advice_of(status)) == "healthy");
     status.peers.push_back(peer("candidate", 9));
-    const std::vector<Advice> all = advice_of(status);
-    REQUIRE(all.size() == 2);
-    CHECK(all[0].code == "never_answered");
-    CHECK(all[1].is_note);
-    CHECK(contains(all[1].text, "Still missing: 10.0.0.9."));
+    CHECK(only_code(status) == "never_answered");
     status.peers.clear();
     CHECK(only_code(status) == "only_ourselves");
   }
@@ -271,20 +269,20 @@ TEST_SUITE("node.status") {
   TEST_CASE("of many addresses five are listed, and how many more there are") {
     NodeStatus status = well();
     for (std::uint8_t i = 11; i <= 15; ++i) status.peers.push_back(peer("candidate", i));
-    CHECK(contains(only_advice(status), "(10.0.0.11, 10.0.0.12, 10.0.0.13, 10.0.0.14, 10.0.0.15). "));
+    CHECK(contains(only_advice(status), ": 10.0.0.11, 10.0.0.12, 10.0.0.13, 10.0.0.14, 10.0.0.15. "));
     status.peers.push_back(peer("candidate", 16));
     status.peers.push_back(peer("candidate", 17));
     CHECK(contains(only_advice(status), "7 address(es)"));
-    CHECK(contains(only_advice(status), "10.0.0.15 and 2 more). "));
+    CHECK(contains(only_advice(status), "10.0.0.15 and 2 more. "));
     CHECK_FALSE(contains(only_advice(status), "10.0.0.16"));
   }
 
   TEST_CASE("dead peers are listed, and what their silence means") {
     NodeStatus status = well();
     status.peers.push_back(peer("dead", 9));
-    CHECK(contains(
-        only_advice(status),
-        "1 peer(s) stopped sending heartbeats (10.0.0.9). This node enforces the limits with the remaining"));
+    CHECK(contains(only_advice(status),
+                   "1 peer(s) stopped sending heartbeats: n2 (10.0.0.9). This node enforces the limits with "
+                   "the remaining"));
   }
 
   TEST_CASE("a peer's clock is worth a word from a tenth of the smallest window on, either way") {
@@ -296,14 +294,12 @@ TEST_SUITE("node.status") {
     for (const std::int64_t skew_ms : {1001, -1001}) {
       status.peers[0].clock_skew_ms = skew_ms;
       const std::string text = only_advice(status);
-      CHECK(contains(text, skew_ms < 0 ? "The clock of n2 is 1001 ms behind this node's"
-                                       : "The clock of n2 is 1001 ms ahead of this node's"));
+      CHECK(contains(text, skew_ms < 0 ? "The clock of n2 (10.0.0.2) is 1 s behind this node's"
+                                       : "The clock of n2 (10.0.0.2) is 1 s ahead of this node's"));
       CHECK(contains(text, "smallest window (10 s)"));
       CHECK(contains(text, "NTP"));
     }
-    RuleSet rules = *status.rules;
-    rules.rules[0].limits.push_back({1, 1});
-    status.rules = std::make_shared<RuleSet>(std::move(rules));
+    status.counts.window_s_smallest = 1;
     status.peers[0].clock_skew_ms = 101;
     CHECK(contains(only_advice(status), "smallest window (1 s)"));
     status.peers[0].state = "dead";
@@ -315,7 +311,7 @@ TEST_SUITE("node.status") {
     status.peers[0].lag_ms = 2000;
     CHECK(advice(status).empty());
     status.peers[0].lag_ms = 2001;
-    CHECK(contains(only_advice(status), "Counts of n2 have been missing for 2001 ms. UDP 4290"));
+    CHECK(contains(only_advice(status), "Counts of n2 (10.0.0.2) have been missing for 2 s. UDP 4290"));
   }
 
   TEST_CASE("a full table says what to raise") {
@@ -348,7 +344,7 @@ TEST_SUITE("node.status") {
     CHECK(only_advice(status).find("saved 61 s ago") != std::string::npos);
   }
 
-  TEST_CASE("a refused reload, another cluster and another protocol are each told") {
+  TEST_CASE("a refused reload is told") {
     NodeStatus status = well();
     status.reload_error = "rules.yaml:1:1: the file: unknown key";
     CHECK(contains(only_advice(status), "the old rules are in force: rules.yaml:1:1: the file: unknown key"));
@@ -356,18 +352,6 @@ TEST_SUITE("node.status") {
     status.config_vanished = true;
     CHECK(only_code(status) == "config_vanished");
     CHECK(contains(only_advice(status), "Put it back"));
-    status = well();
-    happened(status, Incident::wrong_cluster, 4);
-    status.wrong_cluster_from = {"10.0.0.7", "10.0.0.8"};
-    CHECK(contains(
-        only_advice(status),
-        "4 datagram(s) from nodes with another --cluster name arrived in the last 10 minutes, last from "
-        "10.0.0.7, 10.0.0.8. "));
-    CHECK(contains(only_advice(status), "(here: blue)"));
-    status = well();
-    happened(status, Incident::wrong_protocol, 5);
-    CHECK(contains(only_advice(status), "5 datagram(s) of an unsupported protocol version"));
-    CHECK(contains(only_advice(status), "rolling upgrade"));
   }
 
   TEST_CASE("what keeps nodes apart comes first, then what lets requests through, then what skews counts") {
@@ -384,17 +368,48 @@ TEST_SUITE("node.status") {
     CHECK(contains(all[3], "missing"));
   }
 
-  TEST_CASE("a cause comes before what it causes") {
+  TEST_CASE("packets that are refused make one item, which names their sender and the isolation") {
+    const std::vector<std::pair<ErrorCode, std::string>> reasons{
+        {ErrorCode::wrong_cluster, "(here: blue)"},
+        {ErrorCode::wrong_protocol, "rolling upgrade"},
+        {ErrorCode::sealed, "--key-file"},
+        {ErrorCode::not_sealed, "give all nodes the same key file"},
+        {ErrorCode::unknown_key, "another key (22222222;"},
+        {ErrorCode::bad_seal, "UDP 4291 and 4290"}};
+    for (const auto& each : reasons) {
+      NodeStatus status = well();
+      status.peers = {peer("dead")};
+      status.counts.isolated = true;
+      happened(status, Incident::joined_incomplete, 1);
+      status.refused = {{.from = Address::v4(10, 0, 0, 2), .reason = each.first, .detail = 0x22222222}};
+      CHECK(only_code(status) == name(each.first));
+      CHECK(contains(only_advice(status), each.second));
+      CHECK(contains(only_advice(status), "n2 (10.0.0.2)"));
+      CHECK(contains(only_advice(status), "when_isolated"));
+    }
+  }
+
+  TEST_CASE("strangers do not outvote a node, and do not hide that it is isolated") {
     NodeStatus status = well();
-    status.peers.push_back(peer("candidate", 3));
+    for (std::uint8_t i = 11; i <= 15; ++i)
+      status.refused.push_back({.from = Address::v4(10, 9, 0, i), .reason = ErrorCode::unknown_key});
+    CHECK_FALSE(contains(only_advice(status), "Give this node"));
+    status.peers = {peer("dead")};
     status.counts.isolated = true;
-    happened(status, Incident::wrong_cluster, 1);
+    CHECK(codes_to_do(advice_of(status)) == "unknown_key,isolated");
+  }
+
+  TEST_CASE("a node that cannot send says only that, and nothing to do when it can again") {
+    NodeStatus status = well();
+    status.peers = {peer("candidate", 3)};
+    status.counts.isolated = true;
     happened(status, Incident::send_failed, 1);
-    std::vector<std::string_view> codes;
-    for (const Advice& each : advice_of(status))
-      if (!each.is_note) codes.push_back(each.code);
-    CHECK(codes ==
-          std::vector<std::string_view>{"wrong_cluster", "send_failed", "isolated", "never_answered"});
+    CHECK(only_code(status) == "send_failed");
+    status = well();
+    status[Incident::send_failed] = {.total = 1, .recent = 1, .quiet_for = std::chrono::seconds(40)};
+    CHECK(verdict(advice_of(status)) == "healthy");
+    CHECK(only_advice(status) ==
+          "Ended 40 s ago: The kernel refused to send 1 datagram(s) in the last 10 minutes.");
   }
 
   TEST_CASE("a ready node needs no reason, every other one has its own") {

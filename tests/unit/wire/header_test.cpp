@@ -63,7 +63,7 @@ TEST_SUITE("wire.header") {
 
   TEST_CASE("any other kind is told with its number") {
     for (unsigned kind = 0; kind < 256; ++kind) {
-      if (kind >= 1 && kind <= 9) continue;
+      if (kind >= 1 && kind <= kinds_count) continue;
       auto changed = header(Kind::delta, tag);
       changed[5] = static_cast<std::byte>(kind);
       CHECK(Header::read(changed).error() == Error{ErrorCode::unknown_kind, kind});

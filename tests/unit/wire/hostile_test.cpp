@@ -114,6 +114,7 @@ std::vector<std::pair<Kind, Packet>> samples() {
     result.emplace_back(Kind::overrides, copy_of(encoder.encode(draw_overrides(random))));
     result.emplace_back(Kind::overrides_query, copy_of(encoder.encode(draw_overrides_query(random))));
     result.emplace_back(Kind::names_query, copy_of(encoder.encode(draw_names_query(random))));
+    result.emplace_back(Kind::vitals, copy_of(encoder.encode(draw_vitals(random))));
     result.emplace_back(Kind::names, copy_of(encoder.encode(draw_names(random))));
   }
   return result;
@@ -150,7 +151,7 @@ TEST_SUITE("wire.hostile") {
     Decoder decoder(tag);
     Random random(3);
     const auto valid = samples();
-    std::array<std::size_t, 10> taken{};  // by kind
+    std::array<std::size_t, kinds_count + 1> taken{};  // by kind
     for (int i = 0; i < 3 * packets_count; ++i) {
       const auto& [kind, whole] = valid[random.below(valid.size())];
       Packet bytes = whole;

@@ -32,9 +32,9 @@ inline Packet packet(Kind kind, std::span<const std::byte> body) {
   return result;
 }
 
-inline constexpr std::array all_kinds{Kind::delta,           Kind::pull,        Kind::heartbeat,
-                                      Kind::inquiry,         Kind::witness,     Kind::overrides,
-                                      Kind::overrides_query, Kind::names_query, Kind::names};
+inline constexpr std::array all_kinds{
+    Kind::delta,           Kind::pull,        Kind::heartbeat, Kind::inquiry, Kind::witness, Kind::overrides,
+    Kind::overrides_query, Kind::names_query, Kind::names,     Kind::vitals};
 
 /// Opens and decodes a packet as whatever it says it is. True if it was taken.
 inline Result<Kind> decode(Decoder& decoder, std::span<const std::byte> bytes, Port port) {
@@ -61,6 +61,8 @@ inline Result<Kind> decode(Decoder& decoder, std::span<const std::byte> bytes, P
       return outcome(decoder.overrides_query());
     case Kind::names_query:
       return outcome(decoder.names_query());
+    case Kind::vitals:
+      return outcome(decoder.vitals());
     case Kind::names:
       return outcome(decoder.names());
   }
@@ -156,6 +158,7 @@ inline Heartbeat draw_heartbeat(Random& random) {
                                   static_cast<std::uint32_t>(random.next())});
   heartbeat.counts_as = OriginId{random.next()};
   heartbeat.corrections = random.next();
+  heartbeat.number = static_cast<std::uint16_t>(random.next());
   for (std::uint64_t i = random.below(holdings_per_heartbeat_max + 1); i > 0; --i)
     heartbeat.holdings.push_back(
         Holding{OriginId{draw_u64(random)}, Version{draw_u64(random)}, draw_u64(random)});
@@ -251,6 +254,15 @@ inline OverridesQuery draw_overrides_query(Random& random) {
                        .after = draw_u64(random)};
   for (std::uint64_t& bucket : query.buckets) bucket = draw_u64(random);
   return query;
+}
+
+inline Vitals draw_vitals(Random& random) {
+  return {.sender = draw_origin(random),
+          .recipient = OriginId{draw_u64(random)},
+          .wants_answer = random.below(2) == 1,
+          .figures = {draw_u64(random), draw_u64(random), draw_u64(random), draw_u64(random),
+                      draw_u64(random), draw_u64(random), draw_u64(random), draw_u64(random),
+                      std::string(random.below(to_do_bytes_max + 1), 'c')}};
 }
 
 inline NamesQuery draw_names_query(Random& random) {

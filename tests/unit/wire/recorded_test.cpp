@@ -111,7 +111,7 @@ TEST_SUITE("wire.recorded") {
     Unsealer unsealer(our_cluster, ring_of({0}));
     Decoder decoder(KeyedHash(our_cluster).cluster_tag(), &unsealer);
     const auto all = recorded_sealed();
-    REQUIRE(all.size() == kinds_count);
+    REQUIRE(all.size() == index_of(Kind::names) + 1);  // the kinds of 0.1.0
     for (const Recorded& recorded : all) {
       check_reads_as(decoder, read_hex("0.1.0/sealed/" + recorded.name), recorded);
       CHECK(decoder.seal()->sender == sealed_sender);

@@ -243,6 +243,11 @@ TEST_SUITE("wire.round_trip") {
     written.overrides = written.rules = written.corrections = hits_max;
     written.peers.assign(1000, Endpoint{Address::v4(10, 0, 0, 1), 4291});
     written.own = written.peers;
+    written.number = 1;
+    written.interval_ms = written.peer_delay_us = 1;
+    written.wants_answer = true;
+    written.state = NodeState::ready;
+    written.wall = WallTime(WallClock::duration(1));
     written.heirship = Heirship::wants;
     written.bequests.assign(1000, Bequest{OriginId{hits_max}, version_max, 0xFFFF'FFFF});
     written.counts_as = OriginId{hits_max};
@@ -260,6 +265,20 @@ TEST_SUITE("wire.round_trip") {
     CHECK((*read)->own.size() == own_addresses_max);
     CHECK((*read)->holdings.size() == holdings_per_heartbeat_max);
     CHECK((*read)->holdings_count == 0xFFFF'FFFF);
+  }
+
+  TEST_CASE("vitals are read as they were written, unless their codes could harm a terminal") {
+    Encoder encoder(tag);
+    Decoder decoder(tag);
+    Random random(1);
+    for (int round = 0; round < 200; ++round) {
+      const Vitals written = draw_vitals(random);
+      REQUIRE(decoder.open(encoder.encode(written), Port::sync) == Kind::vitals);
+      REQUIRE(*decoder.vitals().value() == written);
+    }
+    REQUIRE(
+        decoder.open(encoder.encode(Vitals{.sender = {1}, .figures = {.to_do = "a\033[2J"}}), Port::sync));
+    CHECK(decoder.vitals().error().detail == 40);
   }
 
   TEST_CASE("nothing of a message is left in the next one") {

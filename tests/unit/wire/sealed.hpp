@@ -72,6 +72,7 @@ inline std::vector<Packet> draw_all(Random& random, Encoder& encoder, OriginId s
   add(draw_overrides_query(random));
   add(draw_names_query(random));
   add(draw_names(random));
+  add(draw_vitals(random));
   return all;
 }
 
