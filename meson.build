@@ -58,7 +58,7 @@ has_binary = get_option('binary') and not meson.is_subproject()
 # Sanitizers need the shared C library.
 static = get_option('static').disable_auto_if(get_option('b_sanitize') != 'none' or get_option('fuzz') or not has_binary)
 archives = []
-foreach name : ['libuv-static', 'libcares', 'libsodium', 'yaml-cpp', 'libnghttp2', 'absl_flat_hash_map', 'absl_time']
+foreach name : ['libuv-static', 'libcares', 'libsodium', 'yaml-cpp', 'libnghttp2', 'openssl', 'absl_flat_hash_map', 'absl_time']
   archives += dependency(name, static: true, required: static)
 endforeach
 static_args = ['-static-pie']
@@ -93,6 +93,7 @@ if has_binary
   if not cpp.has_function('nghttp2_option_set_stream_reset_rate_limit', dependencies: nghttp2_dep)
     error('libnghttp2: expected 1.57 or newer, or the fix of CVE-2023-44487 in an older one, found @0@ without it'.format(nghttp2_dep.version()))
   endif
+  openssl_dep = dependency('openssl', version: '>=3.0', static: is_static)
   json_dep = dependency('nlohmann_json')
   cli11_dep = dependency('CLI11', version: '>=2.1')
   if not cpp.has_header('protozero/pbf_reader.hpp')

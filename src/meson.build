@@ -33,6 +33,7 @@ if has_binary
   subdir('admin')
   subdir('metrics')
   subdir('import')
+  subdir('xds')
   subdir('cli')
   subdir('app')
   subdir('install')

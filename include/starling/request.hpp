@@ -235,9 +235,10 @@ struct LimitStatus {
   /// Time until the window ends, in milliseconds, at least 1. If a sliding window denies: time until enough
   /// old hits have left the window.
   std::uint64_t reset_ms = 0;
-  bool allowed = true;           ///< false: this limit does not allow the request
-  Denial denial = Denial::none;  ///< why this limit does not allow the request
-  bool enforced = true;          ///< false: learning mode; the request passes even if `allowed` is false
+  bool allowed = true;  ///< false: this limit does not allow the request
+  /// Why this limit does not allow the request; or would not, if no other rule with `quota_mode` had room.
+  Denial denial = Denial::none;
+  bool enforced = true;  ///< false: learning mode; the request passes even if `allowed` is false
   EnforcementSource enforced_by = EnforcementSource::file;  ///< why the limit is enforced or in learning mode
   /// The caller is on both lists, `enforcing` and `ignoring`: learning mode applies.
   bool contradiction = false;

@@ -113,6 +113,29 @@ Json front_ends_document(const std::vector<FrontEndStatus>& front_ends) {
   return list;
 }
 
+Json text_or_null(std::string_view text) {
+  return text.empty() ? Json(nullptr) : Json(text);
+}
+
+Json tls_document(const NodeStatus& status) {
+  const TlsStatus& tls = status.tls;
+  if (tls.file.empty()) return nullptr;
+  return {{"file", tls.file},
+          {"expires_in_ms", tls.valid_until_s * 1000 - status.wall.time_since_epoch().count()},
+          {"reload_error", text_or_null(tls.reload_error)},
+          {"failed", status[Incident::tls_failed].total}};
+}
+
+Json xds_document(const XdsStatus& xds) {
+  if (xds.server.empty()) return nullptr;
+  return {{"server", xds.server},
+          {"connected", xds.is_connected},
+          {"error", text_or_null(xds.error)},
+          {"refusal", text_or_null(xds.refusal)},
+          {"from", text_or_null(xds.from)},
+          {"version", text_or_null(xds.version)}};
+}
+
 Json request_document(const NodeStatus& status) {
   const auto& request = status.last_request;
   if (!request) return nullptr;
@@ -244,6 +267,8 @@ Json status_document(const NodeStatus& status, const std::vector<FrontEndStatus>
                            {"denied_per_s", status.figures.denied_per_s},
                            {"unmatched", unmatched_document(status.unmatched_totals)}};
   document["overrides"] = overrides_document(status.counts.overrides);
+  document["tls"] = tls_document(status);
+  document["xds"] = xds_document(status.xds);
   document["last_request"] = request_document(status);
   document["datagrams"] = datagrams_document(status);
   return document;

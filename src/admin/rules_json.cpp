@@ -121,11 +121,9 @@ void put_callers(Json& document, std::string_view key, Kind kind,
 
 Json rule_document(const RuleSet& set, const Rule& rule, const OverrideIndex& index) {
   const auto overrides = index.about(rule.name);
-  Json document = {{"name", rule.name},
-                   {"domain", rule.domain.empty() ? set.domain : rule.domain},
-                   {"from", place_of(rule)},
-                   {"match", match_document(rule.match)},
-                   {"exact", rule.exact}};
+  Json document = {{"name", rule.name},      {"domain", rule.domain.empty() ? set.domain : rule.domain},
+                   {"from", place_of(rule)}, {"match", match_document(rule.match)},
+                   {"exact", rule.exact},    {"quota_mode", rule.quota_mode}};
   document["limits"] = limits_of(rule, overrides);
   if (rule.at_once) document["at_once"] = *rule.at_once;
   if (rule.expected_cost > 0)

@@ -13,6 +13,7 @@ namespace {
 /// Maximum time for admin requests in one loop iteration. However many there are, they delay gateways by no
 /// more than this and one request.
 constexpr std::chrono::microseconds admin_turn_time_max{2'000};
+constexpr std::size_t scrapers_max = 16;
 
 }  // namespace
 
@@ -21,44 +22,58 @@ FrontEnds::FrontEnds(Loop& loop, const LoopMeter& loop_meter, EngineDriver& node
     : settings_(settings),
       log_(log),
       node_(node),
+      bounds_(bounds),
+      tls_(loop, node, settings_, log),
       service_(node, loop_meter, std::move(log),
                {.front_ends = [this] { return status(); }, .requests = [this] { return requests(); }}),
       check_(service_, settings.headers, {settings.attributes, settings.trusted_hops}),
       rls_(service_, settings.headers),
       gateway_(service_, check_, rls_),
       admin_(service_, check_, std::move(access)),
-      http_server_(loop, gateway_, {.connections_max = bounds.gateways}),
+      http_server_(loop, gateway_,
+                   {.connections_max = bounds.gateways - tls_.handshakes_of("http", bounds.gateways)}),
       admin_server_(loop, admin_,
-                    {.name = "admin", .connections_max = bounds.admin, .turn_time_max = admin_turn_time_max}),
+                    {.name = "admin",
+                     .connections_max = bounds.admin - tls_.handshakes_of("admin", bounds.admin),
+                     .turn_time_max = admin_turn_time_max}),
+      metrics_(admin_),
       grpc_health_(loop, service_),
       grpc_rate_limit_(service_, settings.headers),
       grpc_look_(service_, settings.headers, RlsUse::look),
       grpc_report_(service_, settings.headers, RlsUse::report),
-      grpc_server_(
-          loop, {.connections_max = bounds.gateways, .connection_age_max = settings.grpc_max_connection_age}),
+      grpc_server_(loop, {.connections_max = bounds.gateways - tls_.handshakes_of("grpc", bounds.gateways),
+                          .connection_age_max = settings.grpc_max_connection_age}),
       call_reports_(loop, node, settings_, log_) {
   for (grpc::RateLimitService* service : {&grpc_rate_limit_, &grpc_look_, &grpc_report_})
     grpc_server_.add(*service);
   grpc_server_.add(grpc_health_.check());
   grpc_server_.add(grpc_health_.watch());
-  http_server_.hand_http2_to(*this);
+  // gRPC that needs TLS on its own port must not be had without it on this one.
+  if (tls_.handshakes_of("grpc", 1) <= tls_.handshakes_of("http", 1)) http_server_.hand_http2_to(*this);
+  if (settings_.metrics_port && settings_.metrics_port != settings_.admin_port)
+    metrics_server_.emplace(
+        loop, metrics_,
+        http::ServerOptions{
+            .name = "metrics", .connections_max = scrapers_max, .turn_time_max = admin_turn_time_max});
 }
 
 template <class Server>
-tl::expected<void, std::string> FrontEnds::listen(Server& server, std::uint16_t port,
-                                                  std::string_view setting) {
+tl::expected<void, std::string> FrontEnds::listen(Server& server, std::uint16_t port, std::string_view name,
+                                                  std::size_t connections) {
+  const std::string setting = fmt::format("{}-port", name);
+  StreamListener::Acceptor* const tls = tls_.before(name, server.acceptor(), connections);
   Endpoint endpoint{.address = settings_.bind.value_or(Address{}), .port = port};
-  auto listening = server.listen(endpoint);
+  auto listening = server.listen(endpoint, tls);
   if (!listening && !settings_.bind && listening.error() != UV_EADDRINUSE) {
     endpoint.address = Address::v4(0, 0, 0, 0);  // this machine has no IPv6
-    listening = server.listen(endpoint);
+    listening = server.listen(endpoint, tls);
   }
   if (!listening)
     return tl::unexpected(
         fmt::format("--{}: cannot listen on TCP {}: {}; is another node running there? choose another "
                     "--{} or --bind",
                     setting, endpoint.to_string(), uv_strerror(listening.error()), setting));
-  log_->info({{"tcp", listening->to_string()}}, "listening {}", setting);
+  log_->info({{"tcp", listening->to_string()}}, "listening {}{}", setting, tls != nullptr ? " with TLS" : "");
   return {};
 }
 
@@ -71,16 +86,23 @@ std::function<std::function<void()>(const RuleSet&)> FrontEnds::prepare_rules() 
 
 tl::expected<void, std::string> FrontEnds::start() {
   admin_.keep(admin::ShortRules(*node_.status().rules));  // before the first request can arrive
-  if (auto listening = listen(http_server_, settings_.http_port, "http-port"); !listening) return listening;
+  if (auto read = tls_.start(); !read) return read;
+  if (auto listening = listen(http_server_, settings_.http_port, "http", bounds_.gateways); !listening)
+    return listening;
   for (const UnixAddress& address : settings_.http_listen) {
     if (auto listening = http_server_.listen_unix(address); !listening)
       return tl::unexpected(fmt::format("--http-listen: {}", listening.error()));
     log_->info({{"unix", address.to_string()}, {"mode", fmt::format("{:04o}", address.mode)}},
                "listening http-listen");
   }
-  if (auto listening = listen(grpc_server_, settings_.grpc_port, "grpc-port"); !listening) return listening;
+  if (auto listening = listen(grpc_server_, settings_.grpc_port, "grpc", bounds_.gateways); !listening)
+    return listening;
   if (auto listening = call_reports_.start(); !listening) return listening;
-  if (auto listening = listen(admin_server_, settings_.admin_port, "admin-port"); !listening)
+  if (metrics_server_)
+    if (auto listening = listen(*metrics_server_, settings_.metrics_port.value_or(0), "metrics", 0);
+        !listening)
+      return listening;
+  if (auto listening = listen(admin_server_, settings_.admin_port, "admin", bounds_.admin); !listening)
     return listening;
   node_.set_listeners(http_server_.local_endpoint(), grpc_server_.local_endpoint(),
                       admin_server_.local_endpoint());
@@ -93,6 +115,7 @@ void FrontEnds::on_http2(Handle<ClientStream> stream, std::string_view received)
 
 void FrontEnds::drain(std::chrono::milliseconds silence_max) {
   admin_.refuse_checks();
+  tls_.drain(silence_max);
   http_server_.drain(silence_max);
   grpc_health_.leave();
   grpc_server_.drain(silence_max);
@@ -116,7 +139,7 @@ std::vector<FrontEndStatus> FrontEnds::status() const {
 }
 
 bool FrontEnds::drained() const {
-  return http_server_.drained() && grpc_server_.drained();
+  return http_server_.drained() && grpc_server_.drained() && tls_.drained();
 }
 
 }  // namespace starling

@@ -4,15 +4,18 @@
 
 #include <chrono>
 #include <functional>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <tl/expected.hpp>
 #include <vector>
 
 #include "admin/admin_api.hpp"
+#include "admin/metrics_api.hpp"
 #include "admin/write_access.hpp"
 #include "app/call_reports.hpp"
 #include "app/node_service.hpp"
+#include "app/tls_ports.hpp"
 #include "check/check_api.hpp"
 #include "check/gateway_api.hpp"
 #include "check/rls_api.hpp"
@@ -53,11 +56,14 @@ class FrontEnds final : private http::Http2Handover {
  private:
   void on_http2(Handle<ClientStream> stream, std::string_view received) override;
   template <class Server>
-  tl::expected<void, std::string> listen(Server& server, std::uint16_t port, std::string_view setting);
+  tl::expected<void, std::string> listen(Server& server, std::uint16_t port, std::string_view name,
+                                         std::size_t connections);
 
   Settings settings_;
   Log log_;
   EngineDriver& node_;
+  ConnectionBounds bounds_;
+  TlsPorts tls_;
   NodeService service_;
   check::CheckApi check_;
   check::RlsApi rls_;
@@ -65,6 +71,8 @@ class FrontEnds final : private http::Http2Handover {
   admin::AdminApi admin_;
   http::Server http_server_;
   http::Server admin_server_;
+  admin::MetricsApi metrics_;
+  std::optional<http::Server> metrics_server_;
   grpc::Health grpc_health_;
   grpc::RateLimitService grpc_rate_limit_;
   grpc::RateLimitService grpc_look_;

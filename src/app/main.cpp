@@ -3,8 +3,10 @@
 #include <fmt/format.h>
 
 #include <CLI/CLI.hpp>
+#include <algorithm>
 #include <map>
 #include <string>
+#include <vector>
 
 #include "app/node_process.hpp"
 #include "cli/check.hpp"
@@ -75,7 +77,11 @@ int main(int argc, char** argv) {
   starling::cli::add_completion(app, exit_code);
   starling::cli::add_manual(app, exit_code);
   starling::cli::add_version(app, exit_code);
-  const auto ended = starling::cli::parse_command_line(app, {argv + 1, argv + argc});
+  std::vector<std::string> words(argv + std::min(argc, 1), argv + argc);
+  // Envoy Gateway and charts run /bin/ratelimit in whichever image they are given.
+  const bool as_reference = argc > 0 && ("/" + std::string(argv[0])).ends_with("/ratelimit");
+  if (as_reference) words.insert(words.begin(), "node");
+  const auto ended = starling::cli::parse_command_line(app, std::move(words));
   if (ended) return *ended;
-  return node->parsed() ? starling::run_node(flags) : exit_code;
+  return node->parsed() ? starling::run_node(flags, as_reference) : exit_code;
 }

@@ -2,6 +2,8 @@
 
 #include <malloc.h>
 
+#include "io/background.hpp"
+
 namespace starling {
 
 void return_large_blocks() {
@@ -15,6 +17,13 @@ void release_free_memory() {
 #ifdef __GLIBC__
   malloc_trim(0);
 #endif
+}
+
+void delete_in_background(Loop& loop, std::shared_ptr<const void> old) {
+  run_in_background(loop, [old = std::move(old)]() mutable {
+    old.reset();
+    release_free_memory();
+  });
 }
 
 }  // namespace starling

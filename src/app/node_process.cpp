@@ -10,23 +10,23 @@
 #include <limits>
 #include <memory>
 #include <optional>
+#include <system_error>
 #include <utility>
 
-#include "admin/token_file.hpp"
 #include "admin/write_access.hpp"
 #include "app/front_ends.hpp"
 #include "app/key_reloader.hpp"
 #include "app/memory.hpp"
+#include "app/node_inputs.hpp"
 #include "app/reloader.hpp"
 #include "app/service_reports.hpp"
+#include "app/xds_rules.hpp"
 #include "base/check.hpp"
 #include "io/descriptors.hpp"
 #include "io/loop_meter.hpp"
 #include "log/log.hpp"
-#include "node/config_permissions.hpp"
 #include "node/config_source.hpp"
 #include "node/engine_driver.hpp"
-#include "node/key_file.hpp"
 #include "node/open_log.hpp"
 
 namespace starling {
@@ -56,18 +56,30 @@ ConnectionBounds descriptors_to_connections(const Log& log) {
 
 class NodeProcess {
  public:
-  /// The path in `reload` is empty if there is no configuration file.
-  NodeProcess(Loop& loop, EngineDriver::Options options, const Log& log, admin::WriteAccess access,
-              Reloader::Options reload, ConfigTexts texts)
+  /// Takes what is large or secret out of `inputs`.
+  NodeProcess(Loop& loop, NodeInputs& inputs, const std::map<std::string, std::string>& flags, const Log& log)
       : loop_(loop),
         loop_meter_(loop),
-        settings_(options.settings),
-        reload_(std::move(reload)),
-        texts_(std::move(texts)),
-        keys_(options.keys),
+        settings_(inputs.loaded.settings),
+        reload_{.path = settings_.config,
+                .flags = flags,
+                .environment = inputs.environment,
+                .settings = inputs.loaded.views,
+                .understand = inputs.understand},
+        texts_(std::move(inputs.texts)),
+        xds_options_(std::move(inputs.xds)),
+        keys_(inputs.keys),
         log_(log),
-        node_(loop, std::move(options), log),
-        front_ends_(loop, loop_meter_, node_, settings_, log, std::move(access),
+        node_(loop,
+              {.settings = settings_,
+               .setting_views = inputs.loaded.views,
+               .rules = std::move(inputs.file.rules),
+               .rules_from = inputs.file.has_rules ? settings_.config
+                             : xds_options_        ? "xDS"
+                                                   : "built-in",
+               .keys = std::move(inputs.keys)},
+              log),
+        front_ends_(loop, loop_meter_, node_, settings_, log, admin::WriteAccess(std::move(inputs.token)),
                     descriptors_to_connections(log)) {}
 
   /// Error: one line.
@@ -85,11 +97,13 @@ class NodeProcess {
   Settings settings_;
   Reloader::Options reload_;
   ConfigTexts texts_;
+  std::optional<xds::Client::Options> xds_options_;
   wire::KeyRing keys_;  ///< until `key_reloader_` takes them
   Log log_;
   EngineDriver node_;
   FrontEnds front_ends_;
   std::optional<ServiceReports> reports_;
+  std::unique_ptr<XdsRules> xds_;
   std::optional<Reloader> reloader_;
   std::optional<KeyReloader> key_reloader_;
   bool rules_awaited_ = false;  ///< SIGHUP has requested a reload that is not finished
@@ -122,6 +136,14 @@ tl::expected<void, std::string> NodeProcess::start() {
   reports_.emplace(loop_, node_);
   reload_.on_settled = [this] { on_reloaded(rules_awaited_); };
   reload_.prepare = front_ends_.prepare_rules();
+  if (xds_options_) {
+    try {
+      xds_ = std::make_unique<XdsRules>(loop_, node_, settings_, *xds_options_, reload_.prepare, log_);
+    } catch (const std::system_error& problem) {
+      return tl::unexpected(fmt::format("cannot start the thread for --xds-server: {}", problem.what()));
+    }
+    reload_.pass_on = [this](RuleSet rules) { xds_->on_files(std::move(rules)); };
+  }
   if (!reload_.path.empty()) reloader_.emplace(loop_, node_, std::move(reload_), std::move(texts_), log_);
   if (!settings_.key_file.empty())
     key_reloader_.emplace(loop_, node_,
@@ -194,7 +216,7 @@ int fail_with(int code, std::string_view message) {
 /// A thread that waits for a stuck disk cannot be cancelled, and libuv would wait for it at the exit.
 int end_process(Loop& loop, Logger& log, int code) {
   const bool is_finished = loop.finish(threads_patience);
-  if (!is_finished) log.warn("a file is still being read or written; exiting without waiting for the disk");
+  if (!is_finished) log.warn("a thread is still at work; exiting without waiting for the disk or DNS");
   log.close();
   if (!is_finished) std::_Exit(code);
   return code;
@@ -202,75 +224,25 @@ int end_process(Loop& loop, Logger& log, int code) {
 
 }  // namespace
 
-int run_node(const std::map<std::string, std::string>& flags) {
+int run_node(const std::map<std::string, std::string>& flags, bool as_reference) {
   return_large_blocks();
-  const Environment environment = [](const char* variable) -> const char* { return std::getenv(variable); };
-  const std::string config = config_path(flags, environment);
-  ConfigFile file;
-  file.rules = RuleSet::built_in();
-  ConfigTexts texts;
-  if (!config.empty()) {
-    auto read = read_config_texts(config);
-    auto understood = read ? understand_config(*read) : tl::unexpected(read.error());
-    if (!understood) {
-      for (const std::string& line : understood.error().lines) fmt::print(stderr, "starling: {}\n", line);
-      return 1;
-    }
-    texts = std::move(*read);
-    file = std::move(*understood);
+  auto inputs = read_node_inputs(flags, as_reference);
+  if (!inputs) {
+    for (const std::string& line : inputs.error().lines) fmt::print(stderr, "starling: {}\n", line);
+    return inputs.error().exit_code;
   }
-  auto loaded = load_settings(flags, environment, file.settings, config);
-  if (!loaded) return fail_with(loaded.error().is_usage ? 2 : 1, loaded.error().message);
-
-  std::string token;
-  if (const std::string& path = loaded->settings.admin_token_file; !path.empty()) {
-    auto read = admin::read_token_file(path);
-    if (!read) return fail_with(1, fmt::format("--admin-token-file: {}", read.error()));
-    token = std::move(*read);
-  }
-
-  wire::KeyRing keys;
-  if (const std::string& path = loaded->settings.key_file; !path.empty()) {
-    auto read = read_key_file(path);
-    if (!read) return fail_with(1, fmt::format("--key-file: {}", read.error()));
-    keys = std::move(*read);
-  }
-
   // Tables are allocated at full size and used row by row. With transparent huge pages, the first use of a
   // page makes the kernel find and clear 2 MiB in one piece, which can delay a request by 6 ms.
   prctl(PR_SET_THP_DISABLE, 1, 0, 0, 0);
   std::signal(SIGPIPE, SIG_IGN);  // a closed connection is an error code, it does not end the process
-  const auto opened = open_log(loaded->settings);
+  const auto opened = open_log(inputs->loaded.settings);
   if (!opened) return fail_with(1, opened.error());
   const Log& log = *opened;
-  if (!config.empty())
-    for (const std::string& line : writable_by_all(config)) log->warn("{}", line);
-  if (const std::string& path = loaded->settings.key_file; !path.empty())
-    for (const std::string& line : replaceable_by_all(path)) log->warn("{}", line);
-  for (const ConfigError& warning : file.warnings) log->warn("{}", warning.to_string());
-  for (const std::string& warning : loaded->warnings) log->warn("{}", warning);
-  if (const Settings& set = loaded->settings;
-      set.trusted_hops > 0 && !set.attributes.asks(RequestFact::client_ip))
-    log->warn(
-        "--trusted-hops {}: expected client_ip or @client_ip in --attributes, found none; add it, otherwise "
-        "no rule can use the client's address",
-        set.trusted_hops);
+  warn_about(*inputs, log);
   int code = 0;
   Loop loop;
   {
-    EngineDriver::Options options{.settings = loaded->settings,
-                                  .setting_views = loaded->views,
-                                  .rules = std::move(file.rules),
-                                  .rules_from = file.has_rules ? config : "built-in",
-                                  .keys = std::move(keys)};
-    Reloader::Options reload{.path = config,
-                             .flags = flags,
-                             .environment = environment,
-                             .settings = std::move(loaded->views),
-                             .on_settled = {},
-                             .prepare = {}};
-    NodeProcess process(loop, std::move(options), log, admin::WriteAccess(std::move(token)),
-                        std::move(reload), std::move(texts));
+    NodeProcess process(loop, *inputs, flags, log);
     if (const auto started = process.start()) {
       release_free_memory();
       loop.run();

@@ -8,6 +8,7 @@ namespace starling {
 
 /// Runs until a signal stops it. `flags`: values of the command line by the setting's name. Returns the exit
 /// code: 0 stopped as requested, 1 failed, 2 wrong usage.
-int run_node(const std::map<std::string, std::string>& flags);
+/// `as_reference`: the variables of envoyproxy/ratelimit apply too.
+int run_node(const std::map<std::string, std::string>& flags, bool as_reference);
 
 }  // namespace starling

@@ -3,7 +3,6 @@
 #include <utility>
 
 #include "app/memory.hpp"
-#include "io/background.hpp"
 #include "limiter/duration_text.hpp"
 
 namespace starling {
@@ -13,25 +12,28 @@ Reloader::Reloader(Loop& loop, EngineDriver& node, Options options, ConfigTexts 
       node_(node),
       options_(std::move(options)),
       log_(std::move(log)),
-      watcher_(loop, ConfigWatcher::Options{.path = options_.path}, std::move(known), *this,
-               [this, hash = node.rules_hash(), prepare = options_.prepare,
-                path = options_.path](ConfigFile& config) {  // in a thread, perhaps after this is deleted
-                 auto rules = std::make_shared<PreparedRules>(std::move(config.rules), hash);
-                 auto apply_text = prepare(*rules->indexed.rules);
-                 const std::string from = config.has_rules ? path : "built-in";
-                 return [this, rules, apply_text, from] {
-                   auto old = node_.replace_rules(std::move(*rules), from);
-                   apply_text();
-                   clean_up(std::make_shared<PreparedRules>(std::move(old)));
-                 };
-               }) {}
-
-void Reloader::clean_up(std::shared_ptr<void> old) {
-  run_in_background(loop_, [old = std::move(old)]() mutable {
-    old.reset();
-    release_free_memory();
-  });
-}
+      watcher_(
+          loop, ConfigWatcher::Options{.path = options_.path}, std::move(known), *this,
+          [this, hash = node.rules_hash(), prepare = options_.prepare, path = options_.path,
+           pass_on = options_.pass_on](ConfigFile& config) -> ConfigWatcher::Sequel {
+            // In a thread, perhaps after this is deleted.
+            if (pass_on) {
+              if (!config.has_rules) config.rules.rules.clear();
+              return [this, pass_on, rules = std::make_shared<RuleSet>(std::move(config.rules))] {
+                node_.on_files_accepted();
+                pass_on(std::move(*rules));
+              };
+            }
+            auto rules = std::make_shared<PreparedRules>(std::move(config.rules), hash);
+            auto apply_text = prepare(*rules->indexed.rules);
+            const std::string from = config.has_rules ? path : "built-in";
+            return [this, rules, apply_text, from] {
+              auto old = node_.replace_rules(std::move(*rules), from);
+              apply_text();
+              delete_in_background(loop_, std::make_shared<PreparedRules>(std::move(old)));
+            };
+          },
+          options_.understand) {}
 
 std::string Reloader::settings_changed(const LoadedSettings& loaded) const {
   std::string names;
@@ -55,7 +57,7 @@ void Reloader::on_config(ConfigFile config, ConfigWatcher::Sequel sequel) {
 void Reloader::on_bad_config(const ConfigProblems& problems) {
   node_.reload_failed(problems.lines.front(), problems.is_missing);
   for (const std::string& line : problems.lines) log_->error("reload refused, the old rules stay: {}", line);
-  clean_up(nullptr);
+  delete_in_background(loop_, nullptr);
 }
 
 void Reloader::on_watch_lost(const std::string& why, std::chrono::milliseconds looked_at_every) {

@@ -29,6 +29,9 @@ class Reloader final : private ConfigWatcher::Listener {
     std::function<void()> on_settled;
     /// Slow work on new rules, done in a thread before they are applied. The result is called after that.
     std::function<std::function<void()>(const RuleSet&)> prepare;
+    /// If set, it gets the new rules instead of the node.
+    std::function<void(RuleSet)> pass_on = {};
+    ConfigWatcher::Understand understand = understand_config;
   };
 
   /// `loop` and `node` must outlive this object. `known`: the texts of the files with which the node was
@@ -43,8 +46,6 @@ class Reloader final : private ConfigWatcher::Listener {
   void on_bad_config(const ConfigProblems& problems) override;
   void on_settled() override { options_.on_settled(); }
   void on_watch_lost(const std::string& why, std::chrono::milliseconds looked_at_every) override;
-  /// Deletes the old rules, and returns to the system what reading the new ones took.
-  void clean_up(std::shared_ptr<void> old);
   /// Names of the settings whose value in the file has changed since the start.
   std::string settings_changed(const LoadedSettings& loaded) const;
 

@@ -45,6 +45,7 @@ tl::expected<Json, std::string> exchange(const Asking& asking, const std::string
   auto url = parse_server(asking.server);
   if (!url) return tl::unexpected(fmt::format("--server: {}", url.error()));
   url->target = target;
+  options.tls = asking.tls;
   const auto answer = http::fetch(*url, options);
   if (!answer) return tl::unexpected(answer.error());
   Json document = parse_answer(answer->body);
@@ -77,6 +78,28 @@ CLI::Option* add_choice(CLI::App& command, const std::string& names, Choice& int
           help)
       ->type_name(fmt::format("{}", fmt::join(words, "|")))
       ->check(expecting_one_of(words));
+}
+
+void add_tls_options(CLI::App& command, TlsContext::Options& tls) {
+  command
+      .add_option(
+          "--ca-file", tls.paths.authorities,
+          "With https: who may have signed the node's certificate [default: the system's authorities]")
+      ->type_name("FILE")
+      ->envname("STARLING_CLIENT_CA_FILE");
+  command
+      .add_option("--server-name", tls.peer_name,
+                  "With https: the name in the node's certificate [default: the host of --server]")
+      ->type_name("NAME")
+      ->envname("STARLING_SERVER_NAME");
+  command
+      .add_option("--cert-file", tls.paths.certificate,
+                  "With https: the client certificate, if the node asks for one")
+      ->type_name("FILE")
+      ->envname("STARLING_CLIENT_CERT_FILE");
+  command.add_option("--cert-key-file", tls.paths.key, "Its private key [default: in --cert-file]")
+      ->type_name("FILE")
+      ->envname("STARLING_CLIENT_KEY_FILE");
 }
 
 std::string path_of(const CLI::App& command) {
@@ -142,6 +165,7 @@ void add_asking(CLI::App& command, Asking& asking, AsksFor how) {
           "Admin API of the node to ask: a URL, or only its host [default: http://127.0.0.1:9090]")
       ->type_name("URL")
       ->envname(server_variable);
+  add_tls_options(command, asking.tls);
   add_choice(command, "-o,--output", asking.format, format_words, "Output format [default: table]");
   add_choice(command, "--color", asking.colour, colour_words,
              "When to use colours; auto: on a terminal, unless NO_COLOR is set [default: auto]");

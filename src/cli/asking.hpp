@@ -12,6 +12,7 @@
 
 #include "cli/output.hpp"
 #include "cli/paint.hpp"
+#include "io/tls_context.hpp"
 
 namespace starling::cli {
 
@@ -23,6 +24,7 @@ struct Asking {
   std::string title;  ///< the command: "override list"
   std::string server = "http://127.0.0.1:9090";
   std::string token_file;  ///< empty: no token
+  TlsContext::Options tls;
   Format format = Format::table;
   bool watch = false;
   double interval_s = 1.0;
@@ -34,7 +36,8 @@ struct Asking {
 
 enum class AsksFor { once, watching };
 
-/// Adds --server, -o, --color and --no-color; with `watching` also --watch and --interval.
+/// Adds --server and its options for TLS, -o, --color and --no-color; with `watching` also --watch and
+/// --interval.
 void add_asking(CLI::App& command, Asking& asking, AsksFor how);
 /// Adds the flags of a command that changes something: those of `AsksFor::once` and --token-file.
 void add_change_options(CLI::App& command, Asking& asking);

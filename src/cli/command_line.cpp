@@ -111,8 +111,9 @@ std::string wrong_command(CLI::App& app, const std::vector<std::string>& words) 
 /// Options belong to commands. But people write `starling --server X peers`, as with kubectl, and make an
 /// alias of its beginning.
 void move_options_behind_command(CLI::App& app, std::vector<std::string>& words) {
-  constexpr std::array<std::string_view, 5> with_value{"--server", "--token-file", "-o", "--output",
-                                                       "--color"};
+  constexpr std::array<std::string_view, 9> with_value{
+      "--ca-file", "--server-name", "--cert-file", "--cert-key-file", "--server", "--token-file",
+      "-o",        "--output",      "--color"};
   auto command = words.begin();
   while (command != words.end()) {
     const std::size_t equals = command->find('=');

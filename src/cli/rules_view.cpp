@@ -39,7 +39,8 @@ void add_rule(Rows& rows, const Json& rule, bool wide) {
   const std::string place = text_of(rule, "from");
   rows.push_back({text_of(rule, "name"), "match",
                   fmt::format("{}{}", match_text(member_of(rule, "match")),
-                              flag_of(rule, "exact") ? "; no other keys" : ""),
+                              std::string(flag_of(rule, "exact") ? "; no other keys" : "") +
+                                  (flag_of(rule, "quota_mode") ? "; quota mode" : "")),
                   place});
   const Json& limits = member_of(rule, "limits");
   rows.push_back({"", "limits", limits_text(member_of(limits, "value")), text_of(limits, "from")});

@@ -34,13 +34,7 @@ tl::expected<http::Url, std::string> parse_server(std::string_view text) {
     return tl::unexpected<std::string>(
         "expected a host and a port, found a user name or password before an @; nodes use no passwords: to "
         "send an admin token, use --token-file");
-  if (const std::size_t colon = text.find("://"); colon != std::string_view::npos) {
-    auto url = http::parse_url(text);
-    if (!url && text.substr(0, colon) == "https")
-      return tl::unexpected(
-          fmt::format("expected http://, found {}; the admin port does not support TLS", in_quotes(text)));
-    return url;
-  }
+  if (scheme != std::string_view::npos) return http::parse_url(text);
   auto url =
       http::parse_url(is_bare_ipv6(text) ? fmt::format("http://[{}]", text) : fmt::format("http://{}", text));
   if (!url)

@@ -42,6 +42,20 @@ std::string keys_line(const Json& keys, const Paint& paint) {
   return out;
 }
 
+std::string tls_line(const Json& tls) {
+  const std::int64_t left_ms = number_of(tls, "expires_in_ms");
+  return fmt::format("{}, {}; {} failed handshake(s)", text_of(tls, "file"),
+                     left_ms > 0 ? "valid for " + render_age(left_ms) : "expired", text_of(tls, "failed"));
+}
+
+std::string xds_line(const Json& xds) {
+  return fmt::format(
+      "{} {}; {}", flag_of(xds, "connected") ? "connected to" : "not connected to", text_of(xds, "server"),
+      member_of(xds, "from").is_null()
+          ? "no rules"
+          : fmt::format("version {} from the {}", text_of(xds, "version"), text_of(xds, "from")));
+}
+
 constexpr std::size_t state_column = 2;
 
 std::string counted(const std::map<std::string, int>& states) {
@@ -274,6 +288,8 @@ std::string render_status(const Json& document, bool wide, const Paint& paint) {
                                   resolved_ms_ago < 0 ? "not resolved yet"
                                                       : "resolved " + render_age(resolved_ms_ago) + " ago"));
   if (const Json& keys = member_of(document, "keys"); keys.is_object()) line("keys", keys_line(keys, paint));
+  if (const Json& tls = member_of(document, "tls"); tls.is_object()) line("tls", tls_line(tls));
+  if (const Json& xds = member_of(document, "xds"); xds.is_object()) line("xds", xds_line(xds));
   line("counters", fmt::format("{} of {}", text_of(counters, "used"), text_of(counters, "max")));
   if (const Json& saved = member_of(document, "saved"); saved.is_object()) {
     const std::int64_t ago_ms = number_of(saved, "last_ms_ago", -1);

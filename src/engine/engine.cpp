@@ -69,6 +69,7 @@ Engine::Engine(EngineOptions options, RuleSet rules, Instant now)
                              .names_max = std::min<std::size_t>(names_max_default, options_.counters_max)},
            counters_, limiter_, membership_, gossip_),
       vitals_(options_.origin, membership_, gossip_.egress(), gossip_.encoder()),
+      rules_exchange_(options_.origin, membership_, gossip_.egress(), gossip_.encoder()),
       decoder_(hash_.cluster_tag(), &unsealer_),
       plain_encoder_(hash_.cluster_tag()),
       plain_decoder_(hash_.cluster_tag()) {
@@ -144,6 +145,11 @@ Result<void> Engine::dispatch(const Endpoint& from, wire::Kind kind, std::size_t
       const auto query = decoder_.names_query();
       if (!query) return tl::unexpected(query.error());
       return top_.exchange().on_query(**query, from, gossip_.egress(), gossip_.encoder(), now, effects);
+    }
+    case wire::Kind::rules_page: {
+      const auto page = decoder_.rules_page();
+      if (!page) return tl::unexpected(page.error());
+      return rules_exchange_.on_page(**page, from.address, now, wall, effects);
     }
     case wire::Kind::vitals: {
       const auto vitals = decoder_.vitals();

@@ -14,7 +14,7 @@
 /// - `Membership` knows which nodes are live.
 /// - `OverrideTable` and `OverrideSync` keep and exchange runtime overrides (`engine_overrides.cpp`).
 /// - `TopBoard` finds the callers with the most hits.
-/// - `VitalsExchange` asks peers how they are doing.
+/// - `VitalsExchange` asks peers how they are doing, `RulesExchange` for the rules of an xDS server.
 #pragma once
 
 #include <starling/request.hpp>
@@ -34,6 +34,7 @@
 #include "engine/counter_store.hpp"
 #include "engine/expiry_clock.hpp"
 #include "engine/prepared_rules.hpp"
+#include "engine/rules_exchange.hpp"
 #include "engine/top_board.hpp"
 #include "engine/top_view.hpp"
 #include "engine/view.hpp"
@@ -189,6 +190,7 @@ class Engine {
   }
   EngineSizes sizes() const;
   VitalsExchange& vitals() { return vitals_; }
+  RulesExchange& rules_exchange() { return rules_exchange_; }
   /// True if there are limits, and all rules with limits are in learning mode.
   bool only_learns(Instant now, WallTime wall) {
     if (overrides_are_stale(now, wall)) apply_overrides(now, wall);
@@ -242,6 +244,7 @@ class Engine {
   OverrideSync correction_sync_;
   TopBoard top_;
   VitalsExchange vitals_;
+  RulesExchange rules_exchange_;
   wire::Decoder decoder_;
   wire::Encoder plain_encoder_;  // for what is saved
   wire::Decoder plain_decoder_;

@@ -92,6 +92,7 @@ class Digest {
         .number(16, rule.by ? 1 : 0)  // an empty list is not the same as none
         .set(17, rule.by.value_or(std::vector<std::string>()), *this)
         .number(18, static_cast<std::uint64_t>(rule.count_denied))
+        .number(30, rule.quota_mode ? 1 : 0)
         .number(19, rule.at_once ? 1 + *rule.at_once : 0)
         .number(20, rule.expected_cost)
         .number(21, rule.lease_s)

@@ -4,36 +4,26 @@
 #include <utility>
 
 namespace starling {
-namespace {
-
-bool can_answer(const Peer& peer) {
-  return peer.state == PeerState::alive && peer.hears_us && peer.loss.is_counted();
-}
-
-}  // namespace
 
 void VitalsExchange::tend(wire::NodeFigures own, Instant now, Effects& effects) {
   own_ = std::move(own);
   std::erase_if(known_, [&](const auto& item) {
     const Peer* peer = membership_.find(item.first);
-    return peer == nullptr || !can_answer(*peer);
+    return peer == nullptr || !peer->can_answer();
   });
   // Whether one peer is silent or all of them tells where the port is closed.
   if (std::any_of(known_.begin(), known_.end(),
                   [](const auto& item) { return item.second.unanswered_count > 0; }))
     return ask_all(now, effects);
-  const auto& peers = membership_.peers();
-  const auto answers = [](const auto& item) { return can_answer(item.second); };
-  auto next = std::find_if(peers.upper_bound(asked_last_), peers.end(), answers);
-  if (next == peers.end()) next = std::find_if(peers.begin(), peers.end(), answers);
-  if (next == peers.end()) return;
-  asked_last_ = next->first;
-  ask(next->second, now, effects);
+  if (const Peer* next = membership_.next_to_ask(asked_last_)) {
+    asked_last_ = next->origin;
+    ask(*next, now, effects);
+  }
 }
 
 void VitalsExchange::ask_all(Instant now, Effects& effects) {
   for (const auto& [origin, peer] : membership_.peers())
-    if (can_answer(peer)) ask(peer, now, effects);
+    if (peer.can_answer()) ask(peer, now, effects);
 }
 
 void VitalsExchange::ask(const Peer& peer, Instant now, Effects& effects) {

@@ -67,7 +67,8 @@ RlsStatus RlsAnswer::status_of(std::size_t descriptor, const Decision& decision,
   RlsStatus status;
   for (const LimitStatus* limit : ranked.all()) {
     if (!concerns(*limit, descriptor)) continue;
-    if (denies(*limit)) status.code = RlsCode::over_limit;
+    const bool is_spent_quota = limit->allowed && limit->denial != Denial::none;
+    if (denies(*limit) || is_spent_quota) status.code = RlsCode::over_limit;
     if (status.has_limit) continue;
     status.has_limit = true;
     status.remaining = clamped(limit->remaining);

@@ -84,7 +84,7 @@ Connection::Eviction Connection::eviction() const {
   return {session_.has_been_asked() ? Loss::nothing : Loss::unused, heard_ms_};
 }
 
-void Connection::on_read(ssize_t count) {
+void Connection::on_read(ssize_t count, std::string_view fresh) {
   if (count == 0) return;  // uv's EAGAIN
   if (count == UV_EOF) {
     input_ended_ = true;
@@ -99,7 +99,7 @@ void Connection::on_read(ssize_t count) {
     return;
   }
   has_more_ = bytes == context_.read_buffer.size();
-  receive({context_.read_buffer.data(), bytes});
+  receive(fresh);
 }
 
 void Connection::receive(std::string_view bytes) {

@@ -90,7 +90,7 @@ class Connection final : private Session::Owner, private StreamConnection<Connec
  private:
   void on_news() override;
   friend StreamConnection;
-  void on_read(ssize_t count);
+  void on_read(ssize_t count, std::string_view fresh);
   void on_stream_failed() { lose(ErrorReason::connection_lost); }
   void receive(std::string_view bytes);
   void on_written(int status, std::string&& buffer);

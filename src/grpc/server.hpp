@@ -57,7 +57,9 @@ class Server final : private ConnectionOwner, private StreamListener::Acceptor {
 
   /// Listens on `endpoint` and returns the actual address and port (port 0 picks a free port; `::` also
   /// accepts IPv4). Error: a libuv error number, for uv_strerror; `listen` may be called again.
-  tl::expected<Endpoint, int> listen(const Endpoint& endpoint);
+  tl::expected<Endpoint, int> listen(const Endpoint& endpoint, StreamListener::Acceptor* through = nullptr);
+  /// With `through`, new connections go there first, and come back by this (TLS).
+  StreamListener::Acceptor& acceptor() { return *this; }
   const Endpoint& local_endpoint() const { return local_; }
 
   /// Serves a connection that was accepted elsewhere. `received`: the bytes that were already read from it.

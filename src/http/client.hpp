@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "http/url.hpp"
+#include "io/tls_session.hpp"
 
 namespace starling::http {
 
@@ -23,6 +24,7 @@ struct ClientOptions {
   std::chrono::milliseconds connect_timeout{2'000};                ///< for each address of the host
   std::chrono::milliseconds total_timeout{5'000};                  ///< for the whole call
   std::size_t response_bytes_max = std::size_t{64} * 1024 * 1024;  ///< headers and body
+  TlsContext::Options tls = {};  ///< for https; without a `peer_name`, the host of the URL
 };
 
 struct ClientResponse {
@@ -33,6 +35,11 @@ struct ClientResponse {
   /// The first header with this name (case is ignored), or null.
   const std::string* find(std::string_view name) const;
 };
+
+/// Reads the files, and returns a client that checks the certificate of `url`. Null if `url` has no TLS.
+tl::expected<std::unique_ptr<TlsSession>, std::string> tls_client_for(const Url& url,
+                                                                      TlsContext::Options options,
+                                                                      std::string_view protocols);
 
 /// Sends one request. A response with any status is a result, not an error. Errors are one line for people:
 /// what failed, where, and what to do. The addresses of a host name are tried in order (`host_lookup.hpp`).

@@ -90,11 +90,10 @@ void Connection::on_deadline() {
   settle();
 }
 
-void Connection::on_read(ssize_t count) {
+void Connection::on_read(ssize_t count, std::string_view fresh) {
   if (count == 0) return;  // uv's EAGAIN
   if (count == UV_EOF) return on_end_of_input();
   if (count < 0) return lose(ErrorReason::connection_lost);
-  const std::string_view fresh(context_.read_buffer.data(), static_cast<std::size_t>(count));
   if (lingering_) {
     lingered_bytes_ += fresh.size();
     if (lingered_bytes_ > context_.options.linger_bytes_max) lose(ErrorReason::linger_exceeded);

@@ -116,7 +116,7 @@ class Connection : private StreamConnection<Connection, TextBuffer> {
 
  private:
   friend StreamConnection;
-  void on_read(ssize_t count);
+  void on_read(ssize_t count, std::string_view fresh);
   void on_stream_failed() { lose(ErrorReason::connection_lost); }
   void on_end_of_input();
   void on_written(int status, TextBuffer&& buffer);

@@ -6,16 +6,12 @@
 #include <memory>
 #include <utility>
 
+#include "io/client_stream.hpp"
+
 namespace starling::http {
 namespace {
 
 constexpr std::size_t answer_read_bytes_max = std::size_t{64} * 1024;
-
-/// Keeps the bytes alive until the write ends.
-struct Write {
-  uv_write_t request{};
-  std::string bytes;
-};
 
 Exchange& exchange_of(llhttp_t* parser) {
   return *static_cast<Exchange*>(parser->data);
@@ -43,7 +39,8 @@ Exchange::~Exchange() {
   finish();
 }
 
-void Exchange::start() {
+void Exchange::start(std::unique_ptr<TlsSession> tls) {
+  tls_ = std::move(tls);
   uv_update_time(loop_.get());
   deadline_ms_ = uv_now(loop_.get()) +
                  static_cast<std::uint64_t>(std::max<std::int64_t>(options_.total_timeout.count(), 1));
@@ -99,13 +96,9 @@ std::string Exchange::request_bytes() const {
 }
 
 void Exchange::send() {
-  auto write = std::make_unique<Write>();
-  write->bytes = request_bytes();
   auto* stream = reinterpret_cast<uv_stream_t*>(tcp_.get());
-  const uv_buf_t buffer = uv_buf_init(write->bytes.data(), static_cast<unsigned>(write->bytes.size()));
-  // Write errors are ignored: the read fails too, or still receives a response.
-  const auto on_written = [](uv_write_t* request, int) { delete reinterpret_cast<Write*>(request); };
-  if (uv_write(&write->request, stream, &buffer, 1, on_written) == 0) static_cast<void>(write.release());
+  if (tls_ && !tls_->encrypt(request_bytes())) return fail(cannot_connect(tls_->error()));
+  write_and_forget(stream, tls_ ? std::exchange(tls_->output(), {}) : request_bytes());
   const auto allocate = [](uv_handle_t* handle, std::size_t, uv_buf_t* into) {
     if (Exchange* self = exchange_of(handle))
       *into = uv_buf_init(self->read_buffer_.data(), static_cast<unsigned>(self->read_buffer_.size()));
@@ -127,7 +120,18 @@ void Exchange::on_read(ssize_t count) {
   if (received_bytes_ > options_.response_bytes_max)
     return fail(fmt::format("the response of {} is larger than {} bytes; request less data", url_.server(),
                             options_.response_bytes_max));
-  const llhttp_errno_t error = llhttp_execute(&parser_, read_buffer_.data(), static_cast<std::size_t>(count));
+  std::string_view bytes(read_buffer_.data(), static_cast<std::size_t>(count));
+  if (tls_) {
+    const auto plain = tls_->decrypt(bytes);
+    write_and_forget(reinterpret_cast<uv_stream_t*>(tcp_.get()), std::exchange(tls_->output(), {}));
+    if (!plain)
+      return fail(
+          fmt::format("TLS with {} failed: {}; check that the port speaks TLS, and --ca-file, --server-name "
+                      "and --cert-file",
+                      url_.server(), tls_->error()));
+    bytes = *plain;
+  }
+  const llhttp_errno_t error = llhttp_execute(&parser_, bytes.data(), bytes.size());
   if (done_) return finish();
   if (error != HPE_OK)
     fail(fmt::format("{} sent a response that is not HTTP: {}; check that this is an HTTP port of a node",

@@ -29,7 +29,8 @@ class Exchange {
   Exchange& operator=(const Exchange&) = delete;
   ~Exchange();
 
-  void start();
+  /// `tls` may be null.
+  void start(std::unique_ptr<TlsSession> tls = nullptr);
   /// Call this after the loop has returned.
   tl::expected<ClientResponse, std::string> take_result();
 
@@ -61,6 +62,7 @@ class Exchange {
   std::uint64_t deadline_ms_ = 0;  ///< by uv_now, for the whole exchange
   std::size_t next_address_ = 0;
   Handle<uv_tcp_t> tcp_;
+  std::unique_ptr<TlsSession> tls_;
   Handle<uv_timer_t> timer_;
   bool connected_ = false;
   llhttp_t parser_{};

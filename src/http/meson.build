@@ -23,5 +23,5 @@ http_lib = static_library('starling_http',
   'response.cpp',
   'server.cpp',
   'url.cpp',
-  dependencies: [base_dep, frontend_dep, io_dep, fmt_dep, llhttp_dep, cares_dep], override_options: whole_folder)
-http_dep = declare_dependency(link_with: http_lib, dependencies: [base_dep, frontend_dep, io_dep, fmt_dep])
+  dependencies: [base_dep, frontend_dep, io_dep, tls_dep, fmt_dep, llhttp_dep, cares_dep], override_options: whole_folder)
+http_dep = declare_dependency(link_with: http_lib, dependencies: [base_dep, frontend_dep, io_dep, tls_dep, fmt_dep])

@@ -42,8 +42,9 @@ Server::Server(Loop& loop, Handler& handler, const ServerOptions& options)
 
 Server::~Server() = default;
 
-tl::expected<Endpoint, int> Server::listen(const Endpoint& endpoint) {
+tl::expected<Endpoint, int> Server::listen(const Endpoint& endpoint, StreamListener::Acceptor* through) {
   StreamListener& listener = listeners_.emplace_back(loop_, static_cast<StreamListener::Acceptor&>(*this));
+  if (through != nullptr) listener.pass_to(*through);
   auto listening = listener.listen(endpoint, context_.options.accept_queue_max);
   if (!listening) {
     listeners_.pop_back();

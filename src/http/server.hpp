@@ -60,7 +60,9 @@ class Server final : private ConnectionOwner, private StreamListener::Acceptor {
 
   /// Adds a listener on `endpoint` and returns the actual address (port 0 picks a free port; `::` accepts
   /// IPv4 too). Error: a libuv error number, for uv_strerror; `listen` can be called again.
-  tl::expected<Endpoint, int> listen(const Endpoint& endpoint);
+  tl::expected<Endpoint, int> listen(const Endpoint& endpoint, StreamListener::Acceptor* through = nullptr);
+  /// With `through`, new connections go there first, and come back by this (TLS).
+  StreamListener::Acceptor& acceptor() { return *this; }
   /// Adds a listener on a Unix domain socket. All listeners share the limits and the counters. Error: one
   /// line that names the path and says what to do.
   tl::expected<void, std::string> listen_unix(const UnixAddress& address);

@@ -11,6 +11,7 @@ namespace starling::http {
 namespace {
 
 constexpr std::string_view scheme = "http://";
+constexpr std::string_view tls_scheme = "https://";
 
 bool is_host_character(char c) {
   return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || c == '.' || c == '-' ||
@@ -34,7 +35,7 @@ std::string Url::authority() const {
 }
 
 std::string Url::server() const {
-  return std::string(scheme) + authority();
+  return std::string(is_tls ? tls_scheme : scheme) + authority();
 }
 
 tl::expected<Url, std::string> parse_url(std::string_view text) {
@@ -42,15 +43,17 @@ tl::expected<Url, std::string> parse_url(std::string_view text) {
     return tl::unexpected<std::string>(
         fmt::format("expected http://host[:port][/path], found '{}': {}", text, what));
   };
-  if (!equals_ignoring_case(text.substr(0, scheme.size()), scheme))
-    return bad("it does not start with http://");
-  std::string_view rest = text.substr(scheme.size());
+  const bool is_tls = equals_ignoring_case(text.substr(0, tls_scheme.size()), tls_scheme);
+  if (!is_tls && !equals_ignoring_case(text.substr(0, scheme.size()), scheme))
+    return bad("it does not start with http:// or https://");
+  std::string_view rest = text.substr((is_tls ? tls_scheme : scheme).size());
   const std::size_t authority_end = std::min(rest.find_first_of("/?#"), rest.size());
   std::string_view authority = rest.substr(0, authority_end);
   std::string_view target = rest.substr(authority_end);
   target = target.substr(0, target.find('#'));
 
-  Url url;
+  Url url{.is_tls = is_tls};
+  if (is_tls) url.port = 443;
   if (authority.starts_with('[')) {
     const std::size_t close = authority.find(']');
     if (close == std::string_view::npos) return bad("the closing bracket is missing");

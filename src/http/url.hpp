@@ -1,4 +1,4 @@
-/// Parses the URL of a node, `http://host[:port][/path]`, as given to `--server`.
+/// Parses the URL of a node, `http[s]://host[:port][/path]`, as given to `--server`.
 #pragma once
 
 #include <cstdint>
@@ -12,6 +12,7 @@ struct Url {
   std::string host;  ///< a name or an address; IPv6 without its brackets
   std::uint16_t port = 80;
   std::string target = "/";  ///< path and query
+  bool is_tls = false;
 
   std::string authority() const;  ///< "host:port", with brackets around IPv6
   std::string server() const;     ///< "http://host:port", for messages

@@ -49,6 +49,12 @@ std::vector<Group> groups_of(const EnvoyLookup& lookup) {
   return groups;
 }
 
+bool has_limit(const Group& group, bool in_quota_mode) {
+  return std::any_of(group.begin(), group.end(), [&](const EnvoyOutcome* outcome) {
+    return outcome->descriptor != nullptr && outcome->descriptor->quota == in_quota_mode;
+  });
+}
+
 /// The narrowest matcher that covers both.
 Matcher join(const Matcher& a, const Matcher& b) {
   if (a == b) return a;
@@ -78,7 +84,7 @@ std::string path_name(std::string name, const std::vector<Matcher>& pattern) {
     name += '.' + matcher.key;
     if (!matcher.text.empty()) name += '_' + matcher.text;
   }
-  return name;
+  return RuleNames::shortened(name);
 }
 
 /// The matchers as the reader of the rules file creates them: a text such as 10.0.0.0/8 becomes a network.
@@ -182,6 +188,7 @@ Rule EnvoyRuleMaker::start_rule(const std::vector<Matcher>& pattern, const Envoy
     report_.remark(descriptor->place, fmt::format("the name {} is taken; the rule is called {}",
                                                   in_quotes(limit.name), in_quotes(rule.name)));
   set_limit(rule, limit);
+  rule.quota_mode = descriptor->quota;
   if (descriptor->shadow && !limit.unlimited) rule.learning = true;
   if (!limit.name.empty()) rules_by_name_[limit.name].push_back(rules_.size());
   if (!limit.replaces.empty()) replacing_.push_back(Replacing{rules_.size(), descriptor});
@@ -218,6 +225,7 @@ void EnvoyRuleMaker::add_joined(const Group& group) {
   const std::vector<Matcher> joined = join(group);
   const EnvoyOutcome* base = group.back()->pattern == joined ? group.back() : nullptr;
   Rule rule = start_rule(joined, base != nullptr ? base->descriptor : nullptr);
+  rule.quota_mode = has_limit(group, true);
   std::vector<bool> keys_said(joined.size(), false);
   for (const EnvoyOutcome* outcome : group)
     for (std::size_t i = 0; i < joined.size(); ++i)
@@ -269,7 +277,7 @@ void EnvoyRuleMaker::add_alone(const Group& group, std::size_t index) {
 }
 
 void EnvoyRuleMaker::add_group(const Group& group) {
-  const bool apart = group.size() == 1 ||
+  const bool apart = group.size() == 1 || (has_limit(group, true) && has_limit(group, false)) ||
                      std::any_of(group.begin(), group.end(),
                                  [&](const EnvoyOutcome* outcome) { return needs_its_own_rule(*outcome); });
   if (!apart) return add_joined(group);

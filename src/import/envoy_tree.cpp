@@ -187,10 +187,7 @@ std::optional<EnvoyDescriptor> TreeReader::read_descriptor(const YamlNode& node)
       if (descriptor.shared && descriptor.tried != EnvoyDescriptor::Tried::wildcard && expressible)
         report_.error(entry.place(), "share_threshold: expected a `value` with a `*`, found none");
     } else if (entry.name() == "quota_mode") {
-      if (read_foreign_bool(entry.value, "quota_mode", report_).value_or(false))
-        report_.not_carried(entry.place(),
-                            "quota_mode: in Envoy's service, such limits deny a request only when all of "
-                            "them are exhausted; here each one denies by itself");
+      descriptor.quota = read_foreign_bool(entry.value, "quota_mode", report_).value_or(false);
     } else if (entry.name() == "metadata") {
       report_.not_carried(entry.place(),
                           "metadata: Envoy's service returns it to Envoy while the limit is not exhausted, "

@@ -44,6 +44,7 @@ struct EnvoyDescriptor {
   Tried tried = Tried::bare_key;
   std::optional<EnvoyLimit> limit;
   bool shadow = false;                       ///< never denies
+  bool quota = false;                        ///< denies only together with all other such limits
   bool shared = false;                       ///< all values of its wildcard share a counter
   std::vector<EnvoyDescriptor> descriptors;  ///< in the order in which they are tried
 };

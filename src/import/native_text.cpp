@@ -92,6 +92,7 @@ void write_rule(std::string& out, const Rule& rule) {
   line("match", braced(rule.match));
   if (rule.by) line("by", names(*rule.by));
   if (rule.exact) line("exact", "true");
+  if (rule.quota_mode) line("quota_mode", "true");
   write_verdict(out, "    ", rule.limits, rule.unlimited);
   if (rule.algorithm != Algorithm{}) line("algorithm", name(rule.algorithm));
   if (rule.admission != Admission{}) line("admission", name(rule.admission));

@@ -5,20 +5,28 @@
 #include <cstddef>
 #include <utility>
 
+#include "base/keyed_hash.hpp"
+
 namespace starling {
 namespace {
 
 constexpr std::size_t name_bytes_max = 240;  // the rules file accepts 256; the rest is for an appended number
 
-/// Cuts a text to `name_bytes_max`, but not within a UTF-8 character.
-std::string cut(const std::string& text) {
-  if (text.size() <= name_bytes_max) return text;
-  std::size_t end = name_bytes_max;
+/// Cuts a text to `bytes_max`, but not within a UTF-8 character.
+std::string cut(const std::string& text, std::size_t bytes_max = name_bytes_max) {
+  if (text.size() <= bytes_max) return text;
+  std::size_t end = bytes_max;
   while (end > 0 && (static_cast<unsigned char>(text[end]) & 0xC0U) == 0x80U) --end;
   return text.substr(0, end);
 }
 
 }  // namespace
+
+std::string RuleNames::shortened(const std::string& name) {
+  if (name.size() <= name_bytes_max) return name;
+  const std::string end = fmt::format("-{:016x}", KeyedHash(name).cluster_tag());
+  return cut(name, name_bytes_max - end.size()) + end;
+}
 
 void RuleNames::begin_group(std::string prefix) {
   prefix_ = std::move(prefix);

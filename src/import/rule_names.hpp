@@ -8,6 +8,10 @@ namespace starling {
 
 class RuleNames {
  public:
+  /// A name that is too long ends with a hash instead. Counts belong to names, and a number would give those
+  /// of one rule to another when the list changes.
+  static std::string shortened(const std::string& name);
+
   /// The following names belong together. If another group has a name already, `prefix` and a dot are put in
   /// front of it.
   void begin_group(std::string prefix);

@@ -5,16 +5,21 @@
 #include <uv.h>
 
 #include <memory>
+#include <string>
 
 #include "base/endpoint.hpp"
 #include "io/handle.hpp"
+#include "io/stream_cipher.hpp"
 
 namespace starling {
 
-union ClientStream {
-  uv_stream_t stream;
-  uv_tcp_t tcp;
-  uv_pipe_t pipe;
+struct ClientStream {
+  union {
+    uv_stream_t stream;
+    uv_tcp_t tcp;
+    uv_pipe_t pipe;
+  };
+  std::unique_ptr<StreamCipher> cipher;  ///< null: no TLS
 };
 
 /// Takes over a stream that uv_tcp_init or uv_pipe_init has accepted.
@@ -29,5 +34,11 @@ Endpoint client_of(const ClientStream& stream);
 /// True if the kernel holds bytes that have not been read. Closing a TCP connection then resets it, and the
 /// client may lose the response.
 bool has_unread_input(const ClientStream& stream);
+
+/// -1 if the stream is closed.
+int socket_of(const ClientStream& stream);
+
+/// For a few bytes. Errors are ignored, because the next read has them too.
+void write_and_forget(uv_stream_t* stream, std::string bytes);
 
 }  // namespace starling

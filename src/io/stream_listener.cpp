@@ -1,7 +1,6 @@
 #include "io/stream_listener.hpp"
 
 #include <fmt/format.h>
-#include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -12,20 +11,6 @@
 #include "io/socket_address.hpp"
 
 namespace starling {
-Endpoint client_of(const ClientStream& stream) {
-  sockaddr_storage client{};
-  int client_bytes = sizeof client;
-  if (stream.stream.type != UV_TCP) return {};
-  if (uv_tcp_getpeername(&stream.tcp, reinterpret_cast<sockaddr*>(&client), &client_bytes) != 0) return {};
-  return endpoint_of(reinterpret_cast<const sockaddr*>(&client));
-}
-
-bool has_unread_input(const ClientStream& stream) {
-  uv_os_fd_t fd = -1;
-  int unread_bytes = 0;
-  return uv_fileno(reinterpret_cast<const uv_handle_t*>(&stream), &fd) == 0 &&
-         ioctl(fd, FIONREAD, &unread_bytes) == 0 && unread_bytes > 0;
-}
 
 tl::expected<Endpoint, int> StreamListener::listen(const Endpoint& endpoint, int queue_max) {
   auto made = std::make_unique<ClientStream>();
@@ -95,7 +80,7 @@ void StreamListener::accept_queued() {
     const int fd = accept4(listening, nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC);
     if (fd < 0 && (errno == EINTR || errno == ECONNABORTED)) continue;
     if (fd < 0 && (errno == EAGAIN || errno == EWOULDBLOCK)) return;
-    if (fd < 0) return acceptor_.on_accept_failed(uv_translate_sys_error(errno));
+    if (fd < 0) return acceptor_->on_accept_failed(uv_translate_sys_error(errno));
     Handle<ClientStream> accepted = make_stream();
     int error = UV_ENOMEM;
     if (accepted)
@@ -106,7 +91,7 @@ void StreamListener::accept_queued() {
       continue;
     }
     ::close(fd);
-    if (accepted) acceptor_.on_accept_failed(error);
+    if (accepted) acceptor_->on_accept_failed(error);
   }
 }
 
@@ -115,11 +100,11 @@ void StreamListener::on_uv_connection(uv_stream_t* stream, int status) {
 }
 
 void StreamListener::on_connection(int status) {
-  if (status != 0) return acceptor_.on_accept_failed(status);
+  if (status != 0) return acceptor_->on_accept_failed(status);
   Handle<ClientStream> accepted = make_stream();
   if (!accepted) return;
   if (const int error = uv_accept(&listener_->stream, &accepted->stream); error != 0)
-    return acceptor_.on_accept_failed(error);
+    return acceptor_->on_accept_failed(error);
   welcome(std::move(accepted));
 }
 
@@ -128,7 +113,7 @@ Handle<ClientStream> StreamListener::make_stream() {
   const int error = listener_->stream.type == UV_TCP ? uv_tcp_init(loop_.get(), &made->tcp)
                                                      : uv_pipe_init(loop_.get(), &made->pipe, 0);
   if (error == 0) return adopt_stream(std::move(made), nullptr);
-  acceptor_.on_accept_failed(error);
+  acceptor_->on_accept_failed(error);
   return nullptr;
 }
 
@@ -136,7 +121,7 @@ void StreamListener::welcome(Handle<ClientStream> accepted) {
   // Each response is written as a whole, so there is nothing to collect. If setting the option fails,
   // responses are only delayed.
   if (accepted->stream.type == UV_TCP) uv_tcp_nodelay(&accepted->tcp, 1);
-  acceptor_.on_connection(std::move(accepted));
+  acceptor_->on_connection(std::move(accepted));
 }
 
 }  // namespace starling

@@ -32,10 +32,12 @@ class StreamListener {
   };
 
   /// `loop` and `acceptor` must outlive this object.
-  StreamListener(Loop& loop, Acceptor& acceptor) : loop_(loop), acceptor_(acceptor) {}
+  StreamListener(Loop& loop, Acceptor& acceptor) : loop_(loop), acceptor_(&acceptor) {}
   ~StreamListener() { close(); }
   StreamListener(const StreamListener&) = delete;
   StreamListener& operator=(const StreamListener&) = delete;
+
+  void pass_to(Acceptor& acceptor) { acceptor_ = &acceptor; }
 
   /// Port 0 picks a free port; `::` accepts IPv4 too. `queue_max`: maximum number of connections that wait in
   /// the kernel. Returns the actual endpoint. Error: a libuv error number, for uv_strerror; `listen` may then
@@ -63,7 +65,7 @@ class StreamListener {
   void welcome(Handle<ClientStream> accepted);
 
   Loop& loop_;
-  Acceptor& acceptor_;
+  Acceptor* acceptor_;
   Handle<ClientStream> listener_;
   int queue_max_ = 0;
   UnixSocket unix_socket_;  ///< its path is removed at close; the path is empty for TCP

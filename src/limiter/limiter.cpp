@@ -531,6 +531,25 @@ CountedDecision Limiter::look(const Request& request, const ClusterState& around
   return decision;
 }
 
+void Limiter::excuse_quotas() {
+  const std::span<LimitStatus> all(limits_.data(), limits_count_);
+  bool has_room = false;
+  for (std::size_t i = 0; i < all.size() && !has_room; ++i) {
+    // One alternative is all limits of one rule for one caller.
+    const auto denies_it = [&](const LimitStatus& other) {
+      return other.rule_index == all[i].rule_index && other.descriptors == all[i].descriptors &&
+             !other.allowed && other.enforced;
+    };
+    has_room =
+        ruled_by_[i]->quota_mode && !all[i].unlimited && std::none_of(all.begin(), all.end(), denies_it);
+  }
+  for (std::size_t i = 0; i < all.size() && has_room; ++i)
+    if (ruled_by_[i]->quota_mode && all[i].enforced) {
+      all[i].allowed = true;  // `denial` still says that it is used up
+      all[i].exceeded = false;
+    }
+}
+
 inline CountedDecision Limiter::judge_all(const ClusterState& around, const CounterTable& counters) {
   CountedDecision decision;
   decision.counters = {ids_.data(), limits_count_};
@@ -538,9 +557,15 @@ inline CountedDecision Limiter::judge_all(const ClusterState& around, const Coun
   charges_count_ = 0;
   bool all_allow = true;
   bool only_costs = true;
+  bool has_spent_quota = false;
   for (std::size_t i = 0; i < limits_count_; ++i) {
-    LimitStatus& status = limits_[i];
-    judge(i, status, around, counters);
+    judge(i, limits_[i], around, counters);
+    has_spent_quota = has_spent_quota || (!limits_[i].allowed && ruled_by_[i]->quota_mode);
+  }
+  if (has_spent_quota) [[unlikely]]
+    excuse_quotas();
+  for (std::size_t i = 0; i < limits_count_; ++i) {
+    const LimitStatus& status = limits_[i];
     if (status.allowed) continue;
     all_allow = false;
     if (!status.enforced) continue;

@@ -174,6 +174,8 @@ class Limiter {
   /// Gives limits of runtime overrides that name a calendar period the calendar of their rule.
   void find_calendars();
   void index_overrides();
+  /// If one rule in quota mode allows the request, so do the others.
+  void excuse_quotas();
   /// The same for a rule that is concerned with calls.
   bool add_call_limits(const Rule& rule, std::uint32_t rule_index, const Asked& asked, const Terms& terms,
                        const PrincipalHasher& hasher, WallTime wall);

@@ -87,6 +87,7 @@ void RuleReader::read_plain_keys(const YamlNode& node) {
        {"match", [&](const YamlNode& value) { read_rule_match(value); }},
        {"by", later(by_)},
        {"exact", flag("rule: exact", rule_.exact)},
+       {"quota_mode", flag("rule: quota_mode", rule_.quota_mode)},
        {"limits",
         [&](const YamlNode& value) {
           has_limits_ = true;

@@ -125,6 +125,8 @@ struct Rule {
   /// requests that pass get a lease.
   std::uint32_t lease_s = 0;
   bool unlimited = false;  ///< matches but limits nothing; for its `replaces` and its overrides
+  /// Such rules are alternatives: they deny a request only if all of them that apply to it do.
+  bool quota_mode = false;
   Algorithm algorithm = Algorithm::fixed_window;
   Admission admission = Admission::optimistic;
   WhenIsolated when_isolated = WhenIsolated::local;

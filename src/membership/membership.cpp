@@ -88,6 +88,13 @@ const Peer* Membership::find(OriginId origin) const {
   return const_cast<Membership*>(this)->find(origin);
 }
 
+const Peer* Membership::next_to_ask(OriginId last) const {
+  const auto answers = [](const auto& item) { return item.second.can_answer(); };
+  auto next = std::find_if(peers_.upper_bound(last), peers_.end(), answers);
+  if (next == peers_.end()) next = std::find_if(peers_.begin(), peers_.end(), answers);
+  return next == peers_.end() ? nullptr : &next->second;
+}
+
 void Membership::set_state(Peer& peer, PeerState state, Instant now, Effects& effects) {
   if (peer.state == state) return;
   const bool was_live = peer.live();

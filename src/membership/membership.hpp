@@ -127,6 +127,8 @@ class Membership {
 
   Peer* find(OriginId origin);
   const Peer* find(OriginId origin) const;
+  /// The peer after `last`, in a circle, that `can_answer`; null if there is none.
+  const Peer* next_to_ask(OriginId last) const;
   const std::map<OriginId, Peer>& peers() const { return peers_; }
   const AddressBook& addresses() const { return addresses_; }
 

@@ -99,6 +99,9 @@ struct Peer {
   /// Alive or suspect: it is sent packets and counted in N.
   bool live() const { return state == PeerState::alive || state == PeerState::suspect; }
 
+  /// Packets pass in both directions, and its version knows Vitals and RulesPage.
+  bool can_answer() const { return state == PeerState::alive && hears_us && loss.is_counted(); }
+
   /// An upper bound for most round trips; a guess before the first is measured.
   Duration rtt_bound() const { return rtt.value_or(std::chrono::milliseconds(100)) + 4 * rtt_deviation; }
 

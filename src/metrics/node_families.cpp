@@ -107,6 +107,11 @@ void add_node(const Snapshot& snapshot, FamilyList& out) {
   add_saved(node.saved, out);
   add_log(node.log, out);
   add_advice(node, out);
+  out.counter("starling_tls_handshakes_failed_total", "TLS handshakes that failed, on all ports.",
+              static_cast<double>(node.tls_failures));
+  out.gauge("starling_tls_certificate_expiry_timestamp_seconds",
+            "Unix time at which the certificate in force expires; 0: no TLS.",
+            static_cast<double>(node.tls_valid_until_s));
   out.gauge("starling_build_info",
             "Always 1. The labels are the version, the commit and the protocol version of this node.");
   out.add({{"version", version},

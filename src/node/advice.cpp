@@ -12,6 +12,7 @@
 #include "node/advice_list.hpp"
 #include "node/advice_texts.hpp"
 #include "node/key_advice.hpp"
+#include "node/link_advice.hpp"
 #include "node/peer_advice.hpp"
 #include "node/reach_advice.hpp"
 #include "node/rule_advice.hpp"
@@ -247,6 +248,8 @@ std::vector<Advice> Adviser::all() && {
   if (!status_.is_waking) advise_on_reach(status_, out_);
   advise_on_keys(status_, out_);
   on_datagrams();
+  advise_on_tls(status_, out_);
+  advise_on_xds(status_.xds, out_);
   on_configuration();
   advise_on_rules(status_, out_);
   on_counters();

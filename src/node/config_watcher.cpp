@@ -10,6 +10,7 @@ struct ConfigWatcher::Look final : DiskWatcher::Look {
   /// Result of the previous check; `run` replaces it if the text has changed.
   std::shared_ptr<const Seen> seen;
   Prepare prepare;  ///< may be empty
+  Understand understand;
   std::optional<tl::expected<ConfigFile, ConfigProblems>> news;
   Sequel sequel = [] {};
 
@@ -24,15 +25,16 @@ void ConfigWatcher::Look::run(bool whatever_its_age) {
   if (same_age && !whatever_its_age) return;
   Seen now = read_config_texts(path);
   if (now == *seen) return;
-  news = now ? understand_config(*now) : tl::unexpected(now.error());
+  news = now ? understand(*now) : tl::unexpected(now.error());
   if (*news && prepare) sequel = prepare(**news);
   seen = std::make_shared<const Seen>(std::move(now));
 }
 
 ConfigWatcher::ConfigWatcher(Loop& loop, Options options, ConfigTexts known, Listener& listener,
-                             Prepare prepare)
+                             Prepare prepare, Understand understand)
     : path_(options.path),
       prepare_(std::move(prepare)),
+      understand_(std::move(understand)),
       listener_(listener),
       seen_(std::make_shared<const Seen>(std::move(known))),
       disk_(loop, std::move(options), *this) {
@@ -42,6 +44,7 @@ ConfigWatcher::ConfigWatcher(Loop& loop, Options options, ConfigTexts known, Lis
 std::unique_ptr<DiskWatcher::Look> ConfigWatcher::next_look() {
   auto next = std::make_unique<Look>();
   next->path = path_;
+  next->understand = understand_;
   next->fingerprint = fingerprint_;
   next->seen = seen_;
   next->prepare = prepare_;

@@ -26,6 +26,9 @@ class ConfigWatcher final : private DiskWatcher::Listener {
   /// the watcher is destroyed. May take parts of the configuration.
   using Prepare = std::function<Sequel(ConfigFile&)>;
 
+  /// Parses the files, in that thread too.
+  using Understand = std::function<tl::expected<ConfigFile, ConfigProblems>(const ConfigTexts&)>;
+
   class Listener {
    public:
     /// There is a new valid configuration. `sequel` is the result of `Prepare`; without one it does nothing.
@@ -47,7 +50,8 @@ class ConfigWatcher final : private DiskWatcher::Listener {
 
   /// Checks the disk once as soon as the loop runs, for changes since the owner read `known`. `loop` and
   /// `listener` must outlive the watcher.
-  ConfigWatcher(Loop& loop, Options options, ConfigTexts known, Listener& listener, Prepare prepare = {});
+  ConfigWatcher(Loop& loop, Options options, ConfigTexts known, Listener& listener, Prepare prepare = {},
+                Understand understand = understand_config);
 
   /// Reads the files now, even if their times and sizes are the same. Reports only a change of the text.
   void look_now() { disk_.look(true); }
@@ -65,6 +69,7 @@ class ConfigWatcher final : private DiskWatcher::Listener {
 
   const std::string path_;
   const Prepare prepare_;
+  const Understand understand_;
   Listener& listener_;
   std::string fingerprint_;
   std::shared_ptr<const Seen> seen_;

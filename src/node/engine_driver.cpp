@@ -391,15 +391,23 @@ void EngineDriver::resolve_now() {
 }
 
 PreparedRules EngineDriver::replace_rules(PreparedRules rules, std::string from) {
+  on_files_accepted();
+  return enforce(std::move(rules), std::move(from));
+}
+
+PreparedRules EngineDriver::enforce(PreparedRules rules, std::string from) {
   PreparedRules old = engine_->replace_rules(std::move(rules));
   compare_keys();
   options_.rules_from = std::move(from);
-  reload_error_.clear();
-  config_vanished_ = false;
   ++reloads_.ok;
   last_reload_ = Loop::now();
   rules_since_ = Loop::wall();
   return old;
+}
+
+void EngineDriver::on_files_accepted() {
+  reload_error_.clear();
+  config_vanished_ = false;
 }
 
 void EngineDriver::reload_failed(std::string error, bool vanished) {

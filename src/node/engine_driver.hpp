@@ -113,7 +113,10 @@ class EngineDriver final : private Effects,
   /// Equal to `PeerView::rules_digest` of the peers with the same rules.
   std::uint64_t rules_digest() const { return engine_->counts().rules_digest; }
   const std::string& name() const { return name_; }
-  EngineState state() const { return engine_->state(); }
+  EngineState state() const {
+    return xds_.is_awaited && engine_->state() == EngineState::ready ? EngineState::joining
+                                                                     : engine_->state();
+  }
   /// True after a program that embeds the node has closed handles of it, as `uv_walk` with `uv_close` does:
   /// the node exchanges no counts any more. Call it after `start`.
   bool is_cut_off() const {
@@ -167,6 +170,19 @@ class EngineDriver final : private Effects,
 
   /// Writes the last counts to --state-dir. Call it when the state is `left`.
   void finish_saving();
+
+  /// For the status. The process keeps them current.
+  TlsStatus& tls() { return tls_; }
+  XdsStatus& xds() { return xds_; }
+  /// What peers get if they have older rules by xDS.
+  void offer(std::shared_ptr<const SharedRules> rules) { engine_->rules_exchange().offer(std::move(rules)); }
+  /// Asks a peer for newer ones. Returns them when they have arrived, else null.
+  std::shared_ptr<const SharedRules> seek_rules() {
+    return engine_->rules_exchange().seek(Loop::now(), *this);
+  }
+  /// As `replace_rules`, but it says nothing about the files.
+  PreparedRules enforce(PreparedRules rules, std::string from);
+  void on_files_accepted();
 
   /// Addresses of the front ends, for the status.
   void set_listeners(std::optional<Endpoint> http, std::optional<Endpoint> grpc,
@@ -240,6 +256,8 @@ class EngineDriver final : private Effects,
   RefusedSenders refused_;
   RequestSample sample_;
   KeyStanding keys_;
+  TlsStatus tls_;
+  XdsStatus xds_;
   UnmatchedRequests unmatched_;
   MissingKeys missing_keys_;
   DifferingRules differing_rules_;

@@ -122,7 +122,7 @@ NodeStatus EngineDriver::status() const {
   status.counts_as = engine_->counts_as();
   status.cluster = options_.settings.cluster;
   status.uptime_ms = ms_since(started_);
-  status.state = engine_->state();
+  status.state = state();
   status.neighborhood = {.host = options_.settings.neighborhood_host,
                          .addresses = last_resolution_.endpoints,
                          .resolved_ms_ago = std::nullopt,
@@ -162,6 +162,9 @@ NodeStatus EngineDriver::status() const {
   if (keeper_) status.saved = keeper_->status(now);
   status.only_learns = engine_->only_learns(now, Loop::wall());
   status.listed_as = engine_->listed_as();
+  status.tls = tls_;
+  status.xds = xds_;
+  status.wall = Loop::wall();
   status.is_waking = standstill_.is_waking(now);
   status.figures = figures_;
   status.figures.requests = sample_.requests();
@@ -172,7 +175,7 @@ NodeStatus EngineDriver::status() const {
 NodeCounts EngineDriver::counts() const {
   return NodeCounts{.name = name_,
                     .cluster = options_.settings.cluster,
-                    .state = engine_->state(),
+                    .state = state(),
                     .engine = engine_->counts(),
                     .decisions_failed = incidents_.view(Incident::decisions_failed, Loop::now()).total,
                     .unmatched = unmatched_.totals(),
@@ -193,7 +196,9 @@ NodeCounts EngineDriver::counts() const {
                     .decisions = decision_times_,
                     .saved = keeper_ ? keeper_->status(Loop::now()) : SavedCounts{},
                     .advice = advice_,
-                    .stood_still_ms = incidents_.view(Incident::stood_still, Loop::now()).total};
+                    .stood_still_ms = incidents_.view(Incident::stood_still, Loop::now()).total,
+                    .tls_failures = incidents_.view(Incident::tls_failed, Loop::now()).total,
+                    .tls_valid_until_s = tls_.valid_until_s};
 }
 
 }  // namespace starling

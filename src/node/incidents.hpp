@@ -52,6 +52,7 @@ enum class Incident : std::uint8_t {
   calls_unended,      ///< a call was over by its lease, because no gateway reported its end
   stood_still,        ///< a millisecond in which the process had work and did not run
   receive_dropped,    ///< the kernel dropped a datagram because the receive buffer was full
+  tls_failed,         ///< a handshake
   reports_refused,    ///< the report of a call made no sense
 };
 inline constexpr std::size_t incidents_count = static_cast<std::size_t>(Incident::reports_refused) + 1;

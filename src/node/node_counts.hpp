@@ -44,6 +44,8 @@ struct NodeCounts {
   SavedCounts saved;
   std::vector<Advice> advice;  ///< at most a second old
   std::uint64_t stood_still_ms = 0;
+  std::uint64_t tls_failures = 0;
+  std::int64_t tls_valid_until_s = 0;  ///< since the epoch; 0: no TLS
 };
 
 }  // namespace starling

@@ -106,6 +106,7 @@ void advise_on_differing(const NodeStatus& status, AdviceList& out) {
 }  // namespace
 
 void advise_on_rules(const NodeStatus& status, AdviceList& out) {
+  if (!status.xds.server.empty() && status.xds.from.empty()) return;  // missing rules are the cause
   advise_on_unmatched(status.unmatched, out);
   advise_on_untold(status, out);
   advise_on_forwarded(status, out);

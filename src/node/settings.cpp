@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/shown_text.hpp"
+#include "frontend/trimmed.hpp"
 #include "limiter/duration_text.hpp"
 
 namespace starling {
@@ -57,18 +58,9 @@ bool is_name(std::string_view text, std::size_t bytes_max) {
          std::all_of(text.begin(), text.end(), [](char c) { return c > 0x20 && c < 0x7F; });
 }
 
-Expected read_config(std::string_view text, Settings& settings) {
-  settings.config = text;
-  return {};
-}
-
-Expected read_admin_token_file(std::string_view text, Settings& settings) {
-  settings.admin_token_file = text;
-  return {};
-}
-
-Expected read_key_file_path(std::string_view text, Settings& settings) {
-  settings.key_file = text;
+template <std::string Settings::*field>
+Expected read_text(std::string_view text, Settings& settings) {
+  settings.*field = text;
   return {};
 }
 
@@ -114,13 +106,14 @@ Expected read_report_listen(std::string_view text, Settings& settings) {
   return {};
 }
 
-Expected read_report_port(std::string_view text, Settings& settings) {
-  settings.report_port = std::nullopt;
+template <std::optional<std::uint16_t> Settings::*field>
+Expected read_optional_port(std::string_view text, Settings& settings) {
+  (settings.*field) = std::nullopt;
   if (text == "off") return {};
   std::uint16_t port = 0;
   if (!read_number<std::uint16_t>(text, 0, 65535, port))
     return "`off`, a port from 1 to 65535, or 0 for any free one";
-  settings.report_port = port;
+  (settings.*field) = port;
   return {};
 }
 
@@ -144,6 +137,31 @@ Expected read_heartbeat_interval(std::string_view text, Settings& settings) {
     return "`auto` or a duration from 20ms to 1m, such as 200ms or 1s";
   settings.heartbeat_interval = interval;
   return {};
+}
+
+Expected read_tls_ports(std::string_view text, Settings& settings) {
+  settings.tls_ports.clear();
+  for (std::size_t from = 0; from <= text.size();) {
+    const std::size_t end = std::min(text.find(',', from), text.size());
+    const std::string_view port = trimmed(text.substr(from, end - from));
+    if (port != "http" && port != "grpc" && port != "admin")
+      return "some of http, grpc and admin, with commas between them";
+    settings.tls_ports.emplace_back(port);
+    from = end + 1;
+  }
+  return {};
+}
+
+Expected read_tls_version(std::string_view text, Settings& settings) {
+  settings.tls_needs_1_3 = text == "1.3";
+  return text == "1.2" || text == "1.3" ? Expected{} : "1.2 or 1.3";
+}
+
+Expected read_xds_server(std::string_view text, Settings& settings) {
+  settings.xds_server = text;
+  return text.starts_with("http://") || text.starts_with("https://")
+             ? Expected{}
+             : "http://HOST:PORT or https://HOST:PORT";
 }
 
 Expected read_max_counters(std::string_view text, Settings& settings) {
@@ -207,7 +225,7 @@ constexpr std::array specs{
     SettingSpec{"config", "", "STARLING_CONFIG", "FILE|DIR", "",
                 "YAML file with rules and settings, or a directory of such files. If not set, each "
                 "`principal` may make 100 requests per 10s",
-                read_config},
+                read_text<&Settings::config>},
     SettingSpec{"bind", "", "STARLING_BIND", "ADDRESS", "*",
                 "Address to listen on, for all ports; * is all addresses, IPv6 and IPv4", read_bind},
     SettingSpec{"neighborhood-host", "neighborhood.host", "NEIGHBORHOOD_HOST", "NAME,...", "",
@@ -225,7 +243,8 @@ constexpr std::array specs{
                 "other users out",
                 read_http_listen},
     SettingSpec{"report-port", "", "STARLING_REPORT_PORT", "PORT|off", "off",
-                "UDP port where gateways report the ends of calls by their access logs", read_report_port},
+                "UDP port where gateways report the ends of calls by their access logs",
+                read_optional_port<&Settings::report_port>},
     SettingSpec{"report-listen", "", "STARLING_REPORT_LISTEN", "unix:PATH,...", "",
                 "The same at Unix domain sockets (datagrams)", read_report_listen},
     SettingSpec{"grpc-port", "", "STARLING_GRPC_PORT", "PORT", "8081",
@@ -239,13 +258,54 @@ constexpr std::array specs{
     SettingSpec{"admin-token-file", "", "STARLING_ADMIN_TOKEN_FILE", "FILE", "",
                 "File with one line, a secret. Clients that send it may make changes from other machines. If "
                 "not set, only clients on this machine may",
-                read_admin_token_file},
+                read_text<&Settings::admin_token_file>},
+    SettingSpec{"metrics-port", "", "STARLING_METRICS_PORT", "PORT|off", "off",
+                "A further TCP port that has only /metrics, never with TLS",
+                read_optional_port<&Settings::metrics_port>},
+    SettingSpec{"tls-cert-file", "", "STARLING_TLS_CERT_FILE", "FILE", "",
+                "Certificate for TLS, in PEM format; it is read again when it changes. If not set, no TLS",
+                read_text<&Settings::tls_cert_file>},
+    SettingSpec{"tls-key-file", "", "STARLING_TLS_KEY_FILE", "FILE", "",
+                "Its private key. If not set, the key is in --tls-cert-file",
+                read_text<&Settings::tls_key_file>},
+    SettingSpec{"tls-client-ca-file", "", "STARLING_TLS_CLIENT_CA_FILE", "FILE", "",
+                "Clients need a certificate that one of these authorities has signed",
+                read_text<&Settings::tls_client_ca_file>},
+    SettingSpec{"tls-client-name", "", "STARLING_TLS_CLIENT_NAME", "NAME", "",
+                "The certificate of a client must be for this DNS name or address",
+                read_text<&Settings::tls_client_name>},
+    SettingSpec{"tls-ports", "", "STARLING_TLS_PORTS", "PORT,...", "http,grpc,admin",
+                "Which of http, grpc and admin speak TLS if there is a certificate", read_tls_ports},
+    SettingSpec{"tls-min-version", "", "STARLING_TLS_MIN_VERSION", "1.2|1.3", "1.2", "Oldest version of TLS",
+                read_tls_version},
+    SettingSpec{"xds-server", "", "STARLING_XDS_SERVER", "URL", "",
+                "xDS server that sends rules, such as Envoy Gateway: http://HOST:PORT, or https:// for TLS",
+                read_xds_server},
+    SettingSpec{"xds-node-id", "", "STARLING_XDS_NODE_ID", "NAME", "default",
+                "The name by which the xDS server knows this service", read_text<&Settings::xds_node_id>},
+    SettingSpec{"xds-node-metadata", "", "STARLING_XDS_NODE_METADATA", "KEY=VALUE,...", "",
+                "What else the xDS server is told about it", read_text<&Settings::xds_node_metadata>},
+    SettingSpec{
+        "xds-ca-file", "", "STARLING_XDS_CA_FILE", "FILE", "",
+        "Authorities that may have signed the certificate of the xDS server. If not set, those of the system",
+        read_text<&Settings::xds_ca_file>},
+    SettingSpec{"xds-server-name", "", "STARLING_XDS_SERVER_NAME", "NAME", "",
+                "The name in that certificate. If not set, the host of --xds-server",
+                read_text<&Settings::xds_server_name>},
+    SettingSpec{"xds-cert-file", "", "STARLING_XDS_CERT_FILE", "FILE", "",
+                "Client certificate for the xDS server", read_text<&Settings::xds_cert_file>},
+    SettingSpec{"xds-key-file", "", "STARLING_XDS_KEY_FILE", "FILE", "",
+                "Its private key. If not set, the key is in --xds-cert-file",
+                read_text<&Settings::xds_key_file>},
+    SettingSpec{"xds-timeout", "", "STARLING_XDS_TIMEOUT", "DURATION", "5s",
+                "The node becomes ready after this time even without rules by xDS; 0s is never",
+                read_duration<&Settings::xds_timeout, 0, day_ms>},
     SettingSpec{"cluster", "", "STARLING_CLUSTER", "NAME", "starling",
                 "Name of the cluster. Nodes with different names ignore each other", read_cluster},
     SettingSpec{"key-file", "", "STARLING_KEY_FILE", "FILE", "",
                 "Keys that encrypt gossip, one per line (`starling keygen` makes one): the first one "
                 "encrypts, all are accepted. If not set, gossip is not encrypted",
-                read_key_file_path},
+                read_text<&Settings::key_file>},
     SettingSpec{"node-name", "", "STARLING_NODE_NAME", "NAME", "",
                 "Name of this node in logs, status and metrics. If not set, the host name", read_node_name},
     SettingSpec{"dns-servers", "", "STARLING_DNS_SERVERS", "ADDRESS[:PORT],...", "",
@@ -403,6 +463,19 @@ std::vector<std::string> key_faults(std::span<const ConfigSetting> file, const s
   return faults;
 }
 
+/// A node must not run without the protection that half of its settings ask for.
+std::string_view half_a_tls_setting(const Settings& set) {
+  if (set.tls_cert_file.empty() && !(set.tls_key_file + set.tls_client_ca_file).empty())
+    return "--tls-cert-file: expected a certificate beside --tls-key-file and --tls-client-ca-file, found "
+           "none";
+  if (set.tls_client_ca_file.empty() && !set.tls_client_name.empty())
+    return "--tls-client-ca-file: expected the authorities that vouch for --tls-client-name, found none";
+  if (!set.xds_server.starts_with("https://") &&
+      !(set.xds_ca_file + set.xds_cert_file + set.xds_key_file).empty())
+    return "--xds-server: expected https://HOST:PORT, because there are certificates for it";
+  return {};
+}
+
 /// `wrong` is what was expected. The readers of lists return a whole message, with what was found.
 std::string value_fault(std::string_view said_as, std::string_view wrong, std::string_view text) {
   if (wrong.starts_with("expected ")) return fmt::format("{}: {}", said_as, wrong);
@@ -448,6 +521,8 @@ tl::expected<LoadedSettings, SettingError> load_settings(const std::map<std::str
     warn_of_service_links(spec, environment, value, loaded.warnings);
   }
   Settings& settings = loaded.settings;
+  if (const std::string_view wrong = half_a_tls_setting(settings); !wrong.empty())
+    return tl::unexpected(SettingError{std::string(wrong), true});
   settings.attributes.set_client_prefixes(settings.client_prefixes);
   // Peers need a real port: 0 ("any free port") is replaced by the default.
   auto neighbors = parse_neighborhood(settings.neighborhood_host,

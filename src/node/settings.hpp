@@ -42,6 +42,21 @@ struct Settings {
   std::chrono::milliseconds grpc_max_connection_age{};  ///< 0: never
   std::uint16_t admin_port = 0;
   std::string admin_token_file;  ///< path; empty: only clients on this machine may make changes
+  std::optional<std::uint16_t> metrics_port;
+  std::string tls_cert_file;  ///< empty: no TLS
+  std::string tls_key_file;
+  std::string tls_client_ca_file;
+  std::string tls_client_name;
+  std::vector<std::string> tls_ports;  ///< names of front ends
+  bool tls_needs_1_3 = false;
+  std::string xds_server;  ///< a URL; empty: no rules by xDS
+  std::string xds_node_id;
+  std::string xds_node_metadata;
+  std::string xds_ca_file;
+  std::string xds_server_name;
+  std::string xds_cert_file;
+  std::string xds_key_file;
+  std::chrono::milliseconds xds_timeout{};  ///< 0: never
   std::string cluster;
   std::string key_file;               ///< path; empty: gossip is not sealed
   std::string node_name;              ///< empty: the host's name

@@ -25,6 +25,7 @@ std::string not_ready_reason(const NodeStatus& status) {
     case EngineState::joining:
       break;
   }
+  if (status.xds.is_awaited) return fmt::format("joining: waiting for rules from {}", status.xds.server);
   if (!status.neighborhood.resolved_ms_ago)
     return fmt::format("joining: {} is not resolved yet", status.neighborhood.host);
   const std::size_t alive = count_state(status, "alive");

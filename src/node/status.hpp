@@ -18,6 +18,7 @@
 #include "node/differing_rules.hpp"
 #include "node/dns_fault.hpp"
 #include "node/incidents.hpp"
+#include "node/link_status.hpp"
 #include "node/missing_keys.hpp"
 #include "node/refused_senders.hpp"
 #include "node/request_sample.hpp"
@@ -82,6 +83,9 @@ struct NodeStatus {
   int receive_buffer_bytes = UdpSocket::receive_buffer_bytes_wanted;  ///< granted, the smaller of both
   std::string software;                                               ///< version of this node
   SavedCounts saved;
+  TlsStatus tls;
+  XdsStatus xds;
+  WallTime wall{};
   Address listed_as;                           ///< its address in the neighborhood; unspecified: not known
   bool is_waking = false;                      ///< it has just stood still for seconds
   bool only_learns = false;                    ///< all rules with limits are in learning mode

@@ -61,6 +61,8 @@ class Encoder {
   std::span<const std::byte> encode(const Names& names);
   /// `to_do` is cut to its maximum length.
   std::span<const std::byte> encode(const Vitals& vitals);
+  /// `bytes` is cut to its maximum length.
+  std::span<const std::byte> encode(const RulesPage& page);
 
  private:
   void build(const Delta& delta);
@@ -143,6 +145,7 @@ class Decoder {
   Result<const NamesQuery*> names_query();
   Result<const Names*> names();
   Result<const Vitals*> vitals();
+  Result<const RulesPage*> rules_page();
 
  private:
   template <class Table>
@@ -170,6 +173,7 @@ class Decoder {
   NamesQuery names_query_;
   Names names_;
   Vitals vitals_;
+  RulesPage rules_page_;
 };
 
 template <class Table>

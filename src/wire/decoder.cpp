@@ -231,4 +231,22 @@ Result<const Vitals*> Decoder::vitals() {
   return &vitals_;
 }
 
+Result<const RulesPage*> Decoder::rules_page() {
+  const auto* table = verified_root<fb::RulesPage>();
+  if (table == nullptr) return fail(ErrorCode::malformed);
+  if (!may_speak_for(OriginId{table->sender()})) return tl::unexpected(bad(Field::sender));
+  const std::size_t count = table->bytes() == nullptr ? 0 : table->bytes()->size();
+  const bool fits = table->size() == 0 ? count == 0 : count > 0 && table->offset() + count <= table->size();
+  if (!fits || count > rules_page_bytes_max || table->size() > shared_rules_bytes_max)
+    return tl::unexpected(bad(Field::rules_page_range));
+  rules_page_ = RulesPage{.sender = OriginId{table->sender()},
+                          .recipient = OriginId{table->recipient()},
+                          .stamp_ms = table->stamp_ms(),
+                          .offset = table->offset(),
+                          .size = table->size(),
+                          .bytes = {}};
+  if (count > 0) rules_page_.bytes.assign(reinterpret_cast<const char*>(table->bytes()->data()), count);
+  return &rules_page_;
+}
+
 }  // namespace starling::wire

@@ -188,6 +188,16 @@ std::span<const std::byte> Encoder::encode(const Vitals& vitals) {
   return finish(Kind::vitals);
 }
 
+std::span<const std::byte> Encoder::encode(const RulesPage& page) {
+  builder_.Clear();
+  const std::string_view bytes = cut(page.bytes, rules_page_bytes_max);
+  const auto bytes_at =
+      builder_.CreateVector(reinterpret_cast<const std::uint8_t*>(bytes.data()), bytes.size());
+  builder_.Finish(fb::CreateRulesPage(builder_, page.sender.value, page.recipient.value, page.stamp_ms,
+                                      page.offset, page.size, bytes_at));
+  return finish(Kind::rules_page);
+}
+
 bool DeltaSize::add(const DeltaEntry& entry) {
   const bool wide = needs_wide(entry, from_min_);
   std::size_t more = wide ? wide_entry_bytes : entry_bytes;

@@ -36,6 +36,7 @@ enum class Field : std::uint32_t {
   names_rule = 33,
   names_principal = 34,
   vitals_to_do = 40,
+  rules_page_range = 41,
 };
 
 inline Error bad(Field field) {

@@ -33,6 +33,8 @@ inline constexpr std::size_t names_per_answer_max = 24;
 inline constexpr std::size_t rule_name_bytes_max = 256;
 inline constexpr std::size_t principal_bytes_max = 256;
 inline constexpr std::size_t to_do_bytes_max = 256;
+inline constexpr std::size_t rules_page_bytes_max = 1024;
+inline constexpr std::size_t shared_rules_bytes_max = std::size_t{32} << 20;
 
 /// The places of runtime overrides are divided into this many ranges of equal length, each with a digest.
 inline constexpr std::size_t override_buckets_count = 64;
@@ -58,17 +60,18 @@ enum class Kind : std::uint8_t {
   names_query = 8,
   names = 9,
   vitals = 10,
+  rules_page = 11,
 };
 
-inline constexpr std::size_t kinds_count = 10;
+inline constexpr std::size_t kinds_count = 11;
 /// Index of a kind in arrays by kind.
 constexpr std::size_t index_of(Kind kind) {
   return static_cast<std::size_t>(kind) - 1;
 }
 constexpr std::string_view name(Kind kind) {
   constexpr std::array<std::string_view, kinds_count> names{
-      "delta",           "pull",        "heartbeat", "inquiry", "witness", "overrides",
-      "overrides_query", "names_query", "names",     "vitals"};
+      "delta",           "pull",        "heartbeat", "inquiry", "witness",   "overrides",
+      "overrides_query", "names_query", "names",     "vitals",  "rules_page"};
   return names[index_of(kind)];
 }
 
@@ -86,6 +89,7 @@ constexpr Port port_of(Kind kind) {
     case Kind::names_query:
     case Kind::names:
     case Kind::vitals:
+    case Kind::rules_page:
       break;
   }
   return Port::sync;
@@ -310,6 +314,17 @@ struct Vitals {
   NodeFigures figures;
 
   friend bool operator==(const Vitals&, const Vitals&) = default;
+};
+
+struct RulesPage {
+  OriginId sender;
+  OriginId recipient;
+  std::uint64_t stamp_ms = 0;
+  std::uint32_t offset = 0;
+  std::uint32_t size = 0;  ///< of all pages; 0: a question
+  std::string bytes;
+
+  friend bool operator==(const RulesPage&, const RulesPage&) = default;
 };
 
 }  // namespace starling::wire

@@ -7,6 +7,7 @@ using namespace starling;
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t bytes_count) {
   using enum wire::Kind;
-  static constexpr std::array kinds{delta, pull, overrides, overrides_query, names_query, names, vitals};
+  static constexpr std::array kinds{delta,       pull,  overrides, overrides_query,
+                                    names_query, names, vitals,    rules_page};
   return fuzz::try_packet(Port::sync, kinds, data, bytes_count);
 }

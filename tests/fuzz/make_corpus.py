@@ -48,7 +48,7 @@ def packets():
         write(target, f"packet-{path.name}", b"\0" + packet)
         write(target, f"body-{path.name}", bytes([1, kinds[kind]]) + packet[HEADER_BYTES:])
         write(target, f"sealed-body-{path.name}", bytes([5, kinds[kind]]) + packet[HEADER_BYTES:])
-    for target, kinds_count in (("delta", 7), ("heartbeat", 3)):
+    for target, kinds_count in (("delta", 8), ("heartbeat", 3)):
         for kind in range(kinds_count):
             choices = bytes((i * 37 + kind * 11) % 199 for i in range(120))
             write(target, f"made-{kind}", bytes([2, kind]) + choices)

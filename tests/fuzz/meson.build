@@ -13,6 +13,7 @@ fuzz_targets = {
   'key_file': node_dep,
   'saved_file': node_dep,
   'import': import_dep,
+  'xds': xds_dep,
   'dns': node_dep,
   'overrides': admin_dep,
   'rls_json': check_dep,

@@ -19,7 +19,7 @@ namespace starling::fuzz {
 inline constexpr std::array wire_kinds{
     wire::Kind::delta,   wire::Kind::pull,      wire::Kind::heartbeat,       wire::Kind::inquiry,
     wire::Kind::witness, wire::Kind::overrides, wire::Kind::overrides_query, wire::Kind::names_query,
-    wire::Kind::names,   wire::Kind::vitals};
+    wire::Kind::names,   wire::Kind::vitals,    wire::Kind::rules_page};
 
 /// Few origins, so that messages have to do with each other; and what engines told an address, to be told
 /// back.
@@ -223,6 +223,13 @@ inline std::span<const std::byte> encode_made(wire::Encoder& encoder, wire::Kind
                                          .recipient = scene.to(input),
                                          .wants_answer = input.flag(),
                                          .figures = {.requests = input.number()}});
+    case wire::Kind::rules_page:
+      return encoder.encode(wire::RulesPage{.sender = scene.from(input),
+                                            .recipient = scene.to(input),
+                                            .stamp_ms = input.number(),
+                                            .offset = input.number32(),
+                                            .size = input.number32(),
+                                            .bytes = std::string(input.below(200), 'r')});
     case wire::Kind::names:
       break;
   }

@@ -124,6 +124,8 @@ Result<void> visit_message(wire::Decoder& decoder, wire::Kind kind, Visit&& visi
       return pass_on(decoder.overrides_query());
     case wire::Kind::names_query:
       return pass_on(decoder.names_query());
+    case wire::Kind::rules_page:
+      return pass_on(decoder.rules_page());
     case wire::Kind::vitals:
       return pass_on(decoder.vitals());
     case wire::Kind::names:

@@ -34,6 +34,7 @@ foreach theme : [
   'overrides',
   'cli',
   'doctor',
+  'tls',
   'import',
   'top',
   'metrics',

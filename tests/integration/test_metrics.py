@@ -54,8 +54,8 @@ rules:
         for front_end in ("http", "grpc", "admin"):
             self.assertEqual(page.value("starling_front_end_errors_total", front_end=front_end, reason="accept_failed"), 0)
         kinds = {dict(labels)["kind"] for labels in page.values("starling_gossip_packets_total")}
-        self.assertEqual(len(kinds), 10)
-        self.assertEqual(len(page.values("starling_gossip_packets_total")), 18)
+        self.assertEqual(len(kinds), 11)
+        self.assertEqual(len(page.values("starling_gossip_packets_total")), 2 * len(kinds))
         self.assertEqual(len(page.values("starling_gossip_egress_bytes_total")), 8)
         self.assertEqual(page.sum("starling_gossip_dropped_total"), 0)
         self.assertEqual(page.value("starling_ready"), 1)

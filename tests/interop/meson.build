@@ -31,15 +31,17 @@ foreach theme : [
     is_parallel: true)
 endforeach
 
-# The status page in Chromium. Debian's python3 finds Debian's selenium; another python3 in PATH may not.
-test('page',
-  find_program('/usr/bin/python3', 'python3'),
-  args: files('test_page.py'),
-  env: integration_env,
-  depends: starling_exe,
-  suite: 'interop',
-  timeout: 240,
-  is_parallel: true)
+# Debian's python3 finds Debian's selenium and grpc; another python3 in PATH may not.
+foreach theme : ['page', 'xds', 'envoy_gateway']
+  test(theme.replace('_', ' '),
+    find_program('/usr/bin/python3', 'python3'),
+    args: files('test_@0@.py'.format(theme)),
+    env: integration_env,
+    depends: starling_exe,
+    suite: 'interop',
+    timeout: 240,
+    is_parallel: true)
+endforeach
 
 # Programs that embed a node, built against a staged install.
 embed_env = {

@@ -21,6 +21,13 @@ _messages = {
     "Header": {"key": (1, "string"), "value": (2, "string")},
     "Response": {"overall_code": (1, "enum"), "statuses": (2, "Status", "repeated"),
                  "response_headers_to_add": (3, "Header", "repeated")},
+    "Text": {"string_value": (3, "string")},
+    "Member": {"key": (1, "string"), "value": (2, "Text")},
+    "Struct": {"fields": (1, "Member", "repeated")},
+    "Node": {"id": (1, "string"), "metadata": (3, "Struct")},
+    "Failure": {"code": (1, "int32"), "message": (2, "string")},
+    "DiscoveryRequest": {"version_info": (1, "string"), "node": (2, "Node"), "type_url": (4, "string"),
+                         "response_nonce": (5, "string"), "error_detail": (6, "Failure")},
     "HealthRequest": {"service": (1, "string")},
     "HealthResponse": {"status": (1, "enum")},
 }
@@ -45,6 +52,7 @@ def _classes():
 _made = _classes()
 Request, Response = _made["Request"], _made["Response"]
 HealthRequest, HealthResponse = _made["HealthRequest"], _made["HealthResponse"]
+DiscoveryRequest = _made["DiscoveryRequest"]
 OK, OVER_LIMIT = 1, 2
 SERVING, NOT_SERVING, SERVICE_UNKNOWN = 1, 2, 3
 limit_path = "/envoy.service.ratelimit.v3.RateLimitService/ShouldRateLimit"

@@ -1,7 +1,7 @@
 """Every metric of /metrics and its labels. Dashboard and alerts may use these and no others; test_monitoring compares them
 with what real nodes serve."""
 
-GOSSIP_KINDS = {"delta", "pull", "heartbeat", "inquiry", "witness", "overrides", "overrides_query", "names_query", "names", "vitals"}
+GOSSIP_KINDS = {"delta", "pull", "heartbeat", "inquiry", "witness", "overrides", "overrides_query", "names_query", "names", "vitals", "rules_page"}
 
 # name -> {label: its values, or None if they are not a fixed set}; histograms by their name without _bucket, _sum, _count
 METRICS = {
@@ -65,6 +65,8 @@ METRICS = {
     "starling_saved_counts_failures_total": {},
     "starling_loop_busy_seconds": {},
     "starling_stood_still_seconds_total": {},
+    "starling_tls_handshakes_failed_total": {},
+    "starling_tls_certificate_expiry_timestamp_seconds": {},
     "starling_things_to_do": {},
     "starling_advice": {"code": None, "kind": {"to_do", "note"}},  # no series while `starling status` lists nothing
     "starling_log_lines_total": {"level": None},

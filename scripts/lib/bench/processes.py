@@ -104,10 +104,10 @@ class Load:
         return result | latency | {"unanswered": result["lost"] + result["unsent"]}
 
 
-def h2load(core, connections, listens, seconds, path, body=None):
-    command = ["h2load", "-c", connections, "-m", 1, "-D", f"{round(seconds * 1000)}ms"]
+def h2load(core, connections, listens, seconds, path, body=None, streams=1, scheme="http"):
+    command = ["h2load", "-c", connections, "-m", streams, "-D", f"{round(seconds * 1000)}ms"]
     command += ["-d", body, "-H", "content-type: application/grpc", "-H", "te: trailers"] if body else ["--h1"]
-    said = run_client(command + [f"http://{listens[0]}:{listens[1]}{path}"], core)
+    said = run_client(command + [f"{scheme}://{listens[0]}:{listens[1]}{path}"], core)
     rate = re.search(r"finished in [\d.]+m?s, ([\d.]+) req/s", said)
     counts = re.search(r"(\d+) succeeded, (\d+) failed", said)
     if not rate or not counts or float(rate[1]) == 0:

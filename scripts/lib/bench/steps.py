@@ -12,13 +12,13 @@ import subprocess
 import sys
 import tempfile
 
-from bench import book, core, front_step, idle, latency, memory, stalls, swarm
+from bench import book, core, front_step, idle, latency, memory, stalls, swarm, tls
 from bench.processes import BenchError, need
 
-modules = {"core": core, "frontends": front_step, "memory": memory, "latency": latency, "idle": idle, "swarm": swarm, "stalls": stalls}
+modules = {"core": core, "frontends": front_step, "memory": memory, "latency": latency, "idle": idle, "swarm": swarm, "stalls": stalls, "tls": tls}
 # The programs that each step needs from scripts/build; `core` builds more.
 node, load = "src/app/starling", "tests/load/starling-load"
-built = {"core": (), "frontends": (node, load, "tests/bench/bare_http", "tests/bench/bare_grpc"), "memory": (node,), "latency": (node, load, "tests/bench/count_delay"), "idle": (node,), "swarm": (node,), "stalls": (node, load)}
+built = {"core": (), "frontends": (node, load, "tests/bench/bare_http", "tests/bench/bare_grpc"), "memory": (node,), "latency": (node, load, "tests/bench/count_delay"), "idle": (node,), "swarm": (node,), "stalls": (node, load), "tls": (node,)}
 plotter = pathlib.Path(__file__).resolve().parent / "plot.py"
 
 

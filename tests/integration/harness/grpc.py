@@ -14,10 +14,14 @@ END_STREAM = ACK = 1
 END_HEADERS = 4
 
 
+def varint(value):
+    return bytes([value]) if value < 128 else bytes([value & 127 | 128]) + varint(value >> 7)
+
+
 def field(number, value):
     """A length-delimited protobuf field."""
     value = value.encode() if isinstance(value, str) else value
-    return bytes([number << 3 | 2, len(value)]) + value
+    return bytes([number << 3 | 2]) + varint(len(value)) + value
 
 
 def rate_limit_request(domain, **entries):
@@ -27,8 +31,10 @@ def rate_limit_request(domain, **entries):
 
 
 class GrpcClient:
-    def __init__(self, address, port=GRPC_PORT):
+    def __init__(self, address, port=GRPC_PORT, tls=None):
         self._socket = socket.create_connection((address, port), timeout=20 * patience())
+        if tls is not None:
+            self._socket = tls.wrap_socket(self._socket, server_hostname=address)
         self._received = b""
         self._last_id = -1
         self.goaways = []  # the last stream of each

@@ -29,7 +29,8 @@ class Node:
         self.log_path = log_path
         self._environment = environment
         self._enter = enter
-        self._command = [*shlex.split(os.environ.get("STARLING_TEST_UNDER", "")), binary, "node"]
+        self._command = [*shlex.split(os.environ.get("STARLING_TEST_UNDER", "")), binary]
+        self._command += [] if os.path.basename(binary) == "ratelimit" else ["node"]
         for key, value in {"bind": address, "node_name": name, **settings}.items():
             self._command += ["--" + key.replace("_", "-"), str(value)]
         self._process = None

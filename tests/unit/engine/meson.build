@@ -1,4 +1,6 @@
 unit_sources = files(
+  'vitals_exchange_test.cpp',
+  'rules_exchange_test.cpp',
   'bounds_test.cpp',
   'calls_test.cpp',
   'engine_test.cpp',

@@ -101,20 +101,19 @@ TEST_SUITE("import.envoy") {
         "- {key: j, value: \"*\", " + limit + "}\n- {key: j, " + limit + "}\n" +             // 11, 12
         "- {key: k, rate_limit: {unit: second, replaces: [{name: nobody}]}}\n" +             // 13
         "- {key: l, rate_limit: {unlimited: true, requests_per_unit: 1}}\n---\nmore: 1\n");  // 14, 16
-    check_lines(
-        notes_of(imported),
-        {"3:19 note: value \"10.0.0.0/8\": here it also matches every address",
-         "4:3 not carried over: descriptor \"b*\"",
-         "5:25 not carried over: quota_mode: in Envoy's service, such limits deny a request only when all",
-         "6:12 note: value_to_metric: it only sets the names of metrics",
-         "6:35 not carried over: metadata: Envoy's service returns it to Envoy",
-         "6:49 note: descriptor: domain has no effect in this place",
-         "7:26 not carried over: descriptor \"f\": the same key twice",
-         "9:26 not carried over: the same keys are used elsewhere in another order",
-         "10:3 note: no `rate_limit`", "10:25 note: shadow_mode: has no effect", "12:3 note: never matches",
-         "13:24 note: rate_limit: without `requests_per_unit`",
-         "13:57 note: replaces: no limit in this file has the name \"nobody\"",
-         "14:24 note: rate_limit: it is unlimited", "16:1 not carried over: another YAML document"});
+    check_lines(notes_of(imported),
+                {"3:19 note: value \"10.0.0.0/8\": here it also matches every address",
+                 "4:3 not carried over: descriptor \"b*\"",
+
+                 "6:12 note: value_to_metric: it only sets the names of metrics",
+                 "6:35 not carried over: metadata: Envoy's service returns it to Envoy",
+                 "6:49 note: descriptor: domain has no effect in this place",
+                 "7:26 not carried over: descriptor \"f\": the same key twice",
+                 "9:26 not carried over: the same keys are used elsewhere in another order",
+                 "10:3 note: no `rate_limit`", "10:25 note: shadow_mode: has no effect",
+                 "12:3 note: never matches", "13:24 note: rate_limit: without `requests_per_unit`",
+                 "13:57 note: replaces: no limit in this file has the name \"nobody\"",
+                 "14:24 note: rate_limit: it is unlimited", "16:1 not carried over: another YAML document"});
   }
 
   TEST_CASE("a wildcard whose values share their limit becomes a rule with one counter for them") {

@@ -1,4 +1,6 @@
 unit_sources = files(
+  'standstill_test.cpp',
+  'refused_senders_test.cpp',
   'config_permissions_test.cpp',
   'config_source_test.cpp',
   'config_watcher_test.cpp',

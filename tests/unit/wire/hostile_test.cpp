@@ -115,6 +115,7 @@ std::vector<std::pair<Kind, Packet>> samples() {
     result.emplace_back(Kind::overrides_query, copy_of(encoder.encode(draw_overrides_query(random))));
     result.emplace_back(Kind::names_query, copy_of(encoder.encode(draw_names_query(random))));
     result.emplace_back(Kind::vitals, copy_of(encoder.encode(draw_vitals(random))));
+    result.emplace_back(Kind::rules_page, copy_of(encoder.encode(draw_rules_page(random))));
     result.emplace_back(Kind::names, copy_of(encoder.encode(draw_names(random))));
   }
   return result;

@@ -32,9 +32,10 @@ inline Packet packet(Kind kind, std::span<const std::byte> body) {
   return result;
 }
 
-inline constexpr std::array all_kinds{
-    Kind::delta,           Kind::pull,        Kind::heartbeat, Kind::inquiry, Kind::witness, Kind::overrides,
-    Kind::overrides_query, Kind::names_query, Kind::names,     Kind::vitals};
+inline constexpr std::array all_kinds{Kind::delta,           Kind::pull,        Kind::heartbeat,
+                                      Kind::inquiry,         Kind::witness,     Kind::overrides,
+                                      Kind::overrides_query, Kind::names_query, Kind::names,
+                                      Kind::vitals,          Kind::rules_page};
 
 /// Opens and decodes a packet as whatever it says it is. True if it was taken.
 inline Result<Kind> decode(Decoder& decoder, std::span<const std::byte> bytes, Port port) {
@@ -61,6 +62,8 @@ inline Result<Kind> decode(Decoder& decoder, std::span<const std::byte> bytes, P
       return outcome(decoder.overrides_query());
     case Kind::names_query:
       return outcome(decoder.names_query());
+    case Kind::rules_page:
+      return outcome(decoder.rules_page());
     case Kind::vitals:
       return outcome(decoder.vitals());
     case Kind::names:
@@ -254,6 +257,15 @@ inline OverridesQuery draw_overrides_query(Random& random) {
                        .after = draw_u64(random)};
   for (std::uint64_t& bucket : query.buckets) bucket = draw_u64(random);
   return query;
+}
+
+inline RulesPage draw_rules_page(Random& random) {
+  return {.sender = draw_origin(random),
+          .recipient = OriginId{draw_u64(random)},
+          .stamp_ms = draw_u64(random),
+          .offset = static_cast<std::uint32_t>(random.below(5000)),
+          .size = 10'000,
+          .bytes = std::string(1 + random.below(rules_page_bytes_max), '\xff')};
 }
 
 inline Vitals draw_vitals(Random& random) {

@@ -1,0 +1,124 @@
+#include "app/node_inputs.hpp"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+#include <unistd.h>
+
+#include <cstdlib>
+#include <utility>
+
+#include "admin/token_file.hpp"
+#include "app/xds_rules.hpp"
+#include "node/config_permissions.hpp"
+#include "node/key_file.hpp"
+
+namespace starling {
+namespace {
+
+tl::unexpected<StartError> cannot_start(std::string line, int exit_code = 1) {
+  return tl::unexpected(StartError{.lines = {std::move(line)}, .exit_code = exit_code});
+}
+
+const char* set_variable(const char* name) {
+  const char* value = std::getenv(name);
+  return value != nullptr && *value != '\0' ? value : nullptr;
+}
+
+Environment environment_with(const ReferenceEnvironment& reference) {
+  return [settings = reference.settings](const char* name) {
+    const auto found = settings.find(name);
+    return found == settings.end() || set_variable(name) != nullptr ? std::getenv(name)
+                                                                    : found->second.text.c_str();
+  };
+}
+
+/// The message begins with the variable that the operator has set, not with its translation.
+std::string as_it_was_said(std::string message, const ReferenceEnvironment& reference) {
+  const auto found = reference.settings.find(message.substr(0, message.find(':')));
+  if (found != reference.settings.end() && set_variable(found->first.c_str()) == nullptr)
+    message.replace(0, found->first.size(), found->second.variable);
+  return message;
+}
+
+ConfigWatcher::Understand understand_as_envoy(xds::EnvoyModes modes) {
+  return [modes](const ConfigTexts& texts) {
+    std::vector<ImportText> files;
+    for (const ConfigText& text : texts) files.push_back({.file = text.file, .text = text.text});
+    return xds::read_envoy_config(files, modes).map_error([](const std::vector<ConfigError>& errors) {
+      ConfigProblems problems;
+      for (const ConfigError& error : errors) problems.lines.push_back(error.to_string());
+      return problems;
+    });
+  };
+}
+
+}  // namespace
+
+tl::expected<NodeInputs, StartError> read_node_inputs(const std::map<std::string, std::string>& flags,
+                                                      bool as_reference) {
+  const auto reference = as_reference ? read_reference_environment(environ) : ReferenceEnvironment{};
+  if (!reference) return cannot_start(reference.error(), 2);
+  NodeInputs in{.environment = environment_with(*reference), .file = {.rules = RuleSet::built_in()}};
+  if (as_reference) in.reference = *reference;
+  if (reference->has_envoy_files && !flags.contains("config"))
+    in.understand = understand_as_envoy(reference->modes);
+  const std::string config = config_path(flags, in.environment);
+  if (!config.empty()) {
+    auto read = read_config_texts(config);
+    auto understood = read ? in.understand(*read) : tl::unexpected(read.error());
+    if (!understood) return tl::unexpected(StartError{.lines = understood.error().lines});
+    in.texts = std::move(*read);
+    in.file = std::move(*understood);
+  }
+  auto loaded = load_settings(flags, in.environment, in.file.settings, config);
+  if (!loaded)
+    return cannot_start(as_it_was_said(loaded.error().message, *reference), loaded.error().is_usage ? 2 : 1);
+  in.loaded = std::move(*loaded);
+  const Settings& settings = in.loaded.settings;
+
+  if (!settings.admin_token_file.empty()) {
+    auto read = admin::read_token_file(settings.admin_token_file);
+    if (!read) return cannot_start("--admin-token-file: " + read.error());
+    in.token = std::move(*read);
+  }
+  if (!settings.key_file.empty()) {
+    auto read = read_key_file(settings.key_file);
+    if (!read) return cannot_start("--key-file: " + read.error());
+    in.keys = std::move(*read);
+  }
+  if (!settings.xds_server.empty()) {
+    auto options = xds_options_of(settings);
+    if (!options) return cannot_start(options.error());
+    options->modes = reference->modes;
+    options->stream.headers = reference->xds_headers;
+    in.xds = std::move(*options);
+    if (!in.file.has_rules) in.file.rules.rules.clear();  // no built-in rule
+  }
+  return in;
+}
+
+void warn_about(const NodeInputs& inputs, const Log& log) {
+  const Settings& set = inputs.loaded.settings;
+  if (!set.config.empty())
+    for (const std::string& line : writable_by_all(set.config)) log->warn("{}", line);
+  if (const std::string& path = set.key_file; !path.empty())
+    for (const std::string& line : replaceable_by_all(path)) log->warn("{}", line);
+  for (const ConfigError& warning : inputs.file.warnings) log->warn("{}", warning.to_string());
+  for (const std::string& warning : inputs.loaded.warnings) log->warn("{}", warning);
+  if (set.trusted_hops > 0 && !set.attributes.asks(RequestFact::client_ip))
+    log->warn(
+        "--trusted-hops {}: expected client_ip or @client_ip in --attributes, found none; add it, otherwise "
+        "no rule can use the client's address",
+        set.trusted_hops);
+  if (!inputs.reference) return;
+  if (const auto& names = inputs.reference->not_needed; !names.empty())
+    log->info("started as ratelimit; these variables are not needed: {}", fmt::join(names, ", "));
+  if (const auto& names = inputs.reference->not_supported; !names.empty())
+    log->warn("these variables ask for something that Starling does not do: {}", fmt::join(names, ", "));
+  if (set.neighbors.empty())
+    log->warn(
+        "NEIGHBORHOOD_HOST is not set, so each replica enforces the whole limit by itself; set it to a "
+        "headless Service of the replicas");
+}
+
+}  // namespace starling

@@ -1,0 +1,43 @@
+/// Reads everything that `starling node` needs before it opens a port: settings, rules and secrets.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <tl/expected.hpp>
+#include <vector>
+
+#include "app/reference_environment.hpp"
+#include "log/log.hpp"
+#include "node/config_watcher.hpp"
+#include "node/settings.hpp"
+#include "wire/key_ring.hpp"
+#include "xds/client.hpp"
+
+namespace starling {
+
+struct NodeInputs {
+  std::optional<ReferenceEnvironment> reference;
+  Environment environment;
+  ConfigWatcher::Understand understand = understand_config;
+  ConfigTexts texts;
+  ConfigFile file;
+  LoadedSettings loaded;
+  std::string token;
+  wire::KeyRing keys;
+  std::optional<xds::Client::Options> xds;
+};
+
+struct StartError {
+  std::vector<std::string> lines;
+  int exit_code = 1;
+};
+
+tl::expected<NodeInputs, StartError> read_node_inputs(const std::map<std::string, std::string>& flags,
+                                                      bool as_reference);
+
+/// Logs what is allowed, but probably not meant.
+void warn_about(const NodeInputs& inputs, const Log& log);
+
+}  // namespace starling

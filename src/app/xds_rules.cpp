@@ -1,0 +1,154 @@
+#include "app/xds_rules.hpp"
+
+#include <algorithm>
+#include <unordered_set>
+#include <utility>
+
+#include "app/memory.hpp"
+#include "http/client.hpp"
+#include "xds/saved_rules.hpp"
+
+namespace starling {
+namespace {
+
+/// A rule of the files replaces the server's rule of the same name.
+RuleSet combined(RuleSet files, const RuleSet& server) {
+  std::unordered_set<std::string> names;
+  for (const Rule& rule : files.rules) names.insert(rule.name);
+  if (files.rules.empty()) files.domain = server.domain;
+  files.learning = files.learning || server.learning;
+  for (const Rule& rule : server.rules)
+    if (!names.contains(rule.name)) files.rules.push_back(rule);
+  return files;
+}
+
+}  // namespace
+
+tl::expected<xds::Client::Options, std::string> xds_options_of(const Settings& settings) {
+  const auto url = http::parse_url(settings.xds_server);
+  if (!url) return tl::unexpected("--xds-server: " + url.error());
+  const TlsContext::Options tls{.paths = {.certificate = settings.xds_cert_file,
+                                          .key = settings.xds_key_file,
+                                          .authorities = settings.xds_ca_file},
+                                .peer_name = settings.xds_server_name};
+  if (const auto tried = http::tls_client_for(*url, tls, alpn_http2); !tried)
+    return tl::unexpected("TLS for xDS: " + tried.error());
+  return xds::Client::Options{.stream = {.server = *url, .tls = tls},
+                              .node_id = settings.xds_node_id,
+                              .node_metadata = xds::pairs_of(settings.xds_node_metadata, '=')};
+}
+
+XdsRules::XdsRules(Loop& loop, EngineDriver& node, const Settings& settings, xds::Client::Options options,
+                   Prepare prepare, Log log)
+    : loop_(loop),
+      node_(node),
+      settings_(settings),
+      prepare_(std::move(prepare)),
+      log_(std::move(log)),
+      modes_(options.modes),
+      awaited_until_(settings.xds_timeout.count() == 0 ? never : Loop::now() + settings.xds_timeout),
+      of_files_(node.rules()),
+      client_(std::make_shared<xds::Client>(std::move(options))),
+      ticker_(loop, std::chrono::milliseconds(50), [this] { tick(); }) {
+  node_.xds() = {.server = settings.xds_server, .is_awaited = true};
+  if (settings.state_dir.empty()) return;
+  path_ = xds::saved_rules_path(settings.state_dir, settings.cluster + " " + settings.xds_node_id);
+  stand_in("disk", [path = path_] { return xds::read_saved_rules(path); });
+}
+
+XdsRules::~XdsRules() {
+  delete_in_background(loop_, std::move(client_));
+}
+
+void XdsRules::on_files(RuleSet rules) {
+  delete_in_background(loop_, std::exchange(of_files_, std::make_shared<const RuleSet>(std::move(rules))));
+  is_combined_ = false;
+  combine();
+}
+
+void XdsRules::tick() {
+  xds::Client::News news = client_->take_news();
+  XdsStatus& status = node_.xds();
+  status.is_connected = news.is_connected;
+  status.error = std::move(news.error);
+  status.refusal = std::move(news.refusal);
+  is_current_ = news.is_current;
+  if (news.rules)
+    take({.shared = std::make_shared<const SharedRules>(
+              SharedRules{.stamp_ms = std::max(ms_since_epoch(Loop::wall()), stamp_ms() + 1),
+                          .bytes = std::move(news.response)}),
+          .made = std::move(news.rules),
+          .from = "server"});
+  if (!is_current_ && !reading_.is_running())
+    if (auto found = node_.seek_rules()) stand_in("neighbor", [found] { return *found; });
+  combine();
+  save();
+  if (Loop::now() >= awaited_until_) status.is_awaited = false;
+}
+
+void XdsRules::stand_in(std::string_view from, std::function<tl::expected<SharedRules, std::string>()> get) {
+  reading_.start([this, from, get = std::move(get), modes = modes_]() -> BackgroundJob::Sequel {
+    auto shared = get();
+    auto made =
+        shared ? xds::rules_of(xds::decode_response(shared->bytes), modes) : tl::unexpected(shared.error());
+    if (!made)
+      return [this, from, why = made.error()] {
+        if (!why.empty())
+          log_->warn({{"from", from}}, "a copy of the rules of the xDS server is not used: {}", why);
+      };
+    return [this, received = Received{.shared = std::make_shared<const SharedRules>(std::move(*shared)),
+                                      .made = std::make_shared<const xds::ServerRules>(std::move(*made)),
+                                      .from = from}] {
+      if (!is_current_ && received.shared->stamp_ms > stamp_ms()) take(received);
+    };
+  });
+}
+
+void XdsRules::take(Received received) {
+  node_.offer(received.shared);
+  if (!path_.empty() && received.from != "disk") save_at_ = Loop::now();
+  delete_in_background(loop_, std::exchange(latest_, std::move(received)).made);
+  is_combined_ = false;
+}
+
+void XdsRules::combine() {
+  if (combining_.is_running() || std::exchange(is_combined_, true)) return;
+  combining_.start([this, files = of_files_, latest = latest_, hash = node_.rules_hash(),
+                    prepare = prepare_]() -> BackgroundJob::Sequel {
+    auto rules =
+        std::make_shared<PreparedRules>(latest.made ? combined(*files, latest.made->rules) : *files, hash);
+    return [this, rules, latest, has_files = !files->rules.empty(),
+            apply_text = prepare(*rules->indexed.rules)] {
+      // Envoy Gateway sends everything again after each change of a route or an endpoint.
+      const bool is_new = rules->digest != node_.rules_digest();
+      if (is_new) {
+        *rules = node_.enforce(std::move(*rules), has_files ? settings_.config + " and xDS" : "xDS");
+        apply_text();
+      }
+      delete_in_background(loop_, std::make_shared<PreparedRules>(std::move(*rules)));
+      if (!latest.made) return;
+      XdsStatus& status = node_.xds();
+      status.is_awaited = false;
+      status.from = latest.from;
+      status.version = latest.made->version;
+      status.loss = latest.made->loss;
+      if (is_new)
+        log_->info(
+            {{"rules", node_.rules()->rules.size()}, {"version", status.version}, {"from", status.from}},
+            "rules by xDS");
+    };
+  });
+}
+
+void XdsRules::save() {
+  if (saving_.is_running() || Loop::now() < save_at_) return;
+  save_at_ = never;
+  saving_.start([this, path = path_, shared = latest_.shared]() -> BackgroundJob::Sequel {
+    return [this, error = xds::save_rules(path, *shared)] {
+      node_.xds().save_error = error;
+      if (!error.empty()) save_at_ = Loop::now() + settings_.state_interval;
+    };
+  });
+}
+
+}  // namespace starling

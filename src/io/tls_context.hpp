@@ -1,0 +1,60 @@
+/// Certificates and settings for TLS connections, of a server or of a client.
+///
+/// A context never changes. Renewed certificates make a new one, and connections keep the one that they
+/// began with, so none is lost.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <tl/expected.hpp>
+
+struct ssl_ctx_st;
+
+namespace starling {
+
+/// Three files in PEM format, as paths or as contents. Each may be empty.
+struct TlsFiles {
+  std::string certificate;  ///< followed by intermediate ones
+  std::string key;
+  /// A server demands a certificate that one of these has signed. A client without any trusts the system's.
+  std::string authorities;
+
+  friend bool operator==(const TlsFiles&, const TlsFiles&) = default;
+};
+
+/// Blocks. Error: one line that names the file.
+tl::expected<TlsFiles, std::string> read_tls_files(const TlsFiles& paths);
+
+class TlsContext {
+ public:
+  struct Options {
+    TlsFiles paths;
+    bool is_server = false;
+    bool needs_1_3 = false;  ///< otherwise 1.2 is the oldest version
+    std::string peer_name;   ///< that the other side's certificate must have; empty, for a server: any
+  };
+  /// Seconds since the epoch; both 0 without a certificate.
+  struct Validity {
+    std::int64_t from_s = 0;
+    std::int64_t until_s = 0;
+  };
+
+  /// Error: one line that names the file.
+  static tl::expected<TlsContext, std::string> make(const Options& options, const TlsFiles& contents);
+  /// Reads the files first.
+  static tl::expected<TlsContext, std::string> load(const Options& options);
+
+  ssl_ctx_st* get() const { return context_.get(); }
+  const Options& options() const { return options_; }
+  Validity validity() const;
+
+ private:
+  std::shared_ptr<ssl_ctx_st> context_;
+  Options options_;
+};
+
+/// Takes the reason of the last failure in this thread from OpenSSL.
+std::string take_tls_error();
+
+}  // namespace starling

@@ -1,0 +1,24 @@
+/// The last rules of the xDS server in `--state-dir`, for a start while the server and all neighbors are
+/// away.
+///
+/// docs/saved-counts.md has the format. The functions block.
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <tl/expected.hpp>
+
+#include "engine/rules_exchange.hpp"
+
+namespace starling::xds {
+
+/// Clusters that share a directory have a file each: `owner` tells them apart.
+std::string saved_rules_path(const std::string& directory, std::string_view owner);
+
+/// Replaces the file in one step, so several nodes may write it. Returns what went wrong, or nothing.
+std::string save_rules(const std::string& path, const SharedRules& rules);
+
+/// Error: what is wrong with the file; empty if there is no file.
+tl::expected<SharedRules, std::string> read_saved_rules(const std::string& path);
+
+}  // namespace starling::xds

@@ -1,0 +1,216 @@
+#!/usr/bin/python3
+"""Rules by xDS, and the binary under the name `ratelimit`. The server and the gRPC client are python3-grpcio."""
+
+import os
+import pathlib
+import sys
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "integration"))
+os.environ["GRPC_ENABLE_FORK_SUPPORT"] = "0"  # see test_grpcio.py
+
+import as_ratelimit
+from harness import HTTP_PORT, ClusterCase, main, request, skip, wait_equal, wait_until
+from harness.certificates import Authority
+
+try:
+    import grpc
+    import rls_messages as rls
+    from xds_server import XdsServer, config_type, descriptor, response
+except ImportError:
+    skip("no module grpc; Debian's packages python3-grpcio and python3-protobuf bring it")
+
+
+def users(limit, **more):
+    return [descriptor("user", limit=limit, **more)]
+
+
+def codes(node):
+    return {item["code"]: item["text"] for item in node.status()["advice_items"] if item["kind"] == "to_do"}
+
+
+class XdsCase(ClusterCase):
+    def setUp(self):
+        super().setUp()
+        self.at = self.subnet.host(200) + ":18001"
+
+    def serve(self, *tls):
+        server = XdsServer(self.at, *tls)
+        self.addCleanup(server.stop)
+        return server
+
+    def follower(self, number, **settings):
+        return self.node(number, **{"xds_server": "http://" + self.at, "xds_timeout": "0s", **settings}).wait_live()
+
+    def wait_version(self, node, version, source="server"):
+        wait_equal(f"the rules of {node.name}", lambda: [node.status()["xds"][key] for key in ("version", "from")], [version, source])
+
+    def passed(self, node, count, **entries):
+        return sum(node.check(**entries).status == 200 for _ in range(count))
+
+    def asker(self, channel):
+        return self.enterContext(channel).unary_unary(rls.limit_path, rls.Request.SerializeToString, rls.Response.FromString)
+
+
+class Rules(XdsCase):
+    def test_rules_come_change_and_go_and_counts_stay(self):
+        server = self.serve()
+        node = self.follower(1, xds_node_id="limits", xds_node_metadata="zone=a")
+        wait_equal("the advice", lambda: list(codes(node)), ["xds_silent"])
+        self.assertEqual(node.get("/healthcheck", HTTP_PORT).status, 500)
+        first = server.requests[0]
+        self.assertEqual((first.node.id, first.type_url, first.node.metadata.fields[0].value.string_value), ("limits", config_type, "a"))
+        server.publish("1", shop=users(3), shared=users(1), trial=users(1, shadow=True), empty=[])
+        node.wait_ready()
+        self.assertEqual([self.passed(node, 5, domain=domain, user="a") for domain in ("shop", "shared", "trial")], [3, 1, 5])
+        (ack,) = wait_until("the ACK", lambda: server.answers("1"))
+        self.assertEqual((ack.version_info, ack.HasField("error_detail")), ("1", False))
+        server.publish("2", first=users(1), shop=users(5))
+        self.wait_version(node, "2")
+        self.assertEqual(self.passed(node, 5, domain="shop", user="a"), 2)
+        server.publish("3")
+        self.wait_version(node, "3")
+        self.assertEqual(node.status()["rules_count"], 0)
+        self.assertEqual(node.terminate(), 0)
+
+    def test_bad_responses_are_refused_with_a_reason_and_the_last_good_rules_stay(self):
+        server = self.serve()
+        server.publish("1", shop=users(3))
+        node = self.follower(1).wait_ready()
+        deep = descriptor("k")
+        for _ in range(100):
+            deep = descriptor("k", "", deep)
+        for version, top, reason in (("2", users(1, unit=99), "domain shop: "), ("3", [b"\x0a\x7f"], "damaged"), ("4", [deep], "nested")):
+            server.publish(version, shop=top)
+            (nack,) = wait_until("the NACK", lambda version=version: server.answers(version))
+            self.assertEqual(nack.version_info, "1")
+            self.assertIn(reason, nack.error_detail.message)
+        server.send(response("5", {}).replace(b"RateLimitConfig", b"SomethingElse__"))
+        wait_until("the advice", lambda: "of the type RateLimitConfig" in codes(node).get("xds_refused", ""))
+        self.assertEqual(self.passed(node, 5, domain="shop", user="a"), 3)
+        server.publish("6", shop=[*users(4), descriptor("k" * 300, limit=1)])
+        wait_equal("the advice", lambda: list(codes(node)), ["xds_incomplete"])
+
+    def test_texts_stay_texts_and_long_names_keep_their_counts(self):
+        server, odd, long = self.serve(), 'a": #{\\ \u00e4\U0001f426', "route/" + "x" * 150
+        rules = [descriptor(f"rule-{number}", limit=2) for number in range(2)]
+        server.publish("1", shop=[descriptor("k", odd, limit=1), descriptor("n", "null", limit=1), descriptor(long, long, *rules)])
+        node = self.follower(1).wait_ready()
+        self.assertEqual([self.passed(node, 3, k=odd), self.passed(node, 3, n="null"), self.passed(node, 3, **{long: long, "rule-1": "a"})], [1, 1, 2])
+        server.publish("2", shop=[descriptor(long, long, rules[1])])
+        self.wait_version(node, "2")
+        self.assertEqual(self.passed(node, 3, **{long: long, "rule-1": "a"}), 0)
+
+    def test_files_apply_beside_the_server_and_a_broken_one_does_not_hold_it_up(self):
+        server = self.serve()
+        server.publish("1", shop=users(3))
+        node = self.follower(1, config=self.one_rule(2)).wait_ready()
+        self.rules("rules: 7")
+        wait_until("the advice", lambda: "reload_refused" in codes(node))
+        server.publish("2", shop=users(4))
+        self.wait_version(node, "2")
+        self.assertEqual([self.passed(node, 9, principal="a"), self.passed(node, 9, domain="shop", user="a")], [2, 4])
+        self.assertIn("reload_refused", codes(node))
+        self.one_rule(50)
+        wait_until("the new limit", lambda: self.passed(node, 1, principal="a"))
+        self.assertEqual(self.passed(node, 9, domain="shop", user="b"), 4)
+
+    def test_without_the_server_rules_come_from_neighbors_or_from_the_disk(self):
+        server = self.serve()
+        server.publish("1", shop=[*users(3), *(descriptor("tenant", f"tenant-{number}", limit=9) for number in range(5000))])
+        both, state = {"neighborhood_host": self.neighborhood(2)}, self.directory / "state"
+        state.mkdir()
+        first = self.follower(1, **both)
+        self.wait_version(first, "1")
+        server.stop()
+        wait_until("the advice", lambda: "version 1 are in force" in codes(first).get("xds_unreachable", ""))
+        second = self.follower(2, state_dir=state, **both).wait_ready()
+        self.wait_version(second, "1", "neighbor")
+        self.assertEqual(second.status()["rules_digest"], first.status()["rules_digest"])
+        (saved,) = wait_until("the file", lambda: list(state.glob("*.xds")))
+        first.kill()
+        second.kill()
+        self.wait_version(second.start(), "1", "disk")
+        self.assertEqual(self.passed(second, 5, user="a"), 3)
+        second.kill()
+        saved.write_bytes(saved.read_bytes().replace(b"tenant-77", b"tenant-xx"))
+        second.start().wait_log("it is damaged")
+        self.assertFalse(second.ready())
+        self.serve().publish("1", shop=users(4))
+        self.wait_version(second, "1")
+        self.assertEqual(self.passed(second, 5, user="b"), 4)
+
+    def test_a_node_without_any_rules_becomes_ready_in_the_end_and_says_why(self):
+        node = self.follower(1, xds_timeout="200ms").wait_ready()
+        self.assertIn("Connection refused. This node has no rules", wait_until("the advice", lambda: codes(node))["xds_unreachable"])
+        for number, port, words in ((2, 8081, "grpc-status 12"), (3, 9090, "HTTP/2")):
+            astray = self.follower(number, xds_server=f"http://{node.address}:{port}")
+            wait_until(words, lambda astray=astray, words=words: words in codes(astray).get("xds_unreachable", ""))
+
+    def test_quotas_of_envoy_ai_gateway_pass_while_one_backend_has_some_left(self):
+        server = self.serve()
+        server.publish("1", ai=[descriptor("backend_name", name, descriptor("model_name_override", "m", *users(100, quota=True))) for name in "ab"]
+                       + [descriptor("blocked", limit=0)])
+        ask = self.asker(grpc.insecure_channel(self.follower(1).wait_ready().address + ":8081", [("grpc.enable_http_proxy", 0)]))
+
+        def question(user, backends="ab", *more):
+            return rls.limit_request(*({"backend_name": name, "model_name_override": "m", "user": user} for name in backends), *more, domain="ai")
+
+        for backend, expected in (("a", [rls.OK, rls.OVER_LIMIT, rls.OK]), ("b", [rls.OVER_LIMIT] * 3)):
+            cost = question("alice", backend)
+            cost.descriptors[0].hits_addend.value = 150
+            ask(cost)
+            answer = ask(question("alice"))
+            self.assertEqual([answer.overall_code, *(each.code for each in answer.statuses)], expected)
+        self.assertEqual(ask(question("bob")).overall_code, rls.OK)
+        self.assertEqual(ask(question("bob", "ab", {"blocked": "x"})).overall_code, rls.OVER_LIMIT)
+
+
+class AsRatelimit(XdsCase):
+    def ratelimit(self, number, **environment):
+        return self.node(number, program=as_ratelimit.program(self.directory), environment=environment)
+
+    def test_with_the_environment_of_envoy_gateway(self):
+        ca = Authority(self.directory)
+        server = self.serve(ca.issue("server", self.subnet.host(200)), ca.file)
+        server.publish("1", shop=users(1))
+        certificate, key = ca.issue("certs", self.subnet.host(1))
+        environment = as_ratelimit.environment(self.at, certificate.parent)
+        node = self.ratelimit(1, **environment, CONFIG_GRPC_XDS_CLIENT_ADDITIONAL_HEADERS="Authorization:Bearer s3cret")
+        self.wait_version(node, "1")
+        self.assertEqual((server.requests[0].node.id, server.headers["authorization"]), ("envoy-ratelimit", "Bearer s3cret"))
+        self.assertNotIn("s3cret", str(node.status()) + node.log())
+        self.assertEqual([node.get("/healthcheck", HTTP_PORT).status, node.get("/metrics", 19001).status], [200, 200])
+        self.assertRegex(node.wait_log(), "not needed: USE_STATSD, .*REDIS_URL")
+
+        def asker(*identity):
+            credentials = grpc.ssl_channel_credentials(*(path.read_bytes() for path in (ca.file, *identity)))
+            return self.asker(grpc.secure_channel(node.address + ":8081", credentials, [("grpc.enable_http_proxy", 0)]))
+
+        question = rls.limit_request({"user": "a"}, domain="shop")
+        self.assertRaises(grpc.RpcError, asker(), question)
+        allowed, denied = (asker(key, certificate)(question) for _ in range(2))
+        self.assertEqual((allowed.overall_code, list(allowed.response_headers_to_add), denied.overall_code), (rls.OK, [], rls.OVER_LIMIT))
+        wary = self.ratelimit(2, **environment, CONFIG_GRPC_XDS_SERVER_TLS_SAN="other.test")
+        wait_until("the advice", lambda: "hostname mismatch" in codes(wary).get("xds_unreachable", ""))
+
+    def test_with_the_files_of_the_reference(self):
+        (self.directory / "limits/config").mkdir(parents=True)
+        text = "domain: shop\ndescriptors: [{key: user, rate_limit: {unit: year, requests_per_unit: %d}}]\n"
+        self.rules(text % 2, "limits/config/shop.yaml")
+        place = {"RUNTIME_ROOT": str(self.directory), "RUNTIME_SUBDIRECTORY": "limits"}
+        node = self.ratelimit(1, **place, USE_STATSD="true", GRPC_MAX_CONNECTION_AGE="1h30m0s").wait_ready()
+        self.assertEqual(self.passed(node, 5, domain="shop", user="a"), 2)
+        self.assertIn("does not do: USE_STATSD", node.wait_log())
+        self.rules(text % 3, "limits/config/shop.yaml")
+        wait_until("the new limit", lambda: self.passed(node, 1, domain="shop", user="a"))
+        self.assertEqual(self.passed(self.ratelimit(2, **place, SHADOW_MODE="True").wait_ready(), 5, domain="shop", user="a"), 5)
+        self.assertEqual(request(self.ratelimit(3, **place, PORT="7070").wait_ready().address, 7070, "/healthcheck").status, 200)
+        self.assertEqual(self.node(4, environment={"PORT": "7070"}).wait_ready().setting("http-port")[0], "8080")
+        for variable in ("PORT", "CONFIG_TYPE", "GRPC_SERVER_USE_TLS"):
+            wrong = self.ratelimit(5, **place, **{variable: "maybe"})
+            self.assertEqual(wrong.wait_exit(), 2)
+            self.assertIn(f"starling: {variable}: expected ", wrong.log())
+
+
+if __name__ == "__main__":
+    main()
