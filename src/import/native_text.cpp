@@ -136,19 +136,20 @@ std::string write_rules(const RuleSet& set, const std::vector<std::string>& comm
     append_visible(out, comment);  // replaces line ends in quoted texts, so the comment stays on one line
     out += '\n';
   }
-  const auto begin_document = [&](std::string_view domain) {
+  const auto begin_document = [&](std::string_view domain, bool is_empty) {
     if (domain != RuleSet{}.domain)
       fmt::format_to(std::back_inserter(out), "domain: {}\n", yaml_text(domain));
     if (set.learning) out += "learning: true\n";
-    out += set.rules.empty() ? "rules: []\n" : "rules:\n";
+    out += is_empty ? "rules: []\n" : "rules:\n";
   };
   std::string_view domain = set.domain;
-  begin_document(domain);
+  begin_document(domain,
+                 set.rules.empty() || (!set.rules[0].domain.empty() && set.rules[0].domain != domain));
   for (const Rule& rule : set.rules) {
     const std::string_view own = rule.domain.empty() ? set.domain : rule.domain;
     if (own != domain) {
       out += "---\n";
-      begin_document(domain = own);
+      begin_document(domain = own, false);
     }
     write_rule(out, rule);
   }
