@@ -1,4 +1,4 @@
-/// Reads the variables of envoyproxy/ratelimit (its src/settings/settings.go), for a binary that is started
+/// Reads the variables of envoyproxy/ratelimit (its settings.go), for a binary that is started
 /// under that name. Under its own name it reads none, because many platforms set `PORT` for every program.
 #pragma once
 

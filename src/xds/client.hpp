@@ -1,6 +1,6 @@
 /// Follows an xDS server: asks for the limits, accepts (ACK) or refuses (NACK) each response, and connects
 /// again when the call ends. The flow is that of envoyproxy/ratelimit
-/// (src/provider/xds_grpc_sotw_provider.go).
+/// (its xds_grpc_sotw_provider.go).
 ///
 /// One difference: a new call names no version. Envoy Gateway counts its versions from 1 at each start, and
 /// sends nothing to a client that happens to name the current number.

@@ -1,7 +1,7 @@
 /// The two messages of xDS, state of the world, with limits as resources.
 ///
 /// Each resource becomes the text of a file of envoyproxy/ratelimit, as it does in that service
-/// (src/config/config_xds.go). So one importer decides what files and resources mean.
+/// (config_xds.go). So one importer decides what files and resources mean.
 /// Field numbers: envoy/service/discovery/v3/discovery.proto, ratelimit/config/ratelimit/v3/rls_conf.proto.
 #pragma once
 

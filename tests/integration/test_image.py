@@ -48,7 +48,7 @@ class ImageCase(ClusterCase):
 class Files(ImageCase):
     def test_it_holds_the_binary_and_no_other_program(self):
         programs = [path for path in self.root.rglob("*") if path.is_file() and os.access(path, os.X_OK)]
-        self.assertEqual(programs, [self.root / "usr/bin/starling"])
+        self.assertEqual({path.resolve() for path in programs}, {self.root.resolve() / "usr/bin/starling"})
         self.assertEqual(list(self.root.rglob("*.so*")), [])
         self.assertRegex(self.said, r"code of \d+ packages, \d+ KiB")
 

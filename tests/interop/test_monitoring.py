@@ -15,7 +15,7 @@ import threading
 here = pathlib.Path(__file__).resolve()
 sys.path[:0] = [str(here.parents[1] / "integration"), str(here.parents[1] / "monitoring")]
 
-from harness import ClusterCase, Clients, main, skip, wait_until  # noqa: E402
+from harness import ClusterCase, Clients, main, skip, wait_equal, wait_until  # noqa: E402
 from harness.grpc import RATE_LIMIT, GrpcClient, rate_limit_request  # noqa: E402
 from contract import HISTOGRAMS, METRICS  # noqa: E402
 from product import alerts_file, component, panels, written_out  # noqa: E402
@@ -99,7 +99,8 @@ class Monitoring(ClusterCase):
         wait_until("Prometheus to scrape the pods", lambda: self.prometheus.targets() == {name: "up" for name in self.pods}, deadline_s)
 
     def wait_quiet(self):
-        wait_until("no alert to be pending or firing", lambda: not self.prometheus.alerts() and self.prometheus.query("up"), deadline_s)
+        wait_until("a scrape", lambda: self.prometheus.query("up"), deadline_s)
+        wait_equal("the alerts", lambda: [alert["labels"]["alertname"] for alert in self.prometheus.alerts()], [], deadline_s)
 
     def wait_firing(self, *names):
         """Until these fire; then what people read of them is complete."""

@@ -50,7 +50,7 @@ TEST_SUITE("admin.rules_json") {
     CHECK(document["domain"] == "gateway");
     CHECK(document["learning"] == Json::parse(R"({"value":false,"from":"default"})"));
     CHECK(document["rules"][0] == Json::parse(R"({"name":"each","domain":"gateway","from":"rules.yaml:12",
-      "match":{"principal":"*"},"exact":false,
+      "match":{"principal":"*"},"exact":false,"quota_mode":false,
       "limits":{"value":[{"requests":500,"per":"10s"}],"from":"rules.yaml:12"},
       "learning":{"value":false,"from":"default"},
       "algorithm":{"value":"sliding_window","from":"rules.yaml:12"},

@@ -92,7 +92,7 @@ TEST_SUITE("cli.server_url") {
 
   TEST_CASE("other texts are refused") {
     for (const char* text :
-         {"", " ", "ftp://node", "https://node", "node:0", "node:70000", "a b", "[::1", ":9090", "\x1b[2J"}) {
+         {"", " ", "ftp://node", "https://", "node:0", "node:70000", "a b", "[::1", ":9090", "\x1b[2J"}) {
       CAPTURE(text);
       const auto url = parse_server(text);
       REQUIRE_FALSE(url);

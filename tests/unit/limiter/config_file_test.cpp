@@ -133,11 +133,12 @@ rules:
         "rulez: []\n",
         {"1:1: the file: unknown key \"rulez\"; expected one of: domain, learning, rules, settings"});
     check_errors("domain: a\nRules: []\n", {"2:1: the file: unknown key \"Rules\""});
-    check_errors("rules:\n  - name: r\n    match: {p: a}\n    limit: []\n",
-                 {"4:5: rule: unknown key \"limit\"; expected one of: name, match, by, exact, limits, "
-                  "at_once, expected_cost, lease, retry_after_max, unlimited, "
-                  "algorithm, admission, when_isolated, when_full, count_denied, learning, overrides, "
-                  "enforcing, ignoring, replaces"});
+    check_errors(
+        "rules:\n  - name: r\n    match: {p: a}\n    limit: []\n",
+        {"4:5: rule: unknown key \"limit\"; expected one of: name, match, by, exact, quota_mode, limits, "
+         "at_once, expected_cost, lease, retry_after_max, unlimited, "
+         "algorithm, admission, when_isolated, when_full, count_denied, learning, overrides, "
+         "enforcing, ignoring, replaces"});
     check_errors(with_limits("[{requests: 1, per: 1s, pro: 1}]"),
                  {"4:37: limit: unknown key \"pro\"; expected one of: requests, per"});
   }

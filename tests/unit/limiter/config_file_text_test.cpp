@@ -61,7 +61,8 @@ TEST_SUITE("limiter.config_file_text") {
     CHECK(hint("rules:\n- name: a\n\u00a0\u00a0match: {a: b}\n").find("has a no-break space (U+00A0)") !=
           std::string::npos);
     CHECK(hint("rules:\n  - größe: a\n") ==
-          "2:5: rule: unknown key \"größe\"; expected one of: name, match, by, exact, limits, at_once, "
+          "2:5: rule: unknown key \"größe\"; expected one of: name, match, by, exact, quota_mode, limits, "
+          "at_once, "
           "expected_cost, lease, retry_after_max, unlimited, "
           "algorithm, admission, when_isolated, when_full, count_denied, learning, overrides, enforcing, "
           "ignoring, replaces");
