@@ -144,7 +144,7 @@ def summarize(raw):
         return [1000 * at_most_s(each[which]["turns"], share) for each in raw["rounds"]]
     figures = [
         figure("p99.9 of a turn of the loop, at most", "ms", turns("busy", 0.999), other="quiet", other_values=turns("quiet", 0.999)),
-        figure("longest turn of the loop, at most", "ms", turns("busy", 1.0), other="quiet", other_values=turns("quiet", 1.0)),
+        figure("longest turn of the loop, at most", "ms", turns("busy", 1.0), at_most=5, other="quiet", other_values=turns("quiet", 1.0)),
         figure("p99.9 of what clients waited", "ms", latencies("busy", "p999"), other="quiet", other_values=latencies("quiet", "p999")),
         figure("longest that a client waited", "ms", latencies("busy", "max"), other="quiet", other_values=latencies("quiet", "max")),
         figure("p99.9 of how late the generator itself was", "ms", lags("busy", "p999"), other="quiet", other_values=lags("quiet", "p999"))]

@@ -5,6 +5,7 @@ A step is a module with `measure(options, folder, progress)` and `summarize(raw)
 new measurement.
 """
 
+import argparse
 import json
 import os
 import pathlib
@@ -12,13 +13,26 @@ import subprocess
 import sys
 import tempfile
 
-from bench import book, core, front_step, idle, latency, memory, stalls, swarm, tls
+from bench import (
+    book,
+    core,
+    front_step,
+    idle,
+    latency,
+    memory,
+    rivals,
+    stalls,
+    swarm,
+    tls,
+)
 from bench.processes import BenchError, need
 
-modules = {"core": core, "frontends": front_step, "memory": memory, "latency": latency, "idle": idle, "swarm": swarm, "stalls": stalls, "tls": tls}
+modules = {"core": core, "frontends": front_step, "memory": memory, "latency": latency, "idle": idle, "swarm": swarm, "stalls": stalls, "tls": tls,
+           "rivals": rivals}
 # The programs that each step needs from scripts/build; `core` builds more.
 node, load = "src/app/starling", "tests/load/starling-load"
-built = {"core": (), "frontends": (node, load, "tests/bench/bare_http", "tests/bench/bare_grpc"), "memory": (node,), "latency": (node, load, "tests/bench/count_delay"), "idle": (node,), "swarm": (node,), "stalls": (node, load), "tls": (node,)}
+built = {"core": (), "frontends": (node, load, "tests/bench/bare_http", "tests/bench/bare_grpc"), "memory": (node,), "latency": (node, load, "tests/bench/count_delay"), "idle": (node,), "swarm": (node,), "stalls": (node, load), "tls": (node,),
+         "rivals": (node, load)}
 plotter = pathlib.Path(__file__).resolve().parent / "plot.py"
 
 
@@ -31,6 +45,15 @@ def check(names, build_dir):
         need(getattr(modules[name], "programs", ()))
         if hasattr(modules[name], "check"):
             modules[name].check()
+
+
+def absent(options: argparse.Namespace) -> dict[str, str]:
+    """The steps that `all` leaves out, and why. Rivals come from outside the distribution."""
+    try:
+        check(["rivals"], options.build_dir)
+    except BenchError as problem:
+        return {"rivals": str(problem)}
+    return {}
 
 
 def run(name, options, known, progress):
