@@ -14,7 +14,17 @@ import signal
 import socket
 import time
 
-from harness import HEARTBEAT_PORT, HTTP_PORT, SYNC_PORT, binary, main, skip, wait_equal, wait_until, why_not
+from harness import (
+    HEARTBEAT_PORT,
+    HTTP_PORT,
+    SYNC_PORT,
+    binary,
+    main,
+    skip,
+    wait_equal,
+    wait_until,
+    why_not,
+)
 from harness.breakage import BreakageCase, checked, libc, repeating
 from harness.namespaces import service
 

@@ -7,7 +7,15 @@ import socket
 import subprocess
 import urllib.request
 
-from harness import ClusterCase, binary, free_of_settings, long_window, main, wait_equal, wait_until
+from harness import (
+    ClusterCase,
+    binary,
+    free_of_settings,
+    long_window,
+    main,
+    wait_equal,
+    wait_until,
+)
 
 
 class FirstHour(ClusterCase):

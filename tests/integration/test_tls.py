@@ -9,7 +9,16 @@ import socket
 import ssl
 import subprocess
 
-from harness import ADMIN_PORT, HTTP_PORT, ClusterCase, main, patience, request, wait_equal, wait_until
+from harness import (
+    ADMIN_PORT,
+    HTTP_PORT,
+    ClusterCase,
+    main,
+    patience,
+    request,
+    wait_equal,
+    wait_until,
+)
 from harness.certificates import Authority
 from harness.grpc import GRPC_PORT, GrpcClient, rate_limit_request
 

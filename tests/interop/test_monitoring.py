@@ -15,11 +15,11 @@ import threading
 here = pathlib.Path(__file__).resolve()
 sys.path[:0] = [str(here.parents[1] / "integration"), str(here.parents[1] / "monitoring")]
 
-from harness import ClusterCase, Clients, main, skip, wait_equal, wait_until  # noqa: E402
-from harness.grpc import RATE_LIMIT, GrpcClient, rate_limit_request  # noqa: E402
-from contract import HISTOGRAMS, METRICS  # noqa: E402
-from product import alerts_file, component, panels, written_out  # noqa: E402
-from prometheus import Prometheus, rate_window  # noqa: E402
+from contract import HISTOGRAMS, METRICS
+from harness import Clients, ClusterCase, main, skip, wait_equal, wait_until
+from harness.grpc import RATE_LIMIT, GrpcClient, rate_limit_request
+from product import alerts_file, component, panels, written_out
+from prometheus import Prometheus, rate_window
 
 # What a machine that is busy with other things may add.
 weather = {"StarlingLoopStalls", "StarlingLoopSaturated", "StarlingCountsLate", "StarlingPeersFlapping", "StarlingStandsStill"}

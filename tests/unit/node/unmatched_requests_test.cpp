@@ -11,7 +11,7 @@ namespace starling {
 namespace {
 
 using std::chrono::minutes;
-using Texts = std::vector<std::string>;
+using Sentences = std::vector<std::string>;
 
 constexpr Instant start{std::chrono::hours(5)};
 
@@ -56,7 +56,7 @@ TEST_SUITE("node.unmatched_requests") {
     CHECK(view.recent == 2);
     CHECK(view.domain == "gateway");
     CHECK(view.brought == "principal + path");
-    CHECK(view.asked == Texts{"client_ip + path", "user"});
+    CHECK(view.asked == Sentences{"client_ip + path", "user"});
     CHECK_FALSE(view.has_others);
     CHECK(world.requests.totals() == UnmatchedTotals{0, 2, 0});
     CHECK(world.requests.mistakes() == 2);
@@ -82,7 +82,7 @@ TEST_SUITE("node.unmatched_requests") {
     exact.exact = true;
     World world({exact});
     world.ask({{"path", "user"}});
-    CHECK(world.view(UnmatchedReason::keys).asked == Texts{"path and no other"});
+    CHECK(world.view(UnmatchedReason::keys).asked == Sentences{"path and no other"});
     world.ask({{"path"}});
     CHECK(world.view(UnmatchedReason::values).recent == 1);
   }
@@ -92,7 +92,7 @@ TEST_SUITE("node.unmatched_requests") {
     world.ask({{"user"}}, "gatway");
     const UnmatchedView view = world.view(UnmatchedReason::domain);
     CHECK(view.domain == "gatway");
-    CHECK(view.asked == Texts{"gateway", "edge"});
+    CHECK(view.asked == Sentences{"gateway", "edge"});
     world.ask({{"other"}}, "edge");
     CHECK(world.view(UnmatchedReason::keys).domain == "edge");
   }
@@ -110,7 +110,7 @@ TEST_SUITE("node.unmatched_requests") {
   TEST_CASE("a rule for everything fits any keys, but no request without a descriptor") {
     World world({rule({})});
     world.ask({});
-    CHECK(world.view(UnmatchedReason::keys).asked == Texts{"any keys"});
+    CHECK(world.view(UnmatchedReason::keys).asked == Sentences{"any keys"});
     CHECK(world.view(UnmatchedReason::keys).brought.empty());
   }
 
@@ -138,7 +138,7 @@ TEST_SUITE("node.unmatched_requests") {
     CHECK(world.view(UnmatchedReason::keys).recent == 0);
     world.ask({{"user"}});
     CHECK(world.view(UnmatchedReason::keys).recent == 1);
-    CHECK(world.view(UnmatchedReason::keys).asked == Texts{"principal"});
+    CHECK(world.view(UnmatchedReason::keys).asked == Sentences{"principal"});
     world.now += minutes(11);
     CHECK(world.view(UnmatchedReason::keys).recent == 0);
     CHECK(world.requests.mistakes() == 2);
