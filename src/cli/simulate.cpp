@@ -45,6 +45,7 @@ struct Simulate {
   sim::ExperimentOptions experiment;
   sim::CallOptions calls;  ///< what only simulations of calls need
   Format format = Format::table;
+  bool has_two_delays = false;
   bool chaos = false;
   bool restarts = false;
   std::optional<std::pair<std::uint64_t, std::uint64_t>> seeds;
@@ -132,6 +133,26 @@ Take delay(Duration& (*member)(Simulate&)) {
   };
 }
 
+std::optional<std::string> take_delays(Simulate& flags, std::string_view text) {
+  const std::size_t comma = text.find(',');
+  flags.has_two_delays = comma != std::string_view::npos;
+  const Take within = delay([](Simulate& f) -> Duration& { return f.experiment.regions.delay_within; });
+  if (auto wrong = flags.has_two_delays ? within(flags, text.substr(0, comma)) : std::nullopt) return wrong;
+  return delay([](Simulate& f) -> Duration& { return f.experiment.link.delay; })(flags,
+                                                                                 text.substr(comma + 1));
+}
+
+std::optional<std::string> take_regions(Simulate& flags, std::string_view text) {
+  const std::size_t times = text.find('x');
+  const std::size_t regions = parse_number<std::uint16_t>(text.substr(0, times)).value_or(0);
+  const std::size_t each = parse_number<std::uint16_t>(text.substr(times + 1)).value_or(0);
+  if (times == std::string_view::npos || regions * each == 0 || regions * each > nodes_max)
+    return fmt::format("REGIONSxNODES such as 3x10, at most {} nodes in all", nodes_max);
+  flags.experiment.nodes = regions * each;
+  flags.experiment.regions.nodes_each = each;
+  return std::nullopt;
+}
+
 std::optional<std::string> take_limit(Simulate& flags, std::string_view text) {
   const std::size_t slash = text.find('/');
   const auto requests = parse_number<Hits>(text.substr(0, slash));
@@ -197,8 +218,8 @@ constexpr std::array<Named<Choice>, count> named(const std::array<Choice, count>
   return result;
 }
 
-constexpr auto spreads =
-    named(std::array{sim::Spread::even, sim::Spread::zipf, sim::Spread::one_node, sim::Spread::burst});
+constexpr auto spreads = named(std::array{sim::Spread::even, sim::Spread::zipf, sim::Spread::one_node,
+                                          sim::Spread::burst, sim::Spread::one_region, sim::Spread::moving});
 constexpr auto schemes = named(std::array{sim::Scheme::gossip, sim::Scheme::split});
 constexpr auto admissions = named(std::array{Admission::optimistic, Admission::guarded});
 constexpr auto chargings =
@@ -215,13 +236,16 @@ std::vector<FlagSpec> flag_specs() {
        whole<std::size_t>(1, nodes_max, [](Simulate& f) -> std::size_t& { return f.experiment.nodes; })},
       {"--limit", "REQUESTS/WINDOW", "Limit that the nodes enforce together [default: 1000/1s]", take_limit},
       {"--load", "TIMES", "Requests per window, as a multiple of the limit [default: 10x]", take_load},
-      {"--spread", "even|zipf|one-node|burst",
+      {"--spread", "even|zipf|one-node|burst|one-region|moving",
        "How requests are spread over the nodes: even; zipf (node i has weight 1/i); one-node; burst (even, "
-       "but all in the first tenth of the window) [default: even]",
+       "but all in the first tenth of the window); one-region; moving (one node, another every 3.3 windows) "
+       "[default: even]",
        one_of(
            spreads, +[](Simulate& f) -> sim::Spread& { return f.experiment.spread; })},
-      {"--delay", "TIME", "Network delay from node to node, one way [default: 500us]",
-       delay([](Simulate& f) -> Duration& { return f.experiment.link.delay; })},
+      {"--delay", "TIME",
+       "Network delay from node to node, one way; with --regions, WITHIN,BETWEEN [default: 500us]",
+       take_delays},
+      {"--regions", "REGIONSxNODES", "Instead of --nodes: regions of equal size, such as 3x10", take_regions},
       {"--jitter", "TIME", "Random extra delay, uniform from 0us to this time [default: 0us]",
        delay([](Simulate& f) -> Duration& { return f.experiment.link.jitter; })},
       {"--loss", "PERCENT", "Share of packets that are lost [default: 0%]", take_loss},
@@ -295,6 +319,10 @@ void check_together(const Simulate& flags) {
     throw CLI::ValidationError(
         "--load", fmt::format("expected at most {:.0f} requests per window, found {} x {} of --limit",
                               requests_per_window_max, options.load, options.limit.requests));
+  if (flags.is_given("--regions") && flags.is_given("--nodes"))
+    throw CLI::ValidationError("--regions", "expected either --nodes or --regions, found both");
+  if (flags.has_two_delays && !flags.is_given("--regions"))
+    throw CLI::ValidationError("--delay", "expected one time without --regions, found two");
   const bool draws_all = flags.chaos || flags.restarts;
   if (flags.chaos && flags.restarts)
     throw CLI::ValidationError("--restarts", "expected either --chaos or --restarts, found both");
@@ -309,7 +337,7 @@ void check_together(const Simulate& flags) {
                                                    "everything else from the seed",
                                                    flags.chaos ? "--chaos" : "--restarts"));
   if (simulates_calls(flags))
-    for (const char* name : {"--scheme", "--admission", "--sync"})
+    for (const char* name : {"--scheme", "--admission", "--sync", "--regions"})
       if (flags.is_given(name))
         throw CLI::ValidationError(name, "expected no flag for calls, such as --call-cost, beside this one");
   if (options.scheme != sim::Scheme::split) return;

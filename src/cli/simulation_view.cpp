@@ -66,6 +66,10 @@ Json simulation_json(const sim::ExperimentOptions& options, const sim::Experimen
                   {"sync", gossip ? Json(sync) : Json()},
                   {"windows", options.windows},
                   {"seed", options.seed}};
+  if (const std::size_t each = options.regions.nodes_each; each != 0) {
+    parameters["regions"] = fmt::format("{}x{}", options.nodes / each, each);
+    parameters["delay_within"] = render_delay(options.regions.delay_within);
+  }
   Json purposes = Json::object();
   for (std::size_t purpose = 0; purpose < purposes_count; ++purpose)
     purposes[std::string(starling::name(static_cast<Purpose>(purpose)))] =
@@ -79,6 +83,7 @@ Json simulation_json(const sim::ExperimentOptions& options, const sim::Experimen
           {"false_rejection_pct", summary(result.false_rejection_pct)},
           {"packets_per_node_per_window", rounded(result.packets_per_node_per_window)},
           {"bytes_per_node_per_window", rounded(result.bytes_per_node_per_window)},
+          {"bytes_between_regions", rounded(result.bytes_between_regions)},
           {"packets_by_purpose", std::move(purposes)},
           {"convergence_ms", percentiles(result.convergence)},
           {"convergence_at_limit_ms", percentiles(result.convergence_at_limit)}};
@@ -89,6 +94,9 @@ std::string render_simulation(const Json& document) {
   const auto said = [&](std::string_view key) { return text_of(parameters, key); };
   std::string out = fmt::format("{} node(s), limit {}, offered {} ({}), delay {}", said("nodes"),
                                 said("limit"), said("load"), said("spread"), said("delay"));
+  if (parameters.contains("regions"))
+    out += fmt::format(" between regions ({}; {} bytes per node and window), {} within", said("regions"),
+                       number_of(document, "bytes_between_regions"), said("delay_within"));
   if (said("jitter") != "0us") out += fmt::format(" plus up to {}", said("jitter"));
   out += fmt::format(", loss {}\n", said("loss"));
   out += said("scheme") == "split" ? std::string("scheme split: limit / nodes each")

@@ -13,6 +13,11 @@
 
 namespace starling {
 
+/// From this length on, a node continues the counts of one that has left.
+/// Shorter windows end before many nodes have restarted. They also include those about calls, in which each
+/// node must count as itself.
+inline constexpr std::uint32_t long_window_s = 2 * 24 * 3600;
+
 inline constexpr std::uint32_t window_s_min = 1;
 inline constexpr std::uint32_t window_s_max = 366U * 24 * 3600;  ///< a year
 

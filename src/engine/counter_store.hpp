@@ -39,9 +39,6 @@ class CounterStore final : public GossipStore {
     return counters_.publish_own(counter, version);
   }
 
-  /// Shorter windows end before many nodes have restarted. They also include those about calls, in which each
-  /// node must count as itself.
-  static constexpr std::uint32_t long_window_s = 2 * 24 * 3600;
   bool is_long(CounterRow counter) const override {
     return counters_.window_of(counter).length_s >= long_window_s;
   }

@@ -230,7 +230,8 @@ ClusterState Engine::cluster_state(Instant now, WallTime wall) const {
                       .rank = membership_.rank(),
                       .isolated = membership_.isolated(),
                       .peer_delay = membership_.peer_delay(),
-                      .live_origins = &live_origins()};
+                      .live_origins = &live_origins(),
+                      .distances = live_origins_.shares_by_demand ? &live_origins_.distances : nullptr};
 }
 
 const std::vector<bool>& Engine::live_origins() const {
@@ -239,9 +240,17 @@ const std::vector<bool>& Engine::live_origins() const {
   if (live.changes == changes) return live.is_live;
   live.changes = changes;
   live.is_live.assign(gossip_.origin_rows_count(), false);
+  live.distances.by_origin.resize(live.is_live.size());
+  live.distances.farthest = {};
+  live.shares_by_demand = membership_.region() != 0;
   for (const auto& [origin, peer] : membership_.peers()) {
-    const auto index = peer.live() ? gossip_.index_of(origin) : std::nullopt;
-    if (index) live.is_live[index->value] = true;
+    if (!peer.live()) continue;
+    live.shares_by_demand = live.shares_by_demand && peer.loss.is_counted();
+    live.distances.farthest = std::max(live.distances.farthest, peer.distance());
+    if (const auto index = gossip_.index_of(origin)) {
+      live.is_live[index->value] = true;
+      live.distances.by_origin[index->value] = peer.distance();
+    }
   }
   return live.is_live;
 }
@@ -310,6 +319,7 @@ void Engine::on_tick(Instant now, WallTime wall, Effects& effects) {
   if (limiter_.leases().has_open()) settle_calls(now, wall);
   const WallTime ended_by = expiry_clock_.at(now, wall);
   if (next_expiry_check_ <= now) {
+    live_origins_.changes.reset();
     tend_overrides(now, wall, ended_by, effects);
     expire(ended_by, now);
   }

@@ -277,10 +277,13 @@ class Engine {
   Instant table_full_noticed_{};
   std::uint64_t counters_refused_reported_ = 0;
   bool table_full_ = false;
-  /// Read for every decision, but computed only if a node or an origin has come or gone.
+  /// Read for every decision, but computed only if a node or an origin has come or gone, and for the
+  /// distances four times a second.
   struct LiveOrigins {
-    std::uint64_t changes = 0;
+    std::optional<std::uint64_t> changes;
     std::vector<bool> is_live;  // by OriginIndex
+    Distances distances;
+    bool shares_by_demand = false;
   };
   mutable LiveOrigins live_origins_;
   Membership::Due due_;        // scratch

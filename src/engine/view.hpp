@@ -142,7 +142,7 @@ struct EngineCounts {
   std::size_t counters_max = 0;
   std::uint32_t nodes_count = 1;  ///< live nodes, this one included
   std::uint32_t known_count = 1;  ///< nodes of the neighborhood, reachable or not
-  bool isolated = false;          ///< peers are listed or expected, and none is live
+  bool isolated = false;          ///< this node or its region is cut off
   Duration peer_delay{};          ///< D, as agreed in the neighborhood
   OverrideCounts overrides;       ///< runtime overrides
   /// Of this node's rules; equal on peers whose rules lead to the same decisions.

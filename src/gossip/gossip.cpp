@@ -152,8 +152,9 @@ Result<void> Gossip::on_delta(const wire::Delta& delta, const Address& from, boo
     }
   }
   if (delta.sender != delta.origin) {
-    after_pulled(origin, delta, now, effects);
+    if (delta.relay == wire::Relay::none) after_pulled(origin, delta, now, effects);
   } else if (stream != streams_.end()) {
+    if (delta.relay == wire::Relay::wanted && delta.recipient == options_.self) pass_on(delta, now, effects);
     const bool enough = ++stream->second.deltas_to_ack >= deltas_per_ack;
     // A patient delta is acknowledged by the next heartbeat, which is sent anyway.
     if (enough || !delta.patient) {
@@ -273,12 +274,12 @@ void Gossip::on_tick(Instant now, Effects& effects) {
 
 Instant Gossip::next_deadline() const {
   const Instant stream = watched_.empty() ? never : watched_.begin()->first;
-  return std::min({queue_.next_deadline(), stream, next_sweep_});
+  return std::min({queue_.next_deadline(), stream, next_sweep_, far_.at});
 }
 
 Instant Gossip::next_urgent() const {
   const Instant stream = watched_.empty() ? never : watched_.begin()->first;
-  return std::min(queue_.urgent_at(), stream);
+  return std::min({queue_.urgent_at(), stream, far_.at});
 }
 
 void Gossip::drop_stale_rows(Instant now) {

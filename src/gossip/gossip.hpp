@@ -214,6 +214,11 @@ class Gossip {
   bool may_hold_more(Origin& origin, const wire::Holding& holding) const;
   void after_pulled(Origin& origin, const wire::Delta& delta, Instant now, Effects& effects);
   void push_to_all(Version before, Purpose purpose, Instant now, Effects& effects);
+  // Far regions (gossip_regions.cpp).
+  /// Decides whether the peer gets the versions after `before` with its region.
+  bool waits_for_relay(Stream& stream, const Peer& peer, Version before, Purpose purpose, Instant now);
+  void push_to_regions(Instant now, Effects& effects);
+  void pass_on(const wire::Delta& delta, Instant now, Effects& effects);
   void tick_streams(Instant now, Effects& effects);
   void drop_stale_rows(Instant now);
   void flush(Instant now, Effects& effects);
@@ -230,6 +235,12 @@ class Gossip {
   Egress egress_;
   std::map<OriginId, Stream> streams_;  // of live peers
   GossipCounts counts_;
+  struct FarPush {
+    Instant at = never;
+    Version before;  ///< the last version that does not wait
+    bool is_urgent = false;
+    Instant last_at{};
+  } far_;
   bool leaving_ = false;
   bool joining_ = true;
   // Deadlines of streams; those of former peers stay for at most 2 s.

@@ -50,6 +50,7 @@ void Gossip::push_to_all(Version before, Purpose purpose, Instant now, Effects& 
   for (auto& [origin, stream] : streams_) {
     const Peer* peer = membership_.find(origin);
     if (peer == nullptr || !peer->live()) continue;
+    if (waits_for_relay(stream, *peer, before, purpose, now)) continue;
     send_new(stream, *peer, purpose, before, now, effects);
     if (purpose != Purpose::urgent || stream.sent > before) continue;
     // This peer is still being sent older counts. Urgent ones do not wait behind them: the peer merges them
@@ -62,6 +63,7 @@ void Gossip::push_to_all(Version before, Purpose purpose, Instant now, Effects& 
 
 void Gossip::send_new(Stream& stream, const Peer& peer, Purpose purpose, Version before, Instant now,
                       Effects& effects) {
+  if (stream.waits_for_relay && purpose == Purpose::catch_up) return;
   const Origin& self = origins_[own_origin];
   bool pending = false;
   while (stream.sent < self.watermark && stream.in_flight.size() < in_flight_packets_max) {
@@ -87,6 +89,12 @@ void Gossip::send_new(Stream& stream, const Peer& peer, Purpose purpose, Version
 
 void Gossip::tell(DeltaCache::Told& told, Stream& stream, const Peer& peer, Purpose purpose,
                   Effects& effects) {
+  if (stream.is_relay) {
+    wire::Delta delta = told.delta;
+    delta.relay = wire::Relay::wanted;
+    stream.on_acked();
+    return send_delta(delta, peer, purpose, effects);
+  }
   counts_.entries_sent += told.delta.entries.size();
   send(delta_cache_.encode(told, encoder_, peer.origin, held_of(peer.origin), purpose == Purpose::lazy), peer,
        purpose, effects);
@@ -96,7 +104,7 @@ void Gossip::tell(DeltaCache::Told& told, Stream& stream, const Peer& peer, Purp
 void Gossip::send_delta(wire::Delta& delta, const Peer& peer, Purpose purpose, Effects& effects) {
   delta.sender = options_.self;
   delta.recipient = peer.origin;
-  delta.patient = false;
+  delta.patient = delta.relay != wire::Relay::none && purpose == Purpose::lazy;
   delta.ack = held_of(peer.origin);
   counts_.entries_sent += delta.entries.size();
   send(encoder_.encode(delta), peer, purpose, effects);
@@ -146,6 +154,7 @@ void Gossip::watch(OriginId origin, Stream& stream) {
 }
 
 void Gossip::tick_streams(Instant now, Effects& effects) {
+  push_to_regions(now, effects);
   while (!watched_.empty() && watched_.begin()->first <= now) {
     const auto [due, origin] = *watched_.begin();
     watched_.erase(watched_.begin());

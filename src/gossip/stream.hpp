@@ -22,7 +22,9 @@ struct Stream {
   std::uint32_t ack_regressions = 0;  ///< heartbeats in a row that acked the same, and less than `acked`
   Version ack_said;                   ///< the ack in the last heartbeat
   Instant retransmit_at = never;
-  std::uint32_t timeouts = 0;  ///< in a row, without any progress
+  std::uint32_t timeouts = 0;    ///< in a row, without any progress
+  bool waits_for_relay = false;  ///< new counts come with the next push to far regions
+  bool is_relay = false;         ///< during that push: the peer passes them on
 
   // Receiving.
   std::uint32_t deltas_to_ack = 0;

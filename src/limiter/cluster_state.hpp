@@ -10,6 +10,16 @@
 
 namespace starling {
 
+/// How long the counts of each live peer take to get here.
+struct Distances {
+  std::vector<Duration> by_origin;  ///< by `OriginIndex`
+  Duration farthest{};
+
+  Duration to(OriginIndex origin) const {
+    return origin.value < by_origin.size() ? by_origin[origin.value] : farthest;
+  }
+};
+
 struct ClusterState {
   Instant now{};
   WallTime wall{};
@@ -21,6 +31,7 @@ struct ClusterState {
   Duration peer_delay = std::chrono::milliseconds(2);
   /// By `OriginIndex`, whether the node is alive; null: all are.
   const std::vector<bool>* live_origins = nullptr;
+  const Distances* distances = nullptr;  ///< null: all peers are near, or one knows only equal shares
 
   bool is_live(OriginIndex origin) const {
     return live_origins == nullptr || origin == own_origin ||

@@ -23,6 +23,7 @@ Hits Guard::unseen(CounterRow counter, Hits own, const ClusterState& around) {
 }
 
 void Guard::on_published(CounterRow counter, Hits hits, Instant now) {
+  by_demand_.on_published(counter, hits, now);
   if (counter.value >= rows_.size() || !rows_[counter.value].followed) return;
   Row& known = rows_[counter.value];
   known.latest = hits;
@@ -34,7 +35,18 @@ void Guard::on_published(CounterRow counter, Hits hits, Instant now) {
 }
 
 void Guard::forget(CounterRow counter) {
-  if (counter.value < rows_.size()) rows_[counter.value] = Row{};
+  by_demand_.forget(counter);
+  if (counter.value < rows_.size() && rows_[counter.value].followed) rows_[counter.value] = Row{};
+}
+
+bool Guard::admits_busiest(const Spending& spending, Hits own, Hits used) {
+  // Its unseen hits prove nothing: each node has some that the others have not counted.
+  const auto known = static_cast<double>(saturating_sub(std::min(own, used), spending.unseen));
+  const double part = known / (static_cast<double>(saturating_sub(used, spending.unseen)) + 1);
+  // Squared, because the peers keep their shares.
+  return !spending.exact && part > 0.75 &&
+         (1 - part) * static_cast<double>(spending.unseen) + static_cast<double>(spending.hits) <=
+             part * part * static_cast<double>(spending.remaining);
 }
 
 bool Guard::admits(const Spending& spending, const ClusterState& around) {

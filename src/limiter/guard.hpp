@@ -1,6 +1,9 @@
 /// Guarded admission (`admission: guarded`): keeps the cluster within a limit although nodes learn of each
 /// other's hits with a delay.
 ///
+/// Between regions shares follow the demand (`demand_guard.hpp`). This file has the equal shares of the other
+/// cases. Among near nodes they need fewer packets and deny less of a small limit.
+///
 /// With optimistic admission all nodes see the same remaining budget, and all spend it. What they admit
 /// before they receive each other's counts, offered rate x delay, exceeds the limit. So each of N nodes holds
 /// the hits that its peers cannot have received yet to its share of the budget, remaining / N. All nodes
@@ -26,6 +29,7 @@
 #include "base/ids.hpp"
 #include "base/zeroed_array.hpp"
 #include "limiter/cluster_state.hpp"
+#include "limiter/demand_guard.hpp"
 
 namespace starling {
 
@@ -35,7 +39,9 @@ inline constexpr Hits guarded_share_min = 4;
 
 class Guard {
  public:
-  explicit Guard(std::size_t counters_max) : rows_(counters_max) {}
+  explicit Guard(std::size_t counters_max) : rows_(counters_max), by_demand_(counters_max) {}
+
+  DemandGuard& by_demand() { return by_demand_; }
 
   /// Starts to track this node's count in `counter`. Call it at the first hit.
   void follow(CounterRow counter) { rows_[counter.value].followed = true; }
@@ -60,6 +66,9 @@ class Guard {
     bool exact = false;
   };
   static bool admits(const Spending& spending, const ClusterState& around);
+  /// A node that has counted most of the `used` hits may take more, because its peers hardly use their
+  /// shares.
+  static bool admits_busiest(const Spending& spending, Hits own, Hits used);
 
  private:
   struct Row {         // all zeros: not tracked
@@ -73,6 +82,7 @@ class Guard {
   };
 
   ZeroedArray<Row> rows_;
+  DemandGuard by_demand_;
 };
 
 }  // namespace starling

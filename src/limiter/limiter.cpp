@@ -336,6 +336,38 @@ void Limiter::note_refunds(std::span<const Descriptor> descriptors) {
   }
 }
 
+bool Limiter::follows_demand(std::size_t index, const ClusterState& around) const {
+  return limits_[index].window_s != 0 && !divided(*ruled_by_[index], around) &&
+         DemandGuard::applies(ids_[index].window, around);
+}
+
+bool Limiter::guard_admits(std::size_t index, Hits remaining, const ClusterState& around,
+                           const CounterTable& counters) {
+  const LimitStatus& status = limits_[index];
+  const CounterRow row = rows_[index];
+  if (!follows_demand(index, around)) {
+    const Hits unseen = counters.has_own(row) ? guard_.unseen(row, counters.own_hits(row), around) : 0;
+    const Guard::Spending spending{.remaining = remaining,
+                                   .unseen = unseen,
+                                   .hits = status.hits,
+                                   .exact = divided(*ruled_by_[index], around)};
+    if (Guard::admits(spending, around)) return true;
+    return status.window_s != 0 && counters.has_own(row) &&
+           Guard::admits_busiest(spending, counters.own_hits(row), status.used);
+  }
+  DemandGuard& guard = guard_.by_demand();
+  const bool admits = guard.admits({.counter = ids_[index],
+                                    .row = row,
+                                    .limit = status.limit,
+                                    .remaining = remaining,
+                                    .hits = status.hits},
+                                   around, counters);
+  // The flush rule reckons with equal shares. A smaller one must not be used up by hits that wait.
+  budgets_[index] =
+      saturating_sub(budgets_[index], static_cast<Hits>((1 - guard.part()) * static_cast<double>(remaining)));
+  return admits;
+}
+
 inline void Limiter::judge(std::size_t index, LimitStatus& status, const ClusterState& around,
                            const CounterTable& counters) {
   if (status.unlimited) return;
@@ -383,10 +415,7 @@ inline void Limiter::judge(std::size_t index, LimitStatus& status, const Cluster
   } else if (rule.when_full == WhenFull::deny && hits > 0 && !counters.has_room_for_own(row)) {
     status.denial = Denial::full;
   } else if (hits > 0 && guarded(rule, status.limit, around)) {
-    const Hits unseen = counters.has_own(row) ? guard_.unseen(row, counters.own_hits(row), around) : 0;
-    const Guard::Spending spending{
-        .remaining = budget - status.used, .unseen = unseen, .hits = hits, .exact = divided(rule, around)};
-    if (!Guard::admits(spending, around)) status.denial = Denial::held_back;
+    if (!guard_admits(index, budget - status.used, around, counters)) status.denial = Denial::held_back;
   }
   status.allowed = status.denial == Denial::none;
   status.exceeded = status.exceeded && !status.allowed;
@@ -440,7 +469,9 @@ inline void Limiter::count(std::size_t index, Hits hits, const ClusterState& aro
              .wait_max = std::chrono::milliseconds(slides ? 0 : status.reset_ms),
              .status = static_cast<std::uint8_t>(index)};
   // `when_isolated: share` too, because the cluster may split at any time.
-  if (rule.admission == Admission::guarded || rule.when_isolated == WhenIsolated::share) guard_.follow(row);
+  if (rule.when_isolated == WhenIsolated::share) guard_.follow(row);
+  if (rule.admission == Admission::guarded)
+    follows_demand(index, around) ? guard_.by_demand().follow(row, counters) : guard_.follow(row);
   if (!slides) return;
   const CounterRow previous = counters.find(ids_[index].previous());
   if (counters.has_own(previous))
@@ -590,6 +621,11 @@ CountedDecision Limiter::decide_found(const ClusterState& around, CounterTable& 
     if (begins == BeginsCall::no && limits_[i].window_s == 0) continue;
     const Hits hits = decision.allowed ? limits_[i].hits : incurred_[i];
     if (hits > 0 && !limits_[i].unlimited) count(i, hits, around, counters);
+    // A share can shrink after its hits were put off. They would hold this node back until the next flush.
+    if (const CounterRow row = rows_[i]; hits == 0 && limits_[i].denial == Denial::held_back &&
+                                         follows_demand(i, around) && counters.has_own(row) &&
+                                         counters.own_hits(row) > counters.own_published(row))
+      charges_[charges_count_++] = Charge{.counter = row, .limit = 0};
     if (!gives_back_ || given_back_[i] == 0 || limits_[i].unlimited) continue;
     if (leases_.end() == LeaseEnd::ended)
       leases_.refunds().push_back({.key = ids_[i].key, .hits = given_back_[i]});

@@ -176,6 +176,9 @@ class Limiter {
   void index_overrides();
   /// If one rule in quota mode allows the request, so do the others.
   void excuse_quotas();
+  bool follows_demand(std::size_t index, const ClusterState& around) const;
+  bool guard_admits(std::size_t index, Hits remaining, const ClusterState& around,
+                    const CounterTable& counters);
   /// The same for a rule that is concerned with calls.
   bool add_call_limits(const Rule& rule, std::uint32_t rule_index, const Asked& asked, const Terms& terms,
                        const PrincipalHasher& hasher, WallTime wall);

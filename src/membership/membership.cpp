@@ -342,6 +342,7 @@ void Membership::on_tick(Instant now, Effects& effects, Due& due) {
   age_peers(now, effects);
   age_candidates(now);
   update_peer_delay(now);
+  find_region();
   ask_about_the_silent(now, due);
   const Duration interval = heartbeat_interval();
   greet(now, interval, due);
@@ -479,14 +480,14 @@ void Membership::compose(const Endpoint& to, wire::NodeState state, Instant now,
       recipient != nullptr && recipient->live() && now - recipient->last_heard > patience(*recipient).suspect;
   if (!candidate->proven) return;  // an answer must not be larger than three times its question
   list_own_addresses(to, out);
+  out.region = region_;
   if (recipient != nullptr && recipient->heartbeat == to)
     out.number = recipient->number_sent = HeartbeatLoss::after(recipient->number_sent);
 
   // A rotating sample of the live peers, so that every peer learns of every other within N / sample
   // heartbeats.
   auto next = peers_.lower_bound(exchange_next_);
-  for (std::size_t tried = 0; tried < peers_.size() && out.peers.size() < wire::peers_per_heartbeat_max;
-       ++tried) {
+  for (std::size_t tried = 0; tried < peers_.size() && out.peers.size() < out.peers_max(); ++tried) {
     if (next == peers_.end()) next = peers_.begin();
     const Peer& peer = (next++)->second;
     if (peer.state == PeerState::alive && peer.heartbeat != to) out.peers.push_back(peer.heartbeat);

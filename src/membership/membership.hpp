@@ -142,9 +142,10 @@ class Membership {
   /// The position of this node among the live nodes in the order of their origins, from 0.
   std::uint32_t rank() const { return census().rank; }
   /// True if no peer is live but there should be one: DNS lists other nodes, or it lists no address at all
-  /// (yet), not even this node's.
+  /// (yet), not even this node's. Also if this region reaches no other one, and has at most half of the
+  /// nodes.
   bool isolated() const {
-    if (live_count_ != 0) return false;
+    if (live_count_ != 0) return is_region_cut_off_;
     return census().known_count > 1 || (options_.has_neighborhood && !census().somebody_is_listed);
   }
   /// True if DNS lists addresses, and each is our own or a live peer's.
@@ -154,6 +155,9 @@ class Membership {
   /// delay that any live node has measured, rounded up to a power of two from 1 ms to 64 ms. So it is the
   /// same on all nodes that receive each other's heartbeats.
   Duration peer_delay() const { return peer_delay_; }
+
+  /// 0: no live peer is far.
+  std::uint32_t region() const { return region_; }
 
   void set_window_s_smallest(std::uint32_t window_s) { options_.window_s_smallest = window_s; }
   std::uint32_t window_s_smallest() const { return options_.window_s_smallest; }
@@ -187,6 +191,7 @@ class Membership {
   Duration slowest_interval() const;
   Patience patience(const Peer& peer) const;
   void update_peer_delay(Instant now);
+  void find_region();
   /// Fills in the addresses that are due for a heartbeat.
   void greet(Instant now, Duration interval, Due& due);
   Duration pause_after(const Endpoint& at, const Candidate& candidate, Duration interval) const;
@@ -223,6 +228,8 @@ class Membership {
   const Census& take_census() const;
   mutable Census census_;
   mutable bool census_stale_ = false;
+  std::uint32_t region_ = 0;
+  bool is_region_cut_off_ = false;
   MeasuredDelay measured_delay_;
   Duration peer_delay_ = peer_delay_min;
   Instant next_tick_{};

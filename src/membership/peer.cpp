@@ -14,6 +14,7 @@ void Peer::on_heartbeat(const wire::Heartbeat& heard, Instant written, Instant n
     software = heard.software;
     node_state = heard.state;
     rules_digest = heard.rules;
+    region = heard.region;
     version = heard.version;  // not the highest one ever reported: one false value must not stay forever
   }
 }

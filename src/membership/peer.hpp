@@ -94,6 +94,7 @@ struct Peer {
   /// The shortest round trip so far. No network takes longer than the initial value.
   Duration rtt_least = std::chrono::milliseconds(500);
   HeartbeatLoss loss;
+  std::uint32_t region = 0;       ///< as it reports (`regions.cpp`); 0: none
   std::uint16_t number_sent = 0;  ///< in our last heartbeat to it
 
   /// Alive or suspect: it is sent packets and counted in N.
@@ -101,6 +102,14 @@ struct Peer {
 
   /// Packets pass in both directions, and its version knows Vitals and RulesPage.
   bool can_answer() const { return state == PeerState::alive && hears_us && loss.is_counted(); }
+
+  /// One way, as it is now. The bound is for a peer that has stood still.
+  Duration distance() const {
+    return std::min<Duration>(round_trips.typical().value_or(rtt_least), 2 * rtt_least + peer_delay_max) / 2;
+  }
+  /// Load makes round trips longer, so the shortest one decides. Zones of one region are 1 to 2 ms apart.
+  bool is_near() const { return rtt_least < std::chrono::milliseconds(10); }
+  bool is_far() const { return !is_near() && round_trips.typical().has_value(); }
 
   /// An upper bound for most round trips; a guess before the first is measured.
   Duration rtt_bound() const { return rtt.value_or(std::chrono::milliseconds(100)) + 4 * rtt_deviation; }

@@ -92,7 +92,9 @@ void add_node(const Snapshot& snapshot, FamilyList& out) {
               static_cast<double>(engine.counters_refused));
   out.gauge("starling_ready", "1 while the node is ready for requests of gateways.",
             flag(node.state == EngineState::ready));
-  out.gauge("starling_isolated", "1 while other nodes are listed or expected, but none can be reached.",
+  out.gauge("starling_isolated",
+            "1 while other nodes are listed or expected, but none can be reached, or none outside a region "
+            "with at most half of the nodes.",
             flag(engine.isolated));
   out.gauge("starling_nodes", "Live nodes, including this one.", engine.nodes_count);
   out.gauge("starling_nodes_known", "Known nodes of the neighborhood, reachable or not, including this one.",

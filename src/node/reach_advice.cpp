@@ -84,7 +84,9 @@ std::string ReachAdviser::while_isolated() const {
       others.add([&] { return fmt::format("{}: {}", rule.name, name(rule.when_isolated)); });
   }
   std::string doing;
-  if (!local.empty()) doing = fmt::format("full limit on this node alone ({})", local.text());
+  if (!local.empty())
+    doing = fmt::format("full limit {} alone ({})",
+                        status_.counts.nodes_count > 1 ? "in this region" : "on this node", local.text());
   if (!others.empty()) doing += fmt::format("{}{}", doing.empty() ? "" : "; ", others.text());
   return fmt::format("Meanwhile each rule follows its `when_isolated`: {}.",
                      doing.empty() ? "no rules" : doing);
@@ -267,9 +269,11 @@ void ReachAdviser::on_silence() {
                  true);
   if (status_.counts.isolated)
     return cause("isolated",
-                 fmt::format("This node reaches none of the {} other node(s): {}. Check that they run, and "
+                 fmt::format("This node reaches none of the {} {}: {}. Check that they run, and "
                              "that UDP {} and {} are open to this node.",
-                             missing_.count(), missing_.text(), heartbeat, sync),
+                             missing_.count(),
+                             status_.counts.nodes_count > 1 ? "node(s) outside its region" : "other node(s)",
+                             missing_.text(), heartbeat, sync),
                  true);
   if (!silent_.empty())
     out_.add("never_answered",

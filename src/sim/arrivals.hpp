@@ -17,10 +17,12 @@ namespace starling::sim {
 
 /// How requests are spread over the nodes and over a window.
 enum class Spread : std::uint8_t {
-  even,      ///< any node, any time
-  zipf,      ///< node i has weight 1 / (i + 1)
-  one_node,  ///< all requests go to the first node
-  burst,     ///< any node, but all requests of a window arrive in its first tenth
+  even,        ///< any node, any time
+  zipf,        ///< node i has weight 1 / (i + 1)
+  one_node,    ///< all requests go to the first node
+  burst,       ///< any node, but all requests of a window arrive in its first tenth
+  one_region,  ///< any node of the first region; without regions, of the first third of the nodes
+  moving,      ///< all requests go to one node, and after 3.3 windows to one of the next region
 };
 
 constexpr std::string_view name(Spread spread) {
@@ -31,6 +33,10 @@ constexpr std::string_view name(Spread spread) {
       return "zipf";
     case Spread::one_node:
       return "one-node";
+    case Spread::one_region:
+      return "one-region";
+    case Spread::moving:
+      return "moving";
     case Spread::burst:
       return "burst";
   }
@@ -46,6 +52,7 @@ class Arrivals {
     Duration window{};  ///< length of a window, for `burst`
     Instant begin;      ///< must be the start of a window
     std::uint64_t seed = 0;
+    std::size_t region_nodes = 0;  ///< 0: no regions
   };
   explicit Arrivals(Options options);
 

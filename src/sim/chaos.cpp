@@ -62,6 +62,7 @@ class Chaos {
   ChaosReport run() {
     Simulation simulation(options_);
     simulation_ = &simulation;
+    simulation.network().set_regions(regions_);
     hire_metered_callers();
     began_ = simulation.now();
     simulation.run_until(began_ + milliseconds(random_.below(10'000)));
@@ -149,6 +150,7 @@ class Chaos {
   Random random_;
   Cast cast_;
   SimulationOptions options_;
+  Regions regions_;
   Arena arena_;
   std::vector<std::unique_ptr<Fault>> hostile_;  // active until all views agree
   bool is_delayed_ = false;                      // one of them is a `Delayer`
@@ -170,6 +172,10 @@ void Chaos::draw() {
   options_.believe_damage = cast_.scene == Scene::forged;
   options_.link.delay = microseconds(100 + random_.below(2'000));
   options_.link.jitter = microseconds(random_.below(1'000));
+  if (report_.seed % 7 == 6) {
+    regions_ = {.nodes_each = 2 + random_.below(2), .delay_within = options_.link.delay};
+    options_.link.delay = milliseconds(10 + random_.below(71));
+  }
   draw_rules();
   invite_calling_clients();
   draw_tables();
@@ -291,6 +297,7 @@ void Chaos::start_nodes() {
       report_.seed, name(cast_.scene), cast_.nodes, cast_.principals.size(), cast_.hits_max,
       options_.engine.counters_max, options_.engine.components_max, options_.engine.late_per_beat_min,
       options_.link.to_string()));
+  if (regions_.nodes_each != 0) tell(fmt::format("regions of {} nodes", regions_.nodes_each));
   if (!arena_.keys->keys.empty()) tell("packets are sealed");
   if (metered_) tell("some callers check first and report their hits afterwards");
   if (calling_) tell("some clients make calls with leases");
@@ -497,7 +504,10 @@ void Chaos::fall_quiet() {
   simulation_->run_until(simulation_->now() + (cast_.scene == Scene::forged ? rest_after_forgeries : rest));
   std::string said;
   double heard = 0;
-  for (int i = 0; i < quiet_tries && (i == 0 || !said.empty()); ++i) {
+  // Nodes with full tables ask a fixed number of times for what they cannot hold, and far answers take
+  // longer.
+  const int tries = regions_.nodes_each == 0 ? quiet_tries : 2 * quiet_tries;
+  for (int i = 0; i < tries && (i == 0 || !said.empty()); ++i) {
     const auto sent_before = sent();
     simulation_->run_until(simulation_->now() + quiet);
     if (broken()) return;

@@ -47,7 +47,8 @@ void Convergence::on_delta(Simulation& simulation, NodeIndex from, NodeIndex to)
   std::erase_if(watched_, [&](Watched& watched) {
     const Hit& hit = watched.hit;
     if (to == hit.node || watched.knows[to]) return false;
-    if (from != hit.node && now - watched.admitted < only_from_itself) return false;
+    const bool may_relay = simulation.network().regions().are_together(from, to);
+    if (from != hit.node && !may_relay && now - watched.admitted < only_from_itself) return false;
     const OriginId origin = simulation.engine(hit.node).origin();
     if (seen(simulation, to, watched.principal, hit.window_id, origin) < hit.own) return false;
     watched.knows[to] = true;

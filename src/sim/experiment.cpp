@@ -65,6 +65,7 @@ Experiment::Experiment(const ExperimentOptions& options) : options_(options) {
     convergence_->on_delta(*simulation_, from, to);
   };
   simulation_ = std::make_unique<Simulation>(std::move(simulation));
+  simulation_->network().set_regions(options_.regions);
 }
 
 void Experiment::start() {
@@ -129,16 +130,19 @@ ExperimentResult Experiment::run(std::function<void(double)> on_progress) {
       .spread = options_.spread,
       .window = window,
       .begin = first,
-      .seed = options_.seed});
+      .seed = options_.seed,
+      .region_nodes = options_.regions.nodes_each});
   next_ = arrivals_->next();
   offer_until(first + window);
   const auto before = traffic();
+  const std::uint64_t far_before = simulation_->network().bytes_between_regions();
   for (std::uint32_t measured = 1; measured <= options_.windows; ++measured) {
     const std::uint64_t window_id = Window::at(simulation_->wall(0), options_.limit.window_s).id.value;
     offer_until(first + window * (measured + 1));
     judge_window(window_id, result);
   }
   const auto after = traffic();
+  const std::uint64_t far_bytes = simulation_->network().bytes_between_regions() - far_before;
   advance(end_);
 
   const double node_windows = static_cast<double>(options_.nodes) * options_.windows;
@@ -149,6 +153,7 @@ ExperimentResult Experiment::run(std::function<void(double)> on_progress) {
     result.bytes_per_node_per_window +=
         static_cast<double>(after[purpose].bytes - before[purpose].bytes) / node_windows;
   }
+  result.bytes_between_regions = static_cast<double>(far_bytes) / node_windows;
   result.over_admission_pct = summarise(over_pct_);
   result.false_rejection_pct = summarise(false_pct_);
   result.admitted_pct_mean = 100.0 * static_cast<double>(result.admitted) /

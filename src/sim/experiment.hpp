@@ -37,6 +37,7 @@ struct ExperimentOptions {
   double load = 10;  ///< requests offered to the whole cluster per window, as a multiple of the limit
   Spread spread = Spread::even;
   LinkOptions link;
+  Regions regions;
   Scheme scheme = Scheme::gossip;
   Admission admission = Admission::optimistic;
   std::optional<Duration> fixed_interval;  ///< empty: the flush rule decides when to publish
@@ -55,6 +56,7 @@ struct ExperimentResult {
   double packets_per_node_per_window = 0;                   ///< datagrams sent
   double bytes_per_node_per_window = 0;                     ///< UDP payload of these datagrams
   std::array<double, purposes_count> packets_by_purpose{};  ///< per node per window
+  double bytes_between_regions = 0;                         ///< likewise, with the headers of IPv4 and UDP
   Convergence::Percentiles convergence;
   Convergence::Percentiles
       convergence_at_limit;  ///< of hits admitted when less than 10 % of the limit was left

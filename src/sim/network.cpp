@@ -20,8 +20,8 @@ std::string LinkOptions::to_string() const {
   return out;
 }
 
-Duration Network::draw_delay() {
-  Duration delay = options_.delay;
+Duration Network::draw_delay(NodeIndex from, NodeIndex to) {
+  Duration delay = regions_.are_together(from, to) ? regions_.delay_within : options_.delay;
   if (options_.jitter > Duration::zero())
     delay += Duration(
         static_cast<std::int64_t>(random_.below(static_cast<std::uint64_t>(options_.jitter.count()))));
@@ -41,7 +41,7 @@ Network::Fate Network::fate(NodeIndex from, NodeIndex to, Instant now) {
   }
   if (options_.loss > 0 && random_.chance(options_.loss)) return fate;
   const auto arrives = [&] {
-    fate.delays[fate.copies++] = held_up > Duration::zero() ? held_up : draw_delay();
+    fate.delays[fate.copies++] = held_up > Duration::zero() ? held_up : draw_delay(from, to);
   };
   arrives();
   if (options_.duplication > 0 && random_.chance(options_.duplication)) arrives();

@@ -35,6 +35,17 @@ struct LinkOptions {
   std::string to_string() const;
 };
 
+/// Nodes in the order of their indexes, in regions of equal size. `LinkOptions::delay` is that between
+/// regions.
+struct Regions {
+  std::size_t nodes_each = 0;  ///< 0: no regions
+  Duration delay_within = std::chrono::microseconds(500);
+
+  bool are_together(NodeIndex a, NodeIndex b) const {
+    return nodes_each != 0 && a / nodes_each == b / nodes_each;
+  }
+};
+
 class Network {
  public:
   Network(LinkOptions options, Random& random) : options_(options), random_(random) {}
@@ -49,6 +60,15 @@ class Network {
 
   void set_options(LinkOptions options) { options_ = options; }
   const LinkOptions& options() const { return options_; }
+
+  void set_regions(Regions regions) { regions_ = regions; }
+  const Regions& regions() const { return regions_; }
+  /// Counts a datagram, with the headers of IPv4 and UDP, if it leaves its region.
+  void on_sent(Link link, std::size_t bytes) {
+    if (regions_.nodes_each != 0 && !regions_.are_together(link.first, link.second))
+      bytes_between_regions_ += bytes + 28;
+  }
+  std::uint64_t bytes_between_regions() const { return bytes_between_regions_; }
 
   void cut(NodeIndex from, NodeIndex to) { ++links_[{from, to}].cuts; }
   void mend(NodeIndex from, NodeIndex to);
@@ -65,9 +85,11 @@ class Network {
     std::uint32_t cuts = 0;
     Instant clogged_until{};
   };
-  Duration draw_delay();
+  Duration draw_delay(NodeIndex from, NodeIndex to);
 
   LinkOptions options_;
+  Regions regions_;
+  std::uint64_t bytes_between_regions_ = 0;
   Random& random_;
   std::map<Link, State> links_;  // only links that are or were cut or clogged
 };

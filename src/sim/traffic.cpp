@@ -57,6 +57,7 @@ void Simulation::send(NodeIndex index, Port via, const Endpoint& to, std::span<c
   bool is_taken = false;
   for (const std::shared_ptr<Tap>& tap : taps_) is_taken = tap->on_sent(datagram) || is_taken;
   if (is_taken) return;
+  network_.on_sent({index, *target}, bytes.size());
   const Network::Fate fate = network_.fate(index, *target, now_);
   for (std::size_t copy = 0; copy < fate.copies; ++copy) {
     if (!fate.damaged) {

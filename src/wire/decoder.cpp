@@ -103,6 +103,7 @@ Result<const Delta*> Decoder::delta() {
   delta_.ack = Version{table->ack()};
   delta_.partial = table->partial();
   delta_.patient = table->patient();
+  delta_.relay = std::min(static_cast<Relay>(table->relay()), Relay::done);
   if (!may_speak_for(delta_.sender)) return tl::unexpected(bad(Field::sender));
   if (delta_.origin == OriginId{}) return tl::unexpected(bad(Field::origin));
   if (delta_.from > delta_.to) return tl::unexpected(bad(Field::version_range));
@@ -182,6 +183,8 @@ Result<const Heartbeat*> Decoder::heartbeat() {
   out.counts_as = OriginId{table->counts_as()};
   out.corrections = table->corrections();
   out.number = table->number();
+  out.region = table->region();
+  if (out.peers.size() > out.peers_max()) out.peers.pop_back();
   return &out;
 }
 

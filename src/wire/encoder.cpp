@@ -94,7 +94,7 @@ void Encoder::build(const Delta& delta) {
   const auto groups_at = groups_count == 0 ? 0 : builder_.CreateVector(groups.data(), groups_count);
   builder_.Finish(fb::CreateDelta(builder_, delta.sender.value, delta.origin.value, delta.from.value,
                                   delta.to.value, groups_at, delta.recipient.value, delta.ack.value,
-                                  delta.partial, delta.patient));
+                                  delta.partial, delta.patient, static_cast<std::uint8_t>(delta.relay)));
 }
 
 std::span<const std::byte> Encoder::encode(const Delta& delta) {
@@ -133,7 +133,7 @@ std::span<const std::byte> Encoder::encode(const Pull& pull) {
 
 std::span<const std::byte> Encoder::encode(const Heartbeat& heartbeat) {
   builder_.Clear();
-  const std::vector<fb::PeerAddress> peers = peer_addresses(heartbeat.peers, peers_per_heartbeat_max);
+  const std::vector<fb::PeerAddress> peers = peer_addresses(heartbeat.peers, heartbeat.peers_max());
   const std::vector<fb::PeerAddress> own = peer_addresses(heartbeat.own, own_addresses_max);
   std::vector<fb::Holding> holdings;
   for (const Holding& holding : heartbeat.holdings) {
@@ -159,7 +159,7 @@ std::span<const std::byte> Encoder::encode(const Heartbeat& heartbeat) {
       heartbeat.echo_held_us, peers_at, holdings_at, heartbeat.holdings_count, heartbeat.lists_holdings,
       heartbeat.interval_ms, heartbeat.wants_answer, heartbeat.peer_delay_us, heartbeat.overrides,
       heartbeat.rules, own_at, static_cast<fb::Heirship>(heartbeat.heirship), bequests_at,
-      heartbeat.counts_as.value, heartbeat.corrections, heartbeat.number));
+      heartbeat.counts_as.value, heartbeat.corrections, heartbeat.number, heartbeat.region));
   return finish(Kind::heartbeat);
 }
 

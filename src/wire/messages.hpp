@@ -105,6 +105,8 @@ struct DeltaEntry {
   friend bool operator==(const DeltaEntry&, const DeltaEntry&) = default;
 };
 
+enum class Relay : std::uint8_t { none, wanted, done };
+
 struct Delta {
   OriginId sender;
   OriginId origin;
@@ -116,6 +118,7 @@ struct Delta {
   bool partial = false;
   bool patient = false;             ///< the ack may wait for the next heartbeat
   std::vector<DeltaEntry> entries;  ///< by version, ascending
+  Relay relay = Relay::none;        ///< to the other nodes of the recipient's region
 
   friend bool operator==(const Delta&, const Delta&) = default;
 };
@@ -182,6 +185,10 @@ struct Heartbeat {
   OriginId counts_as;             ///< the origin that the sender continues; 0: it counts under its own
   std::uint64_t corrections = 0;  ///< digest of the sender's corrections; 0: it does not support them
   std::uint16_t number = 0;       ///< counts the heartbeats to `recipient`; 0: not counted
+  std::uint32_t region = 0;       ///< 0: the sender has no far peer
+
+  /// The fullest heartbeat has no room for both.
+  std::size_t peers_max() const { return peers_per_heartbeat_max - (region != 0 ? 1 : 0); }
 
   friend bool operator==(const Heartbeat&, const Heartbeat&) = default;
 };

@@ -31,6 +31,7 @@ foreach theme : [
   'reload',
   'keys',
   'network',
+  'regions',
   'overrides',
   'cli',
   'doctor',

@@ -54,7 +54,7 @@ class Explains(unittest.TestCase):
     def test_every_script_answers_help(self):
         expected = {"bench", "build", "chaos", "check", "cluster", "demo", "fuzz", "image-root", "install-deps", "interop",
                     "loadtest", "package",
-                    "simulate-calls", "simulate-nightly", "simulate-report", "simulate-scale", "test"}
+                    "simulate-calls", "simulate-distance", "simulate-nightly", "simulate-report", "simulate-scale", "test"}
         self.assertGreaterEqual({path.name for path in scripts()}, expected)
         for path in scripts():
             with self.subTest(script=path.name):

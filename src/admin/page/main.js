@@ -25,6 +25,7 @@ function verdictOf(page) {
   const dead = page.peers.filter((peer) => peer.state === "dead").length;
   if (!page.ready) return ["bad", "✕", `Not ready: ${shown(page.reason, 300)}`];
   const nodes = page.cluster_known === 1 ? "a single node" : `${whole(page.cluster_size)} of ${whole(page.cluster_known)} nodes are reachable`;
+  if (page.isolated && page.cluster_size > 1) return ["bad", "✕", "Isolated: this region reaches no other one"];
   if (page.isolated) return ["bad", "✕", `Isolated: this node reaches none of the ${whole(page.cluster_known - 1)} others`];
   const toDo = page.advice.filter(({ kind }) => kind === "to_do").length;
   if (toDo > 0) return ["warn", "▲", `Ready, ${nodes}; ${toDo === 1 ? "one problem needs" : `${toDo} problems need`} attention`];

@@ -105,6 +105,7 @@ inline Delta draw_delta(Random& random, const DeltaShape& shape) {
   delta.ack = Version{draw_u64(random)};
   delta.partial = random.chance(0.5);
   delta.patient = random.chance(0.5);
+  delta.relay = static_cast<Relay>(delta.sender.value % 3);
   delta.from = Version{draw_u64(random) / 2};
   DeltaSize size(delta.from);
   std::uint64_t version = delta.from.value;
@@ -162,6 +163,7 @@ inline Heartbeat draw_heartbeat(Random& random) {
   heartbeat.counts_as = OriginId{random.next()};
   heartbeat.corrections = random.next();
   heartbeat.number = static_cast<std::uint16_t>(random.next());
+  if (heartbeat.peers.size() < peers_per_heartbeat_max) heartbeat.region = heartbeat.number;
   for (std::uint64_t i = random.below(holdings_per_heartbeat_max + 1); i > 0; --i)
     heartbeat.holdings.push_back(
         Holding{OriginId{draw_u64(random)}, Version{draw_u64(random)}, draw_u64(random)});

@@ -265,6 +265,8 @@ TEST_SUITE("wire.round_trip") {
     CHECK((*read)->own.size() == own_addresses_max);
     CHECK((*read)->holdings.size() == holdings_per_heartbeat_max);
     CHECK((*read)->holdings_count == 0xFFFF'FFFF);
+    written.region = 1;
+    CHECK(encoder.encode(written).size() <= bytes.size());
   }
 
   TEST_CASE("vitals are read as they were written, unless their codes could harm a terminal") {
