@@ -436,6 +436,24 @@ Given given(const SettingSpec& spec, const std::map<std::string, std::string>& f
   return Given{std::string(spec.fallback), SettingSource::fallback, std::string(spec.name)};
 }
 
+/// The names that an unknown key may mean. All of them are too many for a line, so families are told as one.
+std::string names_for(std::string_view key) {
+  const auto family_of = [](std::string_view name) {
+    for (const std::string_view family : {"tls", "xds", "client"})
+      if (name.starts_with(family)) return family;
+    return std::string_view();
+  };
+  const std::string_view wanted = family_of(key);
+  std::string known;
+  for (const SettingSpec& spec : specs) {
+    const std::string_view family = family_of(spec.name);
+    if (spec.name == "config" || (!wanted.empty() && family != wanted)) continue;
+    const std::string name = family == wanted ? std::string(spec.name) : fmt::format("{}-*", family);
+    if (family == wanted || !known.ends_with(name)) known += (known.empty() ? "" : ", ") + name;
+  }
+  return known;
+}
+
 /// An error for each key of the file that is unknown or repeats the setting of an earlier key.
 std::vector<std::string> key_faults(std::span<const ConfigSetting> file, const std::string& file_name) {
   std::vector<std::string> faults;
@@ -445,11 +463,8 @@ std::vector<std::string> key_faults(std::span<const ConfigSetting> file, const s
     const auto spec =
         std::find_if(specs.begin(), specs.end(), [&](const SettingSpec& s) { return names(s, setting.key); });
     if (spec == specs.end() || spec->name == "config") {
-      std::string known;
-      for (const SettingSpec& s : specs)
-        if (s.name != "config") known += fmt::format("{}{}", known.empty() ? "" : ", ", s.name);
       faults.push_back(fmt::format("{}: settings: unknown key {}; expected one of: {}", place,
-                                   in_quotes(setting.key), known));
+                                   in_quotes(setting.key), names_for(setting.key)));
       continue;
     }
     const auto [first, fresh] = said.emplace(spec->name, &setting);

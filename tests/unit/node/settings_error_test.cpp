@@ -134,6 +134,11 @@ TEST_SUITE("node.settings_error") {
     }
   }
 
+  TEST_CASE("an unknown key of a family is refused with the names of that family") {
+    CHECK(refused({}, {}, {{.key = "tls_cert", .value = "1", .line = 2, .column = 1}})
+              .message.find("one of: tls-cert-file, tls-key-file, ") != std::string::npos);
+  }
+
   TEST_CASE("an unknown key is refused even when all that it might mean is said elsewhere") {
     CHECK(refused({{"sync-port", "1"}}, {}, {{.key = "syncport", .value = "1", .line = 2, .column = 1}})
               .message.find("unknown key \"syncport\"") != std::string::npos);
