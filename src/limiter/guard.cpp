@@ -43,6 +43,8 @@ bool Guard::admits_busiest(const Spending& spending, Hits own, Hits used) {
   // Its unseen hits prove nothing: each node has some that the others have not counted.
   const auto known = static_cast<double>(saturating_sub(std::min(own, used), spending.unseen));
   const double part = known / (static_cast<double>(saturating_sub(used, spending.unseen)) + 1);
+  // A few hits are no proof either: a burst on all nodes may follow them.
+  if (4 * (static_cast<double>(spending.unseen) + static_cast<double>(spending.hits)) > known) return false;
   // Squared, because the peers keep their shares.
   return !spending.exact && part > 0.75 &&
          (1 - part) * static_cast<double>(spending.unseen) + static_cast<double>(spending.hits) <=

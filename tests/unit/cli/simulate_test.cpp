@@ -67,7 +67,7 @@ TEST_SUITE("cli.simulate") {
         {"--load nanx", "such as 10x"},
         {"--load infx", "such as 10x"},
         {"--load 10y", "such as 10x"},
-        {"--spread odd", "even, zipf, one-node or burst"},
+        {"--spread odd", "even, zipf, one-node, burst, one-region or moving"},
         {"--delay 5", "such as 500us"},
         {"--delay 11s", "to 10s"},
         {"--delay -1us", "from 0us"},
@@ -110,7 +110,7 @@ TEST_SUITE("cli.simulate") {
 
   TEST_CASE("control characters are escaped in an error") {
     CHECK(problem_of("--spread \x1b[2J") ==
-          "--spread: expected even, zipf, one-node or burst, found \"\\u001b[2J\"");
+          "--spread: expected even, zipf, one-node, burst, one-region or moving, found \"\\u001b[2J\"");
   }
 
   TEST_CASE("the document has all results, and the parameters as on the command line") {
