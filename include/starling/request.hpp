@@ -25,6 +25,9 @@ struct Entry {
   /// Distinguishes callers instead of `value`, such as the network of an address; empty: `value` itself.
   /// Callers with the same `counted_as` share a counter. Rules, overrides and lists still match `value`.
   std::string_view counted_as = {};
+  /// True: `value` is a credential, so the node keeps and shows only its fingerprint. It is matched and
+  /// counted like any other value.
+  bool is_secret = false;
 };
 
 /// A limit that a request sets for one of its descriptors, instead of the limits of the rules (Envoy's
