@@ -93,7 +93,7 @@ class Compose(GatewayCase):
         scratch.mkdir()
         source, inside, _mode = proxy["volumes"][0].split(":")
         for path in pathlib.Path(source).iterdir():
-            (scratch / path.name).write_text(re.sub(r"(proxy_\w+_timeout) 50ms", r"\1 5s", path.read_text(encoding="utf-8")), encoding="utf-8")
+            (scratch / path.name).write_text(re.sub(r"(proxy_\w+_timeout) 1s", r"\1 5s", path.read_text(encoding="utf-8")), encoding="utf-8")
         shell, option, command = proxy["command"]
         write, start = command.split(" && ")
         self.assertEqual(start, "exec nginx -g 'daemon off;'")

@@ -42,9 +42,7 @@ http {{
 
 
 class Gateway:
-    """`timeout_text`: how long nginx waits for an answer, instead of the 50 ms in the file: nodes that share a few cores with
-    each other and with the clients do not always answer in that time. The timeout for connecting stays as in the file,
-    because only the kernel is involved."""
+    """`timeout_text`: how long nginx waits for an answer."""
 
     def __init__(self, network, directory, timeout_text):
         self.address, self.port = network.routed_host(gateway_host), gateway_port
@@ -89,7 +87,7 @@ class Gateway:
             said = {node: twice, backend: self._backend_at, listen: f"{self.address}:{self.port}",
                     folder: place + "/"} if part == "site.conf" else {}
             if part == "check.conf":
-                said["proxy_read_timeout 50ms"] = f"proxy_read_timeout {timeout_text}"
+                said["proxy_read_timeout 1s"] = f"proxy_read_timeout {timeout_text}"
             for default, ours in said.items():
                 if default not in text:
                     raise ValueError(f"{files / part}: expected {default!r} in it, found none; adapt scripts/lib/cluster/gateway.py")
