@@ -6,7 +6,8 @@
 # Start the node with   starling node --http-listen unix:/run/starling/http.sock
 #
 # post-function runs after all other plugins, so the authenticated consumer is known. (pre-function runs before authentication.)
-# Requests that an earlier plugin answers, such as proxy-cache, are not counted.
+# Requests that an earlier plugin answers, such as proxy-cache, are not counted. A request that passes unchecked is in the error log.
+# Kong runs only one post-function for a request. If you have one, also a global one, add this code to it.
 #
 # Tested: the Lua file in Debian's nginx. Not tested: Kong itself.
 
@@ -26,7 +27,7 @@ services:
               local consumer = kong.client.get_consumer()  -- nil if no plugin authenticates
               local verdict = starling.ask({
                 principal = starling.first(consumer and (consumer.username or consumer.id), kong.client.get_forwarded_ip()),
-              })
+              }, { secret = {} })  -- names and addresses are no secrets; if you count a key, write { "principal" }
               if not verdict.allowed then
                 return kong.response.exit(verdict.status, verdict.body, verdict.headers)
               end

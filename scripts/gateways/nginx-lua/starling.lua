@@ -12,6 +12,8 @@
 -- `limit` returns if the request may pass; otherwise it answers the client. `ask` only returns the decision, for gateways that
 -- answer through a function of their own. The rules match the given entries. Their values are escaped, so that a client cannot add
 -- parameters to the check. Verify keys first: a client that sends a new unverified key with each request is never denied.
+--
+-- WARNING: under `satisfy any`, nginx takes every access_by_lua that returns for a login. site.conf says what to do.
 
 local starling = {}
 
@@ -19,7 +21,8 @@ local starling = {}
 local defaults = {
   address = "unix:/run/starling/http.sock", -- the node's --http-listen; or "127.0.0.1" with a port
   port = nil,
-  timeout_ms = 50,        -- each for connecting, sending and receiving; a healthy node answers well within 1 ms
+  timeout_ms = 1000,      -- each for connecting, sending and receiving; if it is short, a flood outruns the check
+  secret = nil,           -- entries that the node must not show, as { "principal" }; nil: those equal to X-Api-Key or Authorization
   fail_open = true,       -- while no node answers: true passes requests uncounted, false refuses them with 503
   connections_max = 64,   -- idle connections that each worker keeps open
   idle_ms = 60000,
@@ -27,6 +30,19 @@ local defaults = {
 local question_bytes_max = 8192 -- a node accepts 16384
 local head_bytes_max = 16384
 local body_bytes_max = 16384
+local probe = "GET /healthcheck HTTP/1.1\r\nHost: starling\r\n\r\n"
+local probe_pause_s = 0.1
+
+-- Why connecting fails if no node is there. The list is of these, because nginx has no fixed text for running out of connections.
+local signs_of_absence = {
+  "refused", "reset", "no such file", "not a directory", "denied", "not permitted", "no route", "unreachable", "is down", "resolve",
+}
+
+local nodes = {} -- what this worker knows of each address: { answered_at, hangs }
+
+-- The checks that running requests have passed. An internal redirect gives a request a new ngx.ctx, but the old one lives until the
+-- request ends, and so keeps the entry here alive.
+local passed = setmetatable({}, { __mode = "v" })
 
 -- Whether a header of the node's answer is passed on to the client. `name` is in lower case.
 local function concerns_client(name)
@@ -34,12 +50,22 @@ local function concerns_client(name)
     or name:find("^ratelimit") ~= nil or name:find("^x%-ratelimit%-") ~= nil
 end
 
-local function question(entries)
+local function keys_with_credentials(entries)
+  local keys, api_key, authorization = {}, ngx.var.http_x_api_key, ngx.var.http_authorization
+  for key, value in pairs(entries) do
+    if value == api_key or value == authorization then keys[#keys + 1] = key end
+  end
+  return keys
+end
+
+local function question(entries, secret)
   local pairs_of_query = {}
   for key, value in pairs(entries) do
     pairs_of_query[#pairs_of_query + 1] = ngx.escape_uri(key) .. "=" .. ngx.escape_uri(tostring(value))
   end
-  return "GET /v1/check?" .. table.concat(pairs_of_query, "&") .. " HTTP/1.1\r\nHost: starling\r\n\r\n"
+  table.sort(pairs_of_query) -- equal entries make equal questions
+  return "GET /v1/check?" .. table.concat(pairs_of_query, "&") .. " HTTP/1.1\r\nHost: starling\r\n"
+    .. (#secret > 0 and "Starling-Secret: " .. table.concat(secret, ",") .. "\r\n" or "") .. "\r\n"
 end
 
 -- Reads one answer. Returns nil and the reason if it is not valid.
@@ -68,6 +94,14 @@ local function read_answer(socket)
   return answer
 end
 
+local function reason_of_no_connection(problem)
+  if problem == "timeout" then return problem end
+  for _, sign in ipairs(signs_of_absence) do
+    if problem:find(sign, 1, true) then return problem end
+  end
+  return "overload"
+end
+
 -- Sends the request once. Returns the answer; or nil, the reason, and whether the connection was a reused one.
 local function try(request, options)
   local socket = ngx.socket.tcp()
@@ -78,7 +112,7 @@ local function try(request, options)
   else
     connected, problem = socket:connect(options.address)
   end
-  if not connected then return nil, problem, false end
+  if not connected then return nil, reason_of_no_connection(problem), false end
   local was_kept = (socket:getreusedtimes() or 0) > 0
   local sent, answer
   sent, problem = socket:send(request)
@@ -95,6 +129,31 @@ local function try(request, options)
   return answer
 end
 
+-- Runs in a timer while a node hangs, so that no request has to wait to find out.
+local function watch(_, node, options)
+  local _, problem = try(probe, options)
+  node.hangs = (problem == "timeout" or problem == "overload") and ngx.timer.at(probe_pause_s, watch, node, options)
+end
+
+-- Returns the answer; or nil and the reason, which is "overload" if the node is there but there are too many checks.
+local function consult(address, request, options)
+  local node = nodes[address] or { answered_at = 0 }
+  nodes[address] = node
+  if node.hangs then return nil, "that it still hangs" end
+  local answer, problem, was_kept = try(request, options)
+  if not answer and was_kept and problem ~= "timeout" then -- the node closed this idle connection a moment ago
+    answer, problem = try(request, options)
+  end
+  if answer then
+    node.answered_at = ngx.now()
+  elseif problem == "timeout" then
+    local silent_ms = (ngx.now() - node.answered_at) * 1000
+    if silent_ms < options.timeout_ms / 2 then return nil, "overload" end -- it answers others
+    node.hangs = node.hangs or ngx.timer.at(0, watch, node, options)
+  end
+  return answer, problem
+end
+
 local function with_defaults(options)
   if not options then return defaults end
   return setmetatable(options, { __index = defaults })
@@ -108,21 +167,14 @@ function starling.first(...)
   end
 end
 
--- Returns { allowed = true|false, status, headers, body }. Send the headers to the client in both cases; status and body are set
--- only if the request is refused.
-function starling.ask(entries, options)
-  options = with_defaults(options)
-  local request = question(entries)
+local function decide(address, request, options)
   if #request > question_bytes_max then -- only the client's values can be this long, so the request must not pass as if no node answered
     return {
       allowed = false, status = 400, headers = { ["Content-Type"] = "application/json" },
       body = '{"message":"the key for the rate limit is too long"}',
     }
   end
-  local answer, problem, was_kept = try(request, options)
-  if not answer and was_kept and problem == "closed" then -- the node closed this idle connection a moment ago
-    answer, problem = try(request, options)
-  end
+  local answer, problem = consult(address, request, options)
   if answer and answer.status == 200 then
     return { allowed = true, headers = answer.headers }
   end
@@ -130,13 +182,29 @@ function starling.ask(entries, options)
     answer.headers["Content-Type"] = answer.content_type
     return { allowed = false, status = answer.status, headers = answer.headers, body = answer.body }
   end
-  ngx.log(ngx.ERR, "starling: expected 200 or 429 from the node at ", options.address, ", found ",
-    answer and answer.status or problem, options.fail_open and "; the request passes uncounted" or "; the request is refused")
-  if options.fail_open then return { allowed = true, headers = {} } end
+  local passes = options.fail_open and problem ~= "overload" -- clients can cause an overload
+  ngx.log(ngx.ERR, "starling: expected 200 or 429 from the node at ", address, ", found ",
+    answer and answer.status or problem, passes and "; the request passes uncounted" or "; the request is refused")
+  if passes then return { allowed = true, headers = {} } end
   return {
     allowed = false, status = 503, headers = { ["Retry-After"] = "1", ["Content-Type"] = "application/json" },
     body = '{"message":"the rate limit cannot be checked now"}',
   }
+end
+
+-- Returns { allowed = true|false, status, headers, body }. Send the headers to the client in both cases; status and body are set
+-- only if the request is refused. The same entries do not count again after an internal redirect.
+function starling.ask(entries, options)
+  options = with_defaults(options)
+  local address = options.port and options.address .. ":" .. options.port or options.address
+  local request = question(entries, options.secret or keys_with_credentials(entries))
+  local check = ngx.var.connection .. " " .. ngx.var.connection_requests .. " " .. address .. " " .. request
+  local verdict = ngx.req.is_internal() and passed[check] or decide(address, request, options)
+  if verdict.allowed then
+    passed[check] = verdict
+    ngx.ctx.starling_passed = { verdict, ngx.ctx.starling_passed }
+  end
+  return verdict
 end
 
 -- For the access phase of nginx, OpenResty and APISIX.
