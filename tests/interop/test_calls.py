@@ -154,11 +154,10 @@ class HaProxy(Calls, ClusterCase):
     def start_gateway(self, nodes):
         scratch = self.directory / f"haproxy-{len(list(self.directory.glob('haproxy-*')))}"
         scratch.mkdir()
-        way = f"abns@starling-{scratch}"[-90:]
-        copied("haproxy/starling.lua", scratch / "starling.lua", {"abns@starling": way, "timeout_ms = 200": "timeout_ms = 4000"})
+        copied("haproxy/starling.lua", scratch / "starling.lua", {"timeout_s = 1 ": "timeout_s = 4 "})
         config = copied("haproxy/calls.cfg", scratch / "haproxy.cfg", {
             NODE: f"{nodes[0].address}:8080", REPORTS: f"{nodes[1].address}:4292", GATEWAY: f"{self.address}:{gateway_port}",
-            BACKEND: f"{self.subnet.host(101)}:{app_port}", "/etc/haproxy/": f"{scratch}/", "abns@starling": way, TIMEOUT: "4s"})
+            BACKEND: f"{self.subnet.host(101)}:{app_port}", "/etc/haproxy/": f"{scratch}/"})
         return Started(self, [program("haproxy"), "-db", "-f", config], scratch)
 
 

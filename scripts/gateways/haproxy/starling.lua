@@ -1,18 +1,26 @@
 -- The HAProxy action `lua.starling`: asks the Starling node on this machine about a request. haproxy.cfg uses it. Needs HAProxy 2.6
--- or later with Lua, for core.httpclient (`haproxy -vv` shows both; Debian's package has Lua).
+-- or later with Lua (`haproxy -vv` shows it; Debian's package has Lua).
 --
--- Input: txn.starling_principal, the caller to count. Output: txn.starling_verdict, which is `allowed`, `denied`, `nonsense` (the
--- principal is too long, or the node refused the check as invalid) or `unavailable` (no node answered). The headers for the client
--- are in txn.starling_<name>, in lower case and with _ instead of -. txn.starling_lease is for the end of the call; calls.cfg uses it.
+-- Input:  txn.starling_node        the node's address
+--         txn.starling_principal   the caller to count
+--         txn.starling_secret      if set, the node does not show the principal; not needed if that is X-Api-Key or Authorization
+-- Output: txn.starling_verdict     `allowed`; `denied`, also if HAProxy is too busy to ask; `nonsense` (the principal is too long, or
+--                                  the node refused the check as invalid); or `unavailable` (no node answered)
+--         txn.starling_<name>      the headers for the client, in lower case and with _ instead of -
+--         txn.starling_lease       for the end of the call; calls.cfg uses it
 -- The action does not answer the client; haproxy.cfg does.
 --
--- The request to the node goes through the section `listen starling` of haproxy.cfg, which has the timeouts and keeps connections
--- open. core.httpclient alone opens a new connection for each request, and tries four times within three seconds if the node is
--- down.
-local way = "abns@starling"
-local timeout_ms = 200 -- a last resort; the timeouts in haproxy.cfg normally end the wait earlier
+-- The script keeps its own connections to the node. They do not count against `maxconn`, so clients cannot crowd them out.
+-- Without txn.starling_node it asks through a section `listen starling` that binds the address below, and has its own timeouts.
+local relay = "abns@starling"
+local relay_timeout_s = 3
 
-local principal_bytes_max = 1024 -- a longer one may not fit into a request when escaped, which would look like `unavailable`
+local timeout_s = 1 -- for a busy node; if it is short, a flood outruns the check. A node that is gone refuses at once
+local kept_max = 64 -- connections that each thread keeps open to a node
+local turn_pause_ms_max = 40 -- Lua in HAProxy 2.6 cannot wake another request, so those that wait look again
+local watch_interval_ms = 100
+local principal_bytes_max = 1024 -- a longer one may not fit into a request when escaped
+local emfile = 24
 
 local told = {
   "ratelimit-policy", "ratelimit", "x-ratelimit-limit", "x-ratelimit-remaining", "x-ratelimit-reset",
@@ -24,30 +32,190 @@ local function escaped(text)
   return (text:gsub("[^%w%-_.~]", function(byte) return string.format("%%%02X", byte:byte()) end))
 end
 
+local function now_s()
+  local time = core.now()
+  return time.sec + time.usec / 1e6
+end
+
+-- What this thread knows of each address. `kept` has the time of the last use of each kept socket; `idle` lists the free ones.
+local nodes = {}
+
+local function node_at(address)
+  nodes[address] = nodes[address] or { address = address, kept = {}, kept_count = 0, idle = {}, answered_at = 0, hangs = false }
+  return nodes[address]
+end
+
+local function connect(socket, address, wait_s)
+  socket:settimeout(wait_s)
+  return socket:connect(address, 0) -- HAProxy wants a port here, and ignores it if the address has one or needs none
+end
+
+-- Returns { status, headers }, or nil. The request is a HEAD, so the answer has no body.
+local function exchange(socket, request)
+  socket:send(request)
+  local status = (socket:receive("*l") or ""):match("^HTTP/1%.%d (%d%d%d)")
+  local headers = {}
+  while status do
+    local line = socket:receive("*l")
+    if line == "" then return { status = tonumber(status), headers = headers } end
+    local name, value = (line or ""):match("^([^:]+):%s*(.*)")
+    if not name then return nil end
+    headers[name:lower()] = value
+  end
+end
+
+local function ask_once(address, request, wait_s)
+  local socket = core.tcp()
+  local answer = connect(socket, address, wait_s) and exchange(socket, request)
+  socket:close()
+  return answer
+end
+
+local function drop(node, socket)
+  if node.kept[socket] then node.kept[socket], node.kept_count = nil, node.kept_count - 1 end
+  socket:close()
+end
+
+local function ask_and_keep(node, socket, request)
+  node.kept[socket] = node.kept[socket] and now_s()
+  socket:settimeout(timeout_s)
+  local answer = exchange(socket, request)
+  if answer and answer.headers.connection ~= "close" and node.kept[socket] then
+    node.kept[socket] = now_s()
+    table.insert(node.idle, socket)
+  else
+    drop(node, socket)
+  end
+  return answer
+end
+
+-- HAProxy closes a socket that is idle for its timeout. One that is close to that is not used.
+local function idle_socket(node)
+  while #node.idle > 0 do
+    local socket = table.remove(node.idle)
+    if now_s() - (node.kept[socket] or 0) < timeout_s / 2 then return socket end
+    drop(node, socket)
+  end
+end
+
+local function ask_on_new_socket(node, request)
+  if node.kept_count >= kept_max or core.thread == 0 then -- 0 with lua-load: a socket cannot go from thread to thread
+    return ask_once(node.address, request, timeout_s)
+  end
+  local socket = core.tcp()
+  node.kept[socket], node.kept_count = now_s(), node.kept_count + 1
+  if connect(socket, node.address, timeout_s) then return ask_and_keep(node, socket, request) end
+  drop(node, socket)
+end
+
+-- In a flood, checks take turns on the kept sockets as long as these bring answers. With a socket for each check, HAProxy becomes
+-- so slow that they fail. Returns false if the turn does not come.
+local function wait_for_turn(node)
+  local began = now_s()
+  while #node.idle == 0 and node.kept_count >= kept_max and now_s() - math.max(began, node.answered_at) < timeout_s / 2 do
+    if now_s() - began > 5 * timeout_s then return false end
+    core.msleep(math.random(turn_pause_ms_max))
+  end
+  return true
+end
+
+-- A socket does not say why it has failed.
+local function out_of_files()
+  local file, _, code = io.open("/dev/null")
+  if file then file:close() end
+  return code == emfile
+end
+
+-- Returns the answer; or nil, and whether the reason is an overload and not the node.
+local function consult(node, request)
+  if node.hangs then return nil, false end
+  if not wait_for_turn(node) then return nil, true end
+  local began = now_s()
+  local function timed_out() return now_s() - began > timeout_s * 0.9 end
+  for _ = 1, 3 do -- the node may have closed an idle connection, or HAProxy may have had no file for a moment
+    local socket = idle_socket(node)
+    local answer = socket and ask_and_keep(node, socket, request)
+    if not answer and not timed_out() then answer = ask_on_new_socket(node, request) end
+    if answer then
+      node.answered_at = now_s()
+      return answer
+    end
+    if timed_out() then
+      -- HAProxy itself may have been too slow, so `watch` decides.
+      node.suspected = true
+      while node.suspected and now_s() - began < 10 * timeout_s do core.msleep(watch_interval_ms) end
+      return nil, not node.hangs
+    end
+    if out_of_files() then return nil, true end
+  end
+  return nil, false
+end
+
+-- Finds out whether a node hangs, and when it no longer does. Also closes the sockets of aborted actions.
+local function watch(node)
+  for socket, used_at in pairs(node.kept) do
+    if now_s() - used_at > 10 * timeout_s then drop(node, socket) end
+  end
+  if not node.hangs and not node.suspected then return end
+  local began = now_s()
+  local answer = ask_once(node.address, "HEAD /healthcheck HTTP/1.1\r\nHost: starling\r\n\r\n", timeout_s)
+  node.hangs = not answer and node.answered_at < began and now_s() - began > timeout_s / 2
+  node.suspected = false
+end
+
+core.register_task(function()
+  while true do
+    core.msleep(watch_interval_ms)
+    pcall(function() -- an error must not end the task: a node would hang for ever
+      for _, node in pairs(nodes) do watch(node) end
+    end)
+  end
+end)
+
+local function question(txn, principal)
+  local secret = txn:get_var("txn.starling_secret")
+    or principal == txn.f:req_fhdr("x-api-key") or principal == txn.f:req_fhdr("authorization")
+  return "HEAD /v1/check?principal=" .. escaped(principal) .. " HTTP/1.1\r\nHost: starling\r\n"
+    .. (secret and "Starling-Secret: principal\r\n" or "") .. "\r\n"
+end
+
+local function verdict_of(status)
+  if status == 200 then return "allowed" end
+  if status == 429 then return "denied" end
+  if status >= 400 and status < 500 then return "nonsense" end -- caused by the client's principal, so the request must not pass
+  return "unavailable"
+end
+
 core.register_action("starling", { "http-req" }, function(txn)
-  local principal = txn:get_var("txn.starling_principal") or ""
+  local principal = tostring(txn:get_var("txn.starling_principal") or "")
   if #principal > principal_bytes_max then
     txn:set_var("txn.starling_verdict", "nonsense")
     return
   end
-  local answer = core.httpclient():get({
-    url = "http://starling/v1/check?principal=" .. escaped(principal),
-    dst = way,
-    timeout = timeout_ms,
-  })
-  local status = answer and answer.status or 0 -- 0: no answer in time
-  if status == 200 then
-    txn:set_var("txn.starling_verdict", "allowed")
-  elseif status == 429 then
-    txn:set_var("txn.starling_verdict", "denied")
-  elseif status >= 400 and status < 500 then -- caused by the client's principal, so the request must not pass
-    txn:set_var("txn.starling_verdict", "nonsense")
+  -- If HAProxy aborts this action for lack of time or memory, it goes on with the next rule.
+  txn:set_var("txn.starling_verdict", "denied")
+  txn:set_var("txn.starling_retry_after", "1")
+
+  local address, answer, overload = txn:get_var("txn.starling_node"), nil, nil
+  if address then
+    answer, overload = consult(node_at(address), question(txn, principal))
   else
-    txn:set_var("txn.starling_verdict", "unavailable")
+    answer = ask_once(relay, question(txn, principal), relay_timeout_s)
+    overload = not answer -- the relay answers also without a node, unless HAProxy is full
+  end
+  if overload then
+    txn:Warning("starling: too busy to ask the node at " .. (address or relay) .. "; the request is denied")
+    return
+  end
+  local verdict = answer and verdict_of(answer.status) or "unavailable"
+  txn:set_var("txn.starling_verdict", verdict)
+  txn:unset_var("txn.starling_retry_after")
+  if verdict == "unavailable" then
+    txn:Warning("starling: no answer from the node at " .. (address or relay) .. "; the request is unchecked")
     return
   end
   for _, name in ipairs(told) do
-    local values = answer.headers[name]
-    if values then txn:set_var("txn.starling_" .. name:gsub("^starling%-", ""):gsub("-", "_"), values[0]) end
+    local value = answer.headers[name]
+    if value then txn:set_var("txn.starling_" .. name:gsub("^starling%-", ""):gsub("-", "_"), value) end
   end
 end)
