@@ -9,7 +9,7 @@ What Envoy 1.40 sends for `PUT /a/b?hits=0` with a body, by that file (recorded 
     x-api-key: alice                           allowed_headers
     x-client-address: 127.66.0.9               headers_to_add, instead of what the client sent under this name
     x-envoy-internal: true                     only if the client is
-    x-envoy-expected-rq-timeout-ms: 200        the timeout of server_uri
+    x-envoy-expected-rq-timeout-ms: 3000       the timeout of server_uri
 
 X-Forwarded-For is not sent unless allowed_headers names it; then its last value is the client's address as Envoy saw it (and
 Envoy's own address, if the client is 127.0.0.1). A path is sent as the client wrote it (`/..%2f%2e./x//y`) unless
@@ -128,6 +128,14 @@ class ExtAuthz(EnvoyCase):
         wait_until("requests to fail", lambda: envoy.get("/").status == 403)
         node.start().wait_ready()
         wait_until("requests to pass again", lambda: envoy.get("/").status == 200)
+
+    def test_a_flood_does_not_outrun_the_check(self):
+        _, _, envoy = self.start({"per-key": "[{requests: 5, per: 30d}]"}, config=self.example("ext_authz.yaml", patient=False))
+        self.assert_holds_in_a_flood(envoy)
+
+    def test_a_node_that_hangs_is_not_asked_and_the_log_says_so(self):
+        (node,), _, envoy = self.start({}, config=self.example("ext_authz.yaml", patient=False))
+        self.assert_avoids_and_logs(node, envoy)
 
     def test_a_node_that_stands_still_costs_the_timeout_and_no_more(self):
         (node,), _, envoy = self.start({}, config=self.example("ext_authz.yaml", patient=False))

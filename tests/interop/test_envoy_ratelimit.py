@@ -197,6 +197,18 @@ class RateLimit(EnvoyCase):
         node.start().wait_ready()
         wait_until("requests to pass again", lambda: envoy.get("/", alice).status == 200)
 
+    def test_a_flood_does_not_outrun_the_check(self):
+        _, _, envoy = self.start({"per-key": "[{requests: 5, per: 30d}]"}, config=self.example("ratelimit.yaml", patient=False))
+        self.assert_holds_in_a_flood(envoy)
+
+    def test_no_circuit_breaker_lets_requests_pass(self):
+        (node,), _, envoy = self.start({"per-key": "[{requests: 5, per: 30d}]"})
+        self.assert_holds_while_checks_pile_up(node, envoy)
+
+    def test_a_node_that_hangs_is_not_asked_and_the_log_says_so(self):
+        (node,), _, envoy = self.start({}, config=self.example("ratelimit.yaml", patient=False))
+        self.assert_avoids_and_logs(node, envoy)
+
     def test_a_node_that_stands_still_costs_the_timeout_and_no_more(self):
         (node,), _, envoy = self.start({}, config=self.example("ratelimit.yaml", patient=False))
         node.pause()

@@ -363,7 +363,7 @@ class Pods(ManifestCase):
         start = config.index("              - endpoint:\n", config.index("    - name: starling\n"))
         endpoint = config[start:]
         config = config[:start] + "".join(replaced(endpoint, "starling-nodes", pod.address, 1) for pod in pods)
-        config = re.sub(r"timeout: 0\.05s", "timeout: 10s", config)
+        config = re.sub(r"timeout: [13]s", "timeout: 10s", config)
         envoy = Envoy(address, config, self.directory)
         self.addCleanup(envoy.close)
         wait_until("Envoy to see both nodes healthy", lambda: envoy.healthy_count() == 2, deadline_s=60)
@@ -400,7 +400,7 @@ class Pods(ManifestCase):
 
         for name, text in data.items():
             text = re.sub("|".join(map(re.escape, changes)), change, text)
-            (folder / name).write_text(re.sub(r"(proxy_\w+_timeout) 50ms", r"\1 5s", text), encoding="utf-8")
+            (folder / name).write_text(re.sub(r"(proxy_\w+_timeout) 1s", r"\1 5s", text), encoding="utf-8")
         self.assertEqual(used, set(changes))
         command = [program, *(part.replace(where["nginx"], str(folder)) for part in container["command"][1:])]
         with open(self.directory / "nginx.log", "wb") as log:

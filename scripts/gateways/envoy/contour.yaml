@@ -3,6 +3,8 @@
 #
 # Tested: Contour generates the same Envoy configuration as ratelimit.yaml (rate limit filter, HTTP/2 without TLS, descriptors),
 # which is tested with a real Envoy. NOT tested: this file in a cluster. Its fields follow Contour's own examples/ratelimit.
+#
+# To see requests that pass unchecked, add %RESP(X-RATELIMIT-LIMIT)% to accesslog-format-string: they have none.
 apiVersion: projectcontour.io/v1alpha1
 kind: ExtensionService
 metadata:
@@ -13,7 +15,8 @@ spec:
   services:
     - {name: starling, port: 8081}
   timeoutPolicy:
-    response: 50ms
+    response: 1s                     # if it is short, a flood passes unchecked
+  circuitBreakerPolicy: {maxRequests: 1000000, maxPendingRequests: 1000000}   # beyond these, requests pass unchecked
 ---
 # Add this part to Contour's own configuration, then restart Contour.
 apiVersion: v1

@@ -7,6 +7,9 @@
 # trusted hop is right if clients connect to Envoy directly: Envoy appends their address to X-Forwarded-For. Behind another proxy,
 # use 2, and configure that proxy in Envoy Gateway's ClientTrafficPolicy too.
 #
+# WARNING: only one SecurityPolicy applies to a route. If you have one, add extAuth to it. If extAuth is your login, see
+# docs/envoy-gateway.md instead. Envoy counts requests that pass unchecked as ext_authz.failure_mode_allowed.
+#
 # Clients get the rate limit headers only with denials, not with allowed requests.
 #
 # Tested: Envoy Gateway generates the same filter as ext_authz.yaml, which is tested with a real Envoy, also with X-Forwarded-For.
@@ -20,9 +23,11 @@ spec:
     - {group: gateway.networking.k8s.io, kind: Gateway, name: eg}
   extAuth:
     failOpen: true                   # requests pass while no node answers
-    timeout: 50ms                    # for a node that does not answer; 10 s without this line (Envoy Gateway 1.6)
+    timeout: 1s                      # for a node that does not answer; 10 s without this line (Envoy Gateway 1.6)
     headersToExtAuth: [x-api-key, x-forwarded-for]
     http:
       backendRefs:
         - {name: starling, port: 8080}
+      backendSettings:               # beyond these, requests pass unchecked
+        circuitBreaker: {maxParallelRequests: 1000000, maxPendingRequests: 1000000}
       path: /v1/check

@@ -22,6 +22,16 @@ static_resources:
                 stat_prefix: gateway
                 use_remote_address: true    # behind another proxy, add xff_num_trusted_hops: 1
                 normalize_path: true        # otherwise /login and /x/../login are two paths
+                # Logs requests that pass because no node has answered.
+                access_log:
+                  - name: envoy.access_loggers.stderr
+                    filter:
+                      header_filter: {header: {name: x-envoy-auth-failure-mode-allowed, present_match: true}}
+                    typed_config:
+                      "@type": type.googleapis.com/envoy.extensions.access_loggers.stream.v3.StderrAccessLog
+                      log_format:
+                        text_format_source:
+                          inline_string: "%START_TIME% starling: passed unchecked: %DOWNSTREAM_REMOTE_ADDRESS% %REQ(X-REQUEST-ID)%\n"
                 http_filters:
                   - name: envoy.filters.http.ext_authz
                     typed_config:
@@ -35,7 +45,7 @@ static_resources:
                         patterns:
                           - {exact: x-api-key, ignore_case: true}
                       http_service:
-                        server_uri: {uri: "http://starling:8080", cluster: starling, timeout: 0.2s}
+                        server_uri: {uri: "http://starling:8080", cluster: starling, timeout: 3s}
                         # If a node stops, Envoy asks another one, within the timeout above. Needs Envoy 1.37 or later.
                         retry_policy:
                           retry_on: connect-failure,reset
@@ -99,13 +109,15 @@ static_resources:
       # enforce the same limits, so it does not matter which one is asked.
       type: STRICT_DNS
       lb_policy: ROUND_ROBIN
-      connect_timeout: 0.05s
-      circuit_breakers: {thresholds: [{max_retries: 1000}]}     # concurrent retries (see above); Envoy's default is 3
+      connect_timeout: 1s
+      # A check that a circuit breaker stops counts as an error, and its request passes. The defaults are 1024 checks and 3 retries.
+      circuit_breakers: {thresholds: [{max_requests: 1000000, max_pending_requests: 1000000, max_retries: 1000000}]}
+      common_lb_config: {healthy_panic_threshold: {value: 0}}   # do not wait for nodes that hang, even if all do
       # Envoy does not ask nodes that are starting or stopping. /readyz is on the admin port.
       health_checks:
         - http_health_check: {path: /readyz}
           interval: 2s
-          timeout: 0.5s
+          timeout: 3s
           no_traffic_interval: 2s
           unhealthy_threshold: 1
           healthy_threshold: 1

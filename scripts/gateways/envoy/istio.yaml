@@ -3,6 +3,8 @@
 #
 # Tested: the filter and the rate_limits below are those of ratelimit.yaml, which is tested with a real Envoy. NOT tested: this file
 # in an Istio cluster. The two patches follow Istio's own task "Enabling Rate Limits using Envoy".
+#
+# To see requests that pass unchecked, add %RESP(X-RATELIMIT-LIMIT)% to meshConfig.accessLogFormat: they have none.
 apiVersion: networking.istio.io/v1alpha3
 kind: EnvoyFilter
 metadata:
@@ -27,7 +29,7 @@ spec:
           typed_config:
             "@type": type.googleapis.com/envoy.extensions.filters.http.ratelimit.v3.RateLimit
             domain: gateway
-            timeout: 0.05s
+            timeout: 1s              # if it is short, a flood passes unchecked
             failure_mode_deny: false
             enable_x_ratelimit_headers: DRAFT_VERSION_03
             rate_limit_service:

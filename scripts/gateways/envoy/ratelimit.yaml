@@ -26,14 +26,28 @@ static_resources:
                 # Without these two, /x/../login and //login reach the app as /login, but through a route with other limits.
                 normalize_path: true
                 merge_slashes: true
+                # Logs requests that reach the app without a limit: no node has answered, or no rule applies.
+                access_log:
+                  - name: envoy.access_loggers.stderr
+                    filter:
+                      extension_filter:
+                        name: envoy.access_loggers.extension_filters.cel
+                        typed_config:
+                          "@type": type.googleapis.com/envoy.extensions.access_loggers.filters.cel.v3.ExpressionFilter
+                          expression: "response.code_details == 'via_upstream' && !('x-ratelimit-limit' in response.headers)"
+                    typed_config:
+                      "@type": type.googleapis.com/envoy.extensions.access_loggers.stream.v3.StderrAccessLog
+                      log_format:
+                        text_format_source:
+                          inline_string: "%START_TIME% starling: passed unchecked: %DOWNSTREAM_REMOTE_ADDRESS% %REQ(X-REQUEST-ID)%\n"
                 http_filters:
                   - name: envoy.filters.http.ratelimit
                     typed_config:
                       "@type": type.googleapis.com/envoy.extensions.filters.http.ratelimit.v3.RateLimit
                       domain: gateway                    # the `domain` of rules.yaml
-                      # After this time the check counts as an error. A node answers from memory, so only a lost packet or a
-                      # stalled machine takes this long. Envoy's default is 20 ms.
-                      timeout: 0.05s
+                      # After this time the check counts as an error. A node that is gone fails at once; this is for a busy one.
+                      # With Envoy's default of 20 ms, a flood passes unchecked.
+                      timeout: 3s
                       # While no node answers: false passes requests (Envoy counts them as ratelimit.error and
                       # ratelimit.failure_mode_allowed); true refuses them with 500.
                       failure_mode_deny: false
@@ -113,20 +127,20 @@ static_resources:
       # limits, so it does not matter which one is asked.
       type: STRICT_DNS
       lb_policy: ROUND_ROBIN
-      connect_timeout: 0.05s
+      connect_timeout: 1s
       typed_extension_protocol_options:
         envoy.extensions.upstreams.http.v3.HttpProtocolOptions:
           "@type": type.googleapis.com/envoy.extensions.upstreams.http.v3.HttpProtocolOptions
           explicit_http_config: {http2_protocol_options: {}}    # h2c: HTTP/2 without TLS
-      # Maximum number of concurrent retries (see above). With Envoy's default of 3, all other requests that were waiting for a
-      # stopped node would fail immediately.
-      circuit_breakers: {thresholds: [{max_retries: 1000}]}
+      # A check that a circuit breaker stops counts as an error, and its request passes. The defaults are 1024 checks and 3 retries.
+      circuit_breakers: {thresholds: [{max_requests: 1000000, max_pending_requests: 1000000, max_retries: 1000000}]}
+      common_lb_config: {healthy_panic_threshold: {value: 0}}   # do not wait for nodes that hang, even if all do
       # With these checks, Envoy does not ask nodes that are starting or stopping. Without them, requests go to a stopped node until
       # DNS no longer lists it, and each costs a refused connection and a retry.
       health_checks:
         - grpc_health_check: {service_name: ratelimit}
           interval: 2s
-          timeout: 0.5s
+          timeout: 3s
           no_traffic_interval: 2s
           unhealthy_threshold: 1
           healthy_threshold: 1

@@ -22,12 +22,26 @@ static_resources:
                 "@type": type.googleapis.com/envoy.extensions.filters.network.http_connection_manager.v3.HttpConnectionManager
                 stat_prefix: gateway
                 use_remote_address: true
+                # Logs requests that reach the app without a limit: no node has answered, or no rule applies.
+                access_log:
+                  - name: envoy.access_loggers.stderr
+                    filter:
+                      extension_filter:
+                        name: envoy.access_loggers.extension_filters.cel
+                        typed_config:
+                          "@type": type.googleapis.com/envoy.extensions.access_loggers.filters.cel.v3.ExpressionFilter
+                          expression: "response.code_details == 'via_upstream' && !('x-ratelimit-limit' in response.headers)"
+                    typed_config:
+                      "@type": type.googleapis.com/envoy.extensions.access_loggers.stream.v3.StderrAccessLog
+                      log_format:
+                        text_format_source:
+                          inline_string: "%START_TIME% starling: passed unchecked: %DOWNSTREAM_REMOTE_ADDRESS% %REQ(X-REQUEST-ID)%\n"
                 http_filters:
                   - name: envoy.filters.http.ratelimit
                     typed_config:
                       "@type": type.googleapis.com/envoy.extensions.filters.http.ratelimit.v3.RateLimit
                       domain: ai                         # the `domain` of token-budget-rules.yaml
-                      timeout: 0.05s                     # for the check and for the report; a failed report is lost
+                      timeout: 3s                        # for the check and for the report; a failed report is lost
                       failure_mode_deny: false           # true: while no node answers, calls get a 500
                       enable_x_ratelimit_headers: DRAFT_VERSION_03      # X-RateLimit-Remaining: remaining tokens
                       rate_limit_service:
@@ -91,16 +105,18 @@ static_resources:
       # report may go to different nodes.
       type: STRICT_DNS
       lb_policy: ROUND_ROBIN
-      connect_timeout: 0.05s
+      connect_timeout: 1s
       typed_extension_protocol_options:
         envoy.extensions.upstreams.http.v3.HttpProtocolOptions:
           "@type": type.googleapis.com/envoy.extensions.upstreams.http.v3.HttpProtocolOptions
           explicit_http_config: {http2_protocol_options: {}}    # h2c: HTTP/2 without TLS
-      circuit_breakers: {thresholds: [{max_retries: 1000}]}
+      # A check that a circuit breaker stops counts as an error, and its request passes. The defaults are 1024 checks and 3 retries.
+      circuit_breakers: {thresholds: [{max_requests: 1000000, max_pending_requests: 1000000, max_retries: 1000000}]}
+      common_lb_config: {healthy_panic_threshold: {value: 0}}   # do not wait for nodes that hang, even if all do
       health_checks:
         - grpc_health_check: {service_name: ratelimit}
           interval: 2s
-          timeout: 0.5s
+          timeout: 3s
           no_traffic_interval: 2s
           unhealthy_threshold: 1
           healthy_threshold: 1
