@@ -12,7 +12,9 @@
   Tested: the node's answers to requests in this format. Not tested: API Management itself.
 
   - timeout: in whole seconds. The default of 60 is far too long for a rate limit check.
-  - ignore-error="true": if the node does not answer, the response is null and the request passes.
+  - ignore-error="true": if the node does not answer, the response is null and the request passes, with a trace.
+  - The ID of a subscription is a name, not its key. If you count a key (context.Subscription.Key), add after set-method:
+        <set-header name="Starling-Secret" exists-action="override"><value>principal</value></set-header>
   - EscapeDataString: without it, a client could add parameters to the check through its key.
 
   This file uses the policy format `xml`. In the portal's editor and in the format `rawxml`, write " and & instead of the entities
@@ -38,6 +40,11 @@
           </set-header>
           <set-body>{"message":"rate limit exceeded"}</set-body>
         </return-response>
+      </when>
+      <when condition="@(context.Variables[&quot;starling&quot;] == null || ((IResponse)context.Variables[&quot;starling&quot;]).StatusCode != 200)">
+        <trace source="starling" severity="error">
+          <message>no decision from the node; the request passes unchecked</message>
+        </trace>
       </when>
     </choose>
   </inbound>

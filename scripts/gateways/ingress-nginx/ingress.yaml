@@ -2,6 +2,9 @@
 #     starling node --attributes principal=@client_ip --trusted-hops 1
 # or, in a pod, the variables STARLING_ATTRIBUTES and STARLING_TRUSTED_HOPS. Without them no rule applies to any request.
 #
+# WARNING: an Ingress has one auth-url. This one SWITCHES OFF a login by auth-url or by the controller's global-auth-url. With the
+# annotation `satisfy: any`, being below the limit would count as a password. Do not set auth-cache-key: it lifts the limit.
+#
 # Tested: the node's answers to requests in the format of ingress-nginx, and auth_request in nginx (../nginx). Not tested:
 # ingress-nginx itself. It is no longer maintained (retired in March 2026).
 #
@@ -17,6 +20,7 @@
 #       error_page 403 = @starling_denied;
 #     nginx.ingress.kubernetes.io/server-snippet: |
 #       location @starling_denied {
+#         if ($starling_retry_after = "") { return 403; }
 #         default_type application/json;
 #         add_header Retry-After $starling_retry_after always;
 #         return 429 '{"message":"rate limit exceeded"}';
@@ -27,6 +31,7 @@ kind: Ingress
 metadata:
   name: protected
   annotations:
+    nginx.ingress.kubernetes.io/satisfy: all
     nginx.ingress.kubernetes.io/auth-url: http://starling.default.svc.cluster.local:8080/v1/check?deny_status=403
 spec:
   ingressClassName: nginx

@@ -1,7 +1,10 @@
 # Traefik asks Starling about every request of the router `protected`, by ForwardAuth. Dynamic configuration for the file provider.
 # Start the node with   starling node --attributes 'principal=X-Api-Key|@client_ip' --trusted-hops 1
 #
-# Tested: the node's answers to requests in the format that Traefik documents for ForwardAuth. Not tested: Traefik itself.
+# Behind a load balancer, list it at the entry point (forwardedHeaders.trustedIPs), set trustForwardHeader to true, and start the node
+# with --trusted-hops 2. Otherwise all clients without a key share one limit.
+#
+# ForwardAuth keeps only two idle connections, so under load most checks open a new one. No setting changes that.
 #
 # A denied client gets the node's answer unchanged, with status 429, headers and body. Allowed requests get no rate limit headers:
 # Traefik sends authResponseHeaders only to the service.
@@ -14,15 +17,15 @@ http:
     starling:
       forwardAuth:
         address: http://127.0.0.1:8080/v1/check
-        # With false, Traefik writes X-Forwarded-* itself and ignores the client's. Traefik 3.7 deprecates this setting: there, list
-        # the trusted addresses at the entry point (forwardedHeaders.trustedIPs), and set it to true.
+        # With false, Traefik writes X-Forwarded-* itself and ignores the client's.
         trustForwardHeader: false
         authRequestHeaders: [X-Api-Key]     # client headers to send to the node; without this line, Traefik sends all
+        maxResponseBodySize: 16384          # of a denial; remove this line if your Traefik does not know it
   routers:
     protected:
       rule: PathPrefix(`/`)
       entryPoints: [web]
-      middlewares: [starling]
+      middlewares: [starling]               # after your login
       service: backend
   services:
     backend:
