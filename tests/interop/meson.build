@@ -20,6 +20,8 @@ foreach theme : [
   'prometheus',
   'shapes',
   'shells',
+  'sites',
+  'traefik',
 ]
   test(theme.replace('_', ' '),
     python,
@@ -27,7 +29,7 @@ foreach theme : [
     env: integration_env,
     depends: starling_exe,
     suite: 'interop',
-    timeout: 240,
+    timeout: theme == 'sites' ? 600 : 240,
     is_parallel: true)
 endforeach
 

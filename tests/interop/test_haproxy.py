@@ -1,30 +1,57 @@
 #!/usr/bin/env python3
-"""HAProxy with its Lua HTTP client, as scripts/gateways/haproxy has it."""
+"""HAProxy with Lua, as scripts/gateways/haproxy has it."""
 
-from gateways import NODE, Contract, GatewayCase, Process, copied, main, need
+import pathlib
+
+from gateways import NODE, TIMEOUT, Contract, GatewayCase, Process, copied, main, need
+from gateways.scripted import Scripted
 
 haproxy, = need("haproxy", "haproxy")
 
 
-class HaProxy(Contract, GatewayCase):
+class HaProxy(Contract, Scripted, GatewayCase):
     variants_limited = ("open", "closed", "unix")
     keeps_connection_with_refused_body = False  # closes when the body was not there yet
+    unchecked_mark = "the request is unchecked"
+    avoids_hung_node = True
+    has_cramped_variant = True
 
     def start_proxy(self, node_address, listen, scratch, variant):
         way = f"abns@starling-{listen}"  # abstract names are those of the whole machine
-        copied("haproxy/starling.lua", scratch / "starling.lua", {"abns@starling": way, "timeout_ms = 200": "timeout_ms = 4000"})
-        substitutes = {**self.substitutes(node_address, listen), "/etc/haproxy/": f"{scratch}/", "abns@starling": way}
+        copied("haproxy/starling.lua", scratch / "starling.lua", {"abns@starling": way, **self.hurried(variant)})
+        substitutes = {**self.substitutes(node_address, listen), "/etc/haproxy/": f"{scratch}/"}
+        del substitutes[TIMEOUT]
+        if variant == "cramped":
+            substitutes["\nglobal\n"] = "\nglobal\n    maxconn 50\n"
+            substitutes["mode http"] = "mode http\n    backlog 1024"  # or clients wait for the retries of their kernel
         if variant == "unix":
             substitutes[NODE] = f"unix@{self.socket_path()}"
         if variant == "closed":
             substitutes["#fail-closed "] = ""
-        config = copied("haproxy/haproxy.cfg", scratch / "haproxy.cfg", substitutes)
+        config = self.config(scratch / "haproxy.cfg", substitutes, way)
         return Process([haproxy, "-db", "-f", config], self.directory / f"{scratch.name}.log")
+
+    def hurried(self, variant):
+        return {"relay_timeout_s = 3": "relay_timeout_s = 0.3"} if variant == "cramped" else {}
+
+    def config(self, path, substitutes, way):
+        return copied("haproxy/haproxy.cfg", path, substitutes)
 
     def assert_log_is_quiet(self, process):
         super().assert_log_is_quiet(process)
         self.assertNotIn("ALERT", process.log())
         self.assertNotIn("WARNING", process.log())
+
+
+class HaProxyWithRelay(HaProxy):
+    """A site's own haproxy.cfg, written for version 0.2, with today's starling.lua."""
+
+    avoids_hung_node = False
+
+    def config(self, path, substitutes, way):
+        quiet = ".if version_atleast(3.2)\n tune.lua.bool-sample-conversion normal\n.endif\n lua-load-per-thread"
+        return copied(pathlib.Path(__file__).resolve().parent / "released/haproxy.cfg", path,
+                      {**substitutes, "abns@starling": way, "50ms": TIMEOUT, "lua-load-per-thread": quiet})
 
 
 if __name__ == "__main__":

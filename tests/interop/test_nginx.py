@@ -18,13 +18,15 @@ from gateways import (
 
 nginx, = need("nginx", "nginx")
 folder = "/etc/nginx/starling/"
-parts = ("check.conf", "limit.conf", "fail-open.conf", "fail-closed.conf")
+parts = ("check.conf", "limit.conf", "fail-open.conf", "fail-closed.conf", "ask.conf", "denial.conf", "headers.conf")
 
 
 class Nginx(Contract, GatewayCase):
     node_settings = {"attributes": "principal=X-Api-Key|@client_ip", "trusted_hops": "1"}
     tells_original = True
-    variants_limited = ("open", "closed", "unix")
+    variants_limited = ("open", "closed", "unix", "ask")
+    unchecked_mark = "starling=unchecked"
+    has_cramped_variant = True
 
     def start_proxy(self, node_address, listen, scratch, variant):
         substitutes = {**self.substitutes(node_address, listen), folder: f"{scratch}/"}
@@ -33,7 +35,14 @@ class Nginx(Contract, GatewayCase):
             copied(f"nginx/{part}", scratch / part, timeouts if part == "check.conf" else {})
         if variant == "unix":
             substitutes[NODE] = f"unix:{self.socket_path()}"
-        if variant == "closed":
+        substitutes["\nserver {"] = "\nlog_format outcome starling=$starling_outcome; server { access_log /dev/stderr outcome;"
+        if variant.startswith("ask"):
+            substitutes["limit.conf;"] = f"ask.conf; include {scratch}/denial.conf; include {scratch}/headers.conf;"
+        if variant == "redirect":  # with the line that sites for running calls may have
+            limited = "auth_request_set $starling_lease $upstream_http_starling_lease; add_header Lease $starling_lease;"
+            substitutes["proxy_pass http://backend;"] = (f"{limited} try_files /none @app; }} location @app {{ "
+                                                         f"include {scratch}/limit.conf; {limited} proxy_pass http://backend;")
+        if variant.endswith("closed"):
             substitutes["fail-open.conf;     # or fail-closed.conf"] = "fail-closed.conf;"
         if variant == "service":  # as site.conf says for one, with a pod that is gone in the first place
             gone = f"{self.subnet.host(9)}:8080"
@@ -41,7 +50,19 @@ class Nginx(Contract, GatewayCase):
         if variant == "deny":  # what somebody may add to the same location
             substitutes["proxy_pass http://backend;"] = f"deny {self.client_address(9)}; proxy_pass http://backend;"
         copied("nginx/site.conf", scratch / "site.conf", substitutes)
-        return Process([nginx, "-p", scratch, "-e", "stderr", "-c", nginx_conf(scratch)], self.directory / f"{scratch.name}.log")
+        config = nginx_conf(scratch, connections=100 if variant == "cramped" else 4096)
+        return Process([nginx, "-p", scratch, "-e", "stderr", "-c", config], self.directory / f"{scratch.name}.log")
+
+    def test_ask_conf_fails_closed_with_a_503_too(self):
+        self._node_goes_and_comes_back("ask-closed", lambda answer: self.assertEqual(answer.status, 503))
+
+    def test_a_call_keeps_its_lease_over_an_internal_redirect(self):
+        rules = self.rules("rules: [{name: calls, match: {principal: '*'}, at_once: 1}]")
+        self.gateway(self.node(1, config=rules, **self.settings_beside()).wait_ready(), variant="redirect")
+        with self.client() as client:
+            answer = client.get("/", key="alice")
+        self.assertEqual(answer.status, 200)
+        self.assertTrue(answer.headers["Lease"])
 
     def test_what_makes_no_sense_is_a_400_and_a_403_of_nginx_itself_stays_one(self):
         self.gateway(self.beside(1), variant="deny")

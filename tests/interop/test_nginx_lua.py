@@ -3,7 +3,19 @@
 
 import pathlib
 
-from gateways import BACKEND, GATEWAY, Contract, GatewayCase, Process, copied, main, need, nginx_conf, skip
+from gateways import (
+    BACKEND,
+    GATEWAY,
+    Contract,
+    GatewayCase,
+    Process,
+    copied,
+    main,
+    need,
+    nginx_conf,
+    skip,
+)
+from gateways.scripted import Scripted
 
 nginx, = need("nginx-lua", "nginx")
 modules = [pathlib.Path("/usr/lib/nginx/modules") / name for name in ("ndk_http_module.so", "ngx_http_lua_module.so")]
@@ -14,11 +26,14 @@ fail_open = "fail_open = true,"
 unix_address = '"unix:/run/starling/http.sock"'
 
 
-class NginxLua(Contract, GatewayCase):
+class NginxLua(Contract, Scripted, GatewayCase):
     variants_limited = ("open", "tcp")
+    unchecked_mark = "the request passes uncounted"
+    avoids_hung_node = True
+    has_cramped_variant = True
 
     def start_proxy(self, node_address, listen, scratch, variant):
-        copied("nginx-lua/starling.lua", scratch / "starling.lua", {"timeout_ms = 50,": "timeout_ms = 1000,"})
+        copied("nginx-lua/starling.lua", scratch / "starling.lua", {})
         substitutes = self.substitutes(node_address, listen)
         substitutes = {"/etc/nginx/starling/": f"{scratch}/", BACKEND: substitutes[BACKEND], GATEWAY: substitutes[GATEWAY],
                        unix_address: f'"unix:{self.socket_path()}"'}
@@ -27,7 +42,7 @@ class NginxLua(Contract, GatewayCase):
         if variant == "closed":
             substitutes[fail_open] = "fail_open = false,"
         copied("nginx-lua/site.conf", scratch / "site.conf", substitutes)
-        return Process([nginx, "-p", scratch, "-e", "stderr", "-c", nginx_conf(scratch, modules)],
+        return Process([nginx, "-p", scratch, "-e", "stderr", "-c", nginx_conf(scratch, modules, 100 if variant == "cramped" else 4096)],
                        self.directory / f"{scratch.name}.log")
 
 

@@ -1,7 +1,7 @@
 """Real proxies in front of real nodes: what the tests of this folder share.
 
 Each test starts the proxy with the very files that people copy from scripts/gateways; only addresses, ports and paths are
-put into them, and longer timeouts (`copied`). Proxies, nodes, backend and clients each have an address of their own
+put into them (`copied`). Proxies, nodes, backend and clients each have an address of their own
 (tests/integration/harness).
 """
 

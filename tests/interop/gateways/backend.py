@@ -1,4 +1,7 @@
-"""What the proxies protect: answers every request with what it got, so that a test sees what came through."""
+"""What the proxies protect: answers every request with what it got, so that a test sees what came through.
+
+/socket, /stream and /crash are a WebSocket, a stream of events, and a request that gets no answer.
+"""
 
 import http.server
 import json
@@ -25,6 +28,25 @@ class _Handler(http.server.BaseHTTPRequestHandler):
         body = self._body()
         with self.server.lock:
             self.server.requests_count += 1
+        {"/socket": self._socket, "/stream": self._stream, "/crash": self._crash}.get(self.path, lambda: self._tell(body))()
+
+    def _socket(self):
+        """After the handshake a proxy only copies bytes, so a line does for a frame."""
+        self.wfile.write(b"HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n"
+                         b"Sec-WebSocket-Accept: s3pPLMBiTxaQ9kYGzzhZRbK+xOo=\r\n\r\n")
+        self.wfile.write(self.rfile.readline().upper())
+        self.close_connection = True
+
+    def _stream(self):
+        self.wfile.write(b"HTTP/1.1 200 OK\r\nContent-Type: text/event-stream\r\nTransfer-Encoding: chunked\r\n\r\n9\r\ndata: 1\n\n\r\n")
+        self.server.stream_ends.acquire(timeout=self.timeout)
+        self.wfile.write(b"9\r\ndata: 2\n\n\r\n0\r\n\r\n")
+
+    def _crash(self):
+        self.server.crashes_count += 1
+        self.close_connection = True
+
+    def _tell(self, body):
         told = json.dumps({"method": self.command, "target": self.path, "headers": dict(self.headers),
                            "body_bytes": len(body)}).encode()
         self.send_response(int(self.headers.get("X-Want-Status", "200")))
@@ -53,12 +75,19 @@ class Backend:
     def __init__(self, address, port):
         self._server = _Server((address, port), _Handler)
         self._server.lock = threading.Lock()
-        self._server.requests_count = 0
+        self._server.requests_count = self._server.crashes_count = 0
+        self._server.stream_ends = threading.Semaphore(0)
         threading.Thread(target=self._server.serve_forever, kwargs={"poll_interval": 0.05}, daemon=True).start()
 
     def requests_count(self):
         with self._server.lock:
             return self._server.requests_count
+
+    def crashes_count(self):
+        return self._server.crashes_count
+
+    def end_stream(self):
+        self._server.stream_ends.release()
 
     def close(self):
         self._server.shutdown()

@@ -1,6 +1,7 @@
 """The base of the tests with a proxy: nodes, a backend, a proxy of the kind that the test file says."""
 
-from harness import HTTP_PORT, ClusterCase, wait_until
+from bench.flood import allow_many_files, flood
+from harness import HTTP_PORT, ClusterCase, patience, wait_until
 
 from .backend import Backend
 from .client import Client
@@ -8,8 +9,8 @@ from .client import Client
 # What the files in scripts/gateways say, wherever they name an address.
 NODE, BACKEND, GATEWAY = "127.0.0.1:8080", "127.0.0.1:9000", "127.0.0.1:8000"
 
-# How long they wait for a node. The tests wait longer, so that a busy machine is not taken for a silent node.
-TIMEOUT, patient_timeout = "50ms", "1000ms"
+# How long they wait for a node. The tests wait just as long.
+TIMEOUT = patient_timeout = "1s"
 
 backend_port, gateway_port = 9000, 8000
 backend_host, first_gateway_host, first_client_host = 200, 100, 150
@@ -22,6 +23,7 @@ class GatewayCase(ClusterCase):
 
     def setUp(self):
         super().setUp()
+        allow_many_files()
         self._backend = None
 
     def backend(self):
@@ -66,6 +68,10 @@ class GatewayCase(ClusterCase):
 
     def client(self, number=1, source=None):
         return Client(self.subnet.host(first_gateway_host + number), gateway_port, source)
+
+    def flood(self, key, number=1, **sizes):
+        return flood(self.subnet.host(first_gateway_host + number), gateway_port, headers={"X-Api-Key": key},
+                     deadline_s=60 * patience(), **sizes)
 
     def client_address(self, number=1):
         return self.subnet.host(first_client_host + number)

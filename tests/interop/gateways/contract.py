@@ -3,7 +3,13 @@
 What a proxy cannot do is said by the flags below, in its test file and in README, and the test then demands exactly that.
 """
 
-from harness import wait_until
+import contextlib
+import select
+import socket
+
+from harness import patience, wait_equal, wait_until
+
+from .case import first_gateway_host, gateway_port
 
 limit_names = ("RateLimit-Policy", "RateLimit", "X-RateLimit-Limit", "X-RateLimit-Remaining", "X-RateLimit-Reset")
 body_bytes = 300_000
@@ -18,6 +24,10 @@ class Contract:
     keeps_connection_with_refused_body = True  # or may close it when it answers before it has read the body
     tells_original = False       # the configuration hands over method, host and path for rules that ask for them
     variants_limited = ("open",)  # variants whose every-day behaviour is tested
+    has_timeout = True           # short enough for a test to wait for it
+    unchecked_mark = None        # what its log says once for each request that passes unchecked
+    avoids_hung_node = False     # stops asking a node that hangs
+    has_cramped_variant = False  # "cramped": fails open, and has fewer than 150 connections
 
     def assert_denied(self, answer):
         self.assertEqual(answer.status, 429, answer)
@@ -164,6 +174,73 @@ class Contract:
             self.assertIsNone(client.request("GET", "/login", "alice", Host="shop.example").headers["X-RateLimit-Limit"])
             self.assertIsNone(client.request("POST", "/logout", "alice", Host="shop.example").headers["X-RateLimit-Limit"])
 
+    def test_a_flood_does_not_outrun_the_check(self):
+        self.gateway(self.beside(5, log_level="info"))
+        self.assertEqual(self.flood("alice"), {200: 5, 429: 2995})
+        self.assertEqual(self.backend().requests_count(), 5)
+
+    def test_nobody_passes_because_the_gateway_has_no_connection_left(self):
+        if not self.has_cramped_variant:
+            self.skipTest("the test does not bound the connections of this proxy")
+        node = self.beside(1, log_level="info")
+        process = self.gateway(node, variant="cramped")
+        node.check(principal="alice")
+        self._ask_while_slow_clients_hold_all_connections("alice")
+        for connections_count in (60, 90, 150):
+            self.assertNotIn(200, self.flood("alice", requests_count=2 * connections_count, connections_count=connections_count))
+        self.assertEqual(self.backend().requests_count(), 0)
+        self.assert_none_was_unchecked(process)
+        wait_until("denials after the flood", lambda: self._status("alice") == 429)
+
+    def _ask_while_slow_clients_hold_all_connections(self, key):
+        """They have begun their requests, because nginx closes idle connections to make room."""
+        with contextlib.ExitStack() as stack:
+            clients = []
+            for _ in range(150):
+                clients.append(stack.enter_context(socket.create_connection((self.subnet.host(first_gateway_host + 1), gateway_port))))
+                with contextlib.suppress(ConnectionError):
+                    clients[-1].sendall(f"GET / HTTP/1.1\r\nHost: a\r\nX-Api-Key: {key}\r\n".encode())
+            select.select(clients[-1:], [], [], 0.5)  # a full nginx closes the last one; other proxies give no sign
+            for client in clients[:40]:
+                with contextlib.suppress(ConnectionError):
+                    client.sendall(b"\r\n")
+            for client in clients[:40]:
+                client.settimeout(20 * patience())
+                with contextlib.suppress(ConnectionError):
+                    self.assertNotEqual(client.recv(12), b"HTTP/1.1 200")
+
+    def assert_none_was_unchecked(self, process):
+        """A full gateway may fail to reach the service too, so the statuses alone do not tell."""
+        self.assertNotIn(self.unchecked_mark, process.log())
+
+    def _status(self, key):
+        with self.client() as client:
+            return client.get("/", key=key).status
+
+    def test_each_request_that_passes_unchecked_is_in_the_log(self):
+        if self.unchecked_mark is None:
+            self.skipTest("this proxy has no such line")
+        node = self.beside(1)
+        process = self.gateway(node)
+        self.assertEqual([self._status("alice") for _ in range(2)], [200, 429])
+        self.assert_none_was_unchecked(process)
+        node.kill()
+        self.assertEqual([self._status("alice") for _ in range(3)], [200] * 3)
+        wait_equal("the lines in the log", lambda: process.log().count(self.unchecked_mark), 3)
+
+    def test_a_node_that_hangs_is_not_asked_about_every_request(self):
+        """When it wakes up, it counts the checks that were sent to it."""
+        if not self.avoids_hung_node:
+            self.skipTest("this proxy has no health checks")
+        node, requests_count = self.beside(100), 20
+        self.gateway(node)
+        node.pause()
+        self.addCleanup(node.resume)
+        self.assertEqual({self._status("alice") for _ in range(requests_count)}, {200})
+        node.resume()
+        wait_until("requests to count again", lambda: self._status("bob") and node.total(principal="bob"))
+        self.assertLess(node.total(principal="alice"), requests_count / 2)
+
     def _node_goes_and_comes_back(self, variant, expect_without):
         """`expect_without(answer)` looks at what clients get meanwhile."""
         node = self.beside(1)
@@ -182,6 +259,8 @@ class Contract:
             expect_without(client.request("POST", "/", "alice", body=small_body))
         node.start().wait_ready()
         wait_until("denials again", denied)
+        if not self.has_timeout:
+            return
         node.pause()  # not refused but silent: the timeout decides
         self.addCleanup(node.resume)
         with self.client() as client:

@@ -6,7 +6,7 @@ master_process off;
 pid {scratch}/pid;
 error_log stderr info;
 {modules}
-events {{ worker_connections 512; }}
+events {{ worker_connections {connections}; }}
 http {{
     access_log off;
     client_body_temp_path {scratch}/body;
@@ -19,9 +19,9 @@ http {{
 """
 
 
-def nginx_conf(scratch, modules=()):
+def nginx_conf(scratch, modules=(), connections=4096):
     """Writes it; returns its path. One process and in the foreground, so that nothing outlives the test."""
     path = scratch / "nginx.conf"
     loads = "\n".join(f"load_module {module};" for module in modules)
-    path.write_text(text.format(scratch=scratch, modules=loads), encoding="utf-8")
+    path.write_text(text.format(scratch=scratch, modules=loads, connections=connections), encoding="utf-8")
     return path

@@ -1,19 +1,22 @@
 """A proxy's process: started in the foreground, its output in a log that a failed test shows, ended with the test."""
 
 import os
+import pathlib
 import shutil
 import subprocess
 
+from harness import skip
 from harness.node import die_with_parent
 from harness.waiting import patience
-from harness import skip
 
 end_deadline_s = 10.0
-more_folders = ("/usr/sbin", "/usr/local/sbin")
+tree = pathlib.Path(__file__).resolve().parents[3]
+more_folders = ("/usr/sbin", "/usr/local/sbin", *map(str, tree.glob("build*/interop/bin")))
 
 
 def program(name):
-    """Its path; None if it is not installed."""
+    """Its path; None if it is not installed. $STARLING_HAPROXY, $STARLING_TRAEFIK and so on name another one."""
+    name = os.environ.get(f"STARLING_{name.upper()}") or name
     return shutil.which(name, path=os.pathsep.join((os.environ.get("PATH", ""), *more_folders)))
 
 

@@ -1,0 +1,169 @@
+"""Adding Starling to a site changes nothing but 429s and rate limit headers.
+
+A way is how one adds it: a class with `NginxWay` or `HaProxyWay`, a GatewayCase, and a method `lines`. It gets a test for each
+site. That test starts the site once without Starling and three times with it, each beside one node of a cluster.
+"""
+
+import contextlib
+import dataclasses
+import http.client
+import json
+import re
+import socket
+
+from harness import patience, wait_until
+
+from .case import backend_host, backend_port, first_gateway_host, gateway_port
+from .nginx_conf import nginx_conf
+from .process import Process, program
+from .sites import files, sites
+
+limit, nodes_count, key = 12, 3, "alice"
+# These differ between any two requests, or two gateways.
+_volatile = re.compile("date|age|x-request-id|x-envoy-upstream-service-time")
+
+
+@dataclasses.dataclass
+class Seen:
+    status: int
+    headers: list
+    body: object    # of the service: the request as it has arrived
+    remaining: str | None = dataclasses.field(compare=False)
+
+
+class Way:
+    kind = None             # the field of a Site that this gateway reads
+    before_login = False    # failed logins count too
+    fails_closed_on = ()    # sites on which it may refuse more than the site does
+    not_for = ()            # sites that the manual excludes
+
+    def __init_subclass__(cls):
+        super().__init_subclass__()
+        for site in sites:
+            applies = cls.kind and getattr(site, cls.kind) and site.name not in cls.not_for
+            setattr(cls, f"test_only_the_limit_changes_on_{site.name}", (lambda self, site=site: self.compare(site)) if applies else None)
+
+    def start_site(self, site, node, listen, scratch):
+        """Returns the Process. `site` is the part for this gateway; `node` is None for the site without Starling."""
+        raise NotImplementedError
+
+    def start_nodes(self):
+        return self.cluster(nodes_count, config=self.one_rule(limit), max_counters="10000", **self.node_settings)
+
+    def write(self, path, text):
+        places = {"BACKEND": f"{self.subnet.host(backend_host)}:{backend_port}", "OFFICE": self.client_address(1),
+                  "SCRATCH": path.parent, "WWW": self.directory / "www"}
+        path.write_text(re.sub("|".join(places), lambda found: str(places[found[0]]), text), encoding="utf-8")
+        return path
+
+    def compare(self, site):
+        nodes = self.start_nodes()
+        plain, *limited = self._start_sites(site, [None, *nodes])
+        counted, waiting = 0, list(site.visits)
+        while counted < limit:
+            visit = waiting.pop(0) if waiting else site.visits[0]
+            expected, found = self._visit(plain, visit), self._visit(limited[counted % nodes_count], visit)
+            self.assertEqual(expected.status, visit.status, expected)
+            if site.name in self.fails_closed_on and visit is not site.visits[0]:
+                self.assertIn(found.status, (401, 403))
+                continue
+            self.assertEqual(found, expected)
+            counted += visit.logged_in or self.before_login
+            if visit.status == 200:
+                self.assertEqual(found.remaining, str(limit - counted))
+            self.wait_totals(nodes, counted, principal=key)
+        served = self.backend().requests_count()
+        for listen in limited:
+            denied = self._visit(listen, site.visits[0])
+            self.assertEqual((denied.status, denied.remaining), (429, "0"), denied)
+            self.assertNotIn("html", dict(denied.headers).get("content-type", ""))
+        self.assertEqual(self.backend().requests_count(), served)
+        self.assertLessEqual(self.backend().crashes_count(), 2, "a request has been sent to the service twice")
+
+    def _start_sites(self, site, nodes):
+        self.backend()
+        (self.directory / "www").mkdir()
+        for name, text in files.items():
+            (self.directory / "www" / name).write_text(text, encoding="utf-8")
+        started = {}
+        for number, node in enumerate(nodes):
+            scratch, listen = self.directory / f"gateway-{number}", self.subnet.host(first_gateway_host + number)
+            scratch.mkdir()
+            started[listen] = self.start_site(getattr(site, self.kind), node, listen, scratch)
+            self.addCleanup(started[listen].close)
+
+        def all_listen():
+            for listen, process in started.items():
+                process.check_running()
+                socket.create_connection((listen, gateway_port)).close()
+            return True
+
+        wait_until("the gateways to listen", all_listen)
+        return list(started)
+
+    def _visit(self, listen, visit):
+        source = (self.client_address(1 if visit.from_office else 2), 0)
+        with contextlib.closing(http.client.HTTPConnection(listen, gateway_port, 10 * patience(), source)) as client:
+            client.request("GET" if visit.body is None else "POST", visit.target, visit.body,
+                           {"Host": "shop.example", "X-Api-Key": key, **visit.headers})
+            wire, answer, body = client.sock, client.getresponse(), b""
+            if answer.status == 101:
+                wire.sendall(b"ping\n")
+                self.assertEqual(answer.fp.readline(), b"PING\n")
+            elif answer.headers["Content-Type"] == "text/event-stream":
+                body = answer.readline()  # a gateway that holds the stream back never sends this
+                self.backend().end_stream()
+            body += answer.read()
+        if body.startswith(b'{"method"'):
+            body = json.loads(body)
+            body["headers"] = _lasting(body["headers"])
+        headers = [each for each in _lasting(answer.headers) if "ratelimit" not in each[0]]
+        return Seen(answer.status, headers, body, answer.headers["X-RateLimit-Remaining"])
+
+
+def _lasting(headers):
+    return sorted((name.lower(), value) for name, value in headers.items() if not _volatile.fullmatch(name.lower()))
+
+
+class NginxWay(Way):
+    """`lines(site, node, scratch)` returns what to add to the blocks "http", "server" and "location"."""
+
+    kind = "nginx"
+    modules = ()
+
+    def start_site(self, site, node, listen, scratch):
+        ours = self.lines(site, node, scratch) if node else {}
+        http, server, location = (f"{ours.get(block, '')}\n{text}" for block, text in dataclasses.asdict(site).items())
+        self.write(scratch / "site.conf", f"{http}\nserver {{ listen {listen}:{gateway_port};\n{server}\nlocation / {{ {location} }} }}")
+        return Process([program("nginx"), "-p", scratch, "-e", "stderr", "-c", nginx_conf(scratch, self.modules if node else ())],
+                       scratch.with_suffix(".log"))
+
+
+class HaProxyWay(Way):
+    """`lines(site, node, scratch)` returns what to add to "global" and "frontend", and further "sections"."""
+
+    kind = "haproxy"
+
+    def start_site(self, site, node, listen, scratch):
+        ours = self.lines(site, node, scratch) if node else {}
+        config = self.write(scratch / "haproxy.cfg", f"""
+global
+    maxconn 100
+    {ours.get("global", "")}
+defaults
+    mode http
+    timeout connect 5s
+    timeout client 60s
+    timeout server 60s
+{site.sections}
+frontend gateway
+    bind {listen}:{gateway_port}
+    {site.frontend}
+    {ours.get("frontend", "")}
+    default_backend protected
+backend protected
+    {site.backend}
+    server one BACKEND
+{ours.get("sections", "")}
+""")
+        return Process([program("haproxy"), "-db", "-f", config], scratch.with_suffix(".log"))
