@@ -41,6 +41,7 @@ class AttributeSources {
 
   /// False if `--attributes` is `none`.
   bool any() const { return !map_.empty(); }
+  const ClientPrefixes& client_prefixes() const { return map_.client_prefixes(); }
 
   /// `given`: the entries of the query, at most `query_entries_max`. The result begins with them and is valid
   /// until the next call. Takes O(attributes x headers); no allocation once the buffers have grown. Errors

@@ -21,10 +21,17 @@ constexpr HeaderName lease_header("Starling-Lease");
 /// Maximum length of an unknown path in an error message.
 constexpr std::size_t shown_bytes_max = 64;
 
+/// The nginx module sends no header of the client, so attributes would describe nginx. Its mark is in the
+/// target, because some gateways pass on whatever header a client sends.
+bool is_from_module(const http::RequestView& request) {
+  return request.path == CheckApi::module_path;
+}
+
 }  // namespace
 
 bool CheckApi::serves(std::string_view path) {
-  return path.starts_with(check_path) && (path.size() == check_path.size() || path[check_path.size()] == '/');
+  if (!path.starts_with(check_path)) return path == module_path;
+  return path.size() == check_path.size() || path[check_path.size()] == '/';
 }
 
 void CheckApi::on_request(const http::RequestView& request, http::Response& response) {
@@ -62,7 +69,7 @@ void CheckApi::check(const http::RequestView& request, const Asker& asker, http:
                                           request.path.substr(0, shown_bytes_max), check_path));
     return;
   }
-  const std::string_view below = request.path.substr(check_path.size());
+  const std::string_view below = is_from_module(request) ? "" : request.path.substr(check_path.size());
   auto query = http::parse_check_query(below.empty() ? request.query : std::string_view(), scratch_);
   if (!query) {
     response.set_message(400, query.error());
@@ -132,6 +139,10 @@ void CheckApi::end_call(std::span<const Entry> parameters, http::Response& respo
 
 bool CheckApi::gather(const http::RequestView& request, std::string_view below, http::CheckQuery& query,
                       http::Response& response) {
+  if (is_from_module(request)) {
+    addresses_.assign_listed(request, std::span(scratch_.entries).first(query.entries.size()));
+    return true;
+  }
   if (!sources_.any()) return true;
   const auto entries = sources_.gather({.request = request, .below = below}, query.entries);
   if (!entries) {

@@ -32,6 +32,7 @@
 #include <utility>
 
 #include "check/attribute_sources.hpp"
+#include "check/given_addresses.hpp"
 #include "check/status_counts.hpp"
 #include "frontend/check_service.hpp"
 #include "frontend/header_families.hpp"
@@ -49,7 +50,9 @@ class CheckApi final : public http::Handler {
                     AttributeSources sources = {})
       : service_(service), headers_(families), sources_(std::move(sources)) {}
 
-  /// True for /v1/check and everything below it.
+  /// /v1/check for the nginx module: the query has all entries, and answers may come in any order.
+  static constexpr std::string_view module_path = "/v1/module/check";
+  /// True for /v1/check, everything below it, and `module_path`.
   static bool serves(std::string_view path);
 
   /// Responds with 404 to any path that it does not serve.
@@ -99,6 +102,7 @@ class CheckApi final : public http::Handler {
   RateLimitHeaders headers_;
   http::QueryScratch scratch_;
   AttributeSources sources_;
+  GivenAddresses addresses_{sources_.client_prefixes()};
   PolicyNames names_;
   std::uint64_t failures_ = 0;
   StatusCounts answers_;

@@ -45,13 +45,12 @@ class ClientAddress {
 
   /// Both members are empty if no address is known, as on a Unix socket.
   Client of(const http::RequestView& request);
+  Client client_of(const Address& address);
 
   /// Requests since the start that had X-Forwarded-For while no proxy is trusted.
   std::uint64_t forwarded_ignored() const { return forwarded_ignored_; }
 
  private:
-  Client client_of(const Address& address);
-
   std::uint8_t trusted_hops_;
   ClientPrefixes prefixes_;
   std::uint64_t forwarded_ignored_ = 0;
