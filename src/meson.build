@@ -30,6 +30,7 @@ if has_binary
   subdir('http')
   subdir('grpc')
   subdir('check')
+  subdir('spoe')
   subdir('admin')
   subdir('metrics')
   subdir('import')

@@ -43,6 +43,7 @@ FrontEnds::FrontEnds(Loop& loop, const LoopMeter& loop_meter, EngineDriver& node
       grpc_report_(service_, settings.headers, RlsUse::report),
       grpc_server_(loop, {.connections_max = bounds.gateways - tls_.handshakes_of("grpc", bounds.gateways),
                           .connection_age_max = settings.grpc_max_connection_age}),
+      spoe_agent_(service_, settings.headers, settings.client_prefixes),
       call_reports_(loop, node, settings_, log_) {
   for (grpc::RateLimitService* service : {&grpc_rate_limit_, &grpc_look_, &grpc_report_})
     grpc_server_.add(*service);
@@ -50,6 +51,10 @@ FrontEnds::FrontEnds(Loop& loop, const LoopMeter& loop_meter, EngineDriver& node
   grpc_server_.add(grpc_health_.watch());
   // gRPC that needs TLS on its own port must not be had without it on this one.
   if (tls_.handshakes_of("grpc", 1) <= tls_.handshakes_of("http", 1)) http_server_.hand_http2_to(*this);
+  if (has_spoe(settings_))
+    spoe_server_.emplace(loop, spoe_agent_,
+                         spoe::ServerOptions{.connections_max = bounds.gateways -
+                                                                tls_.handshakes_of("spoe", bounds.gateways)});
   if (settings_.metrics_port && settings_.metrics_port != settings_.admin_port)
     metrics_server_.emplace(
         loop, metrics_,
@@ -77,6 +82,27 @@ tl::expected<void, std::string> FrontEnds::listen(Server& server, std::uint16_t 
   return {};
 }
 
+template <class Server>
+tl::expected<void, std::string> FrontEnds::listen_unix(Server& server,
+                                                       const std::vector<UnixAddress>& addresses,
+                                                       std::string_view name) {
+  for (const UnixAddress& address : addresses) {
+    if (auto listening = server.listen_unix(address); !listening)
+      return tl::unexpected(fmt::format("--{}-listen: {}", name, listening.error()));
+    log_->info({{"unix", address.to_string()}, {"mode", fmt::format("{:04o}", address.mode)}},
+               "listening {}-listen", name);
+  }
+  return {};
+}
+
+tl::expected<void, std::string> FrontEnds::listen_spoe() {
+  if (!spoe_server_) return {};
+  if (settings_.spoe_port)
+    if (auto listening = listen(*spoe_server_, *settings_.spoe_port, "spoe", bounds_.gateways); !listening)
+      return listening;
+  return listen_unix(*spoe_server_, settings_.spoe_listen, "spoe");
+}
+
 std::function<std::function<void()>(const RuleSet&)> FrontEnds::prepare_rules() {
   return [this](const RuleSet& rules) -> std::function<void()> {
     auto text = std::make_shared<admin::ShortRules>(rules);
@@ -89,12 +115,8 @@ tl::expected<void, std::string> FrontEnds::start() {
   if (auto read = tls_.start(); !read) return read;
   if (auto listening = listen(http_server_, settings_.http_port, "http", bounds_.gateways); !listening)
     return listening;
-  for (const UnixAddress& address : settings_.http_listen) {
-    if (auto listening = http_server_.listen_unix(address); !listening)
-      return tl::unexpected(fmt::format("--http-listen: {}", listening.error()));
-    log_->info({{"unix", address.to_string()}, {"mode", fmt::format("{:04o}", address.mode)}},
-               "listening http-listen");
-  }
+  if (auto listening = listen_unix(http_server_, settings_.http_listen, "http"); !listening) return listening;
+  if (auto listening = listen_spoe(); !listening) return listening;
   if (auto listening = listen(grpc_server_, settings_.grpc_port, "grpc", bounds_.gateways); !listening)
     return listening;
   if (auto listening = call_reports_.start(); !listening) return listening;
@@ -119,6 +141,7 @@ void FrontEnds::drain(std::chrono::milliseconds silence_max) {
   http_server_.drain(silence_max);
   grpc_health_.leave();
   grpc_server_.drain(silence_max);
+  if (spoe_server_) spoe_server_->drain(silence_max);
 }
 
 std::vector<RequestCount> FrontEnds::requests() const {
@@ -129,17 +152,21 @@ std::vector<RequestCount> FrontEnds::requests() const {
   calls.add(grpc_look_.answers());
   calls.add(grpc_report_.answers());
   calls.append_to(counts);
+  if (spoe_server_) spoe_agent_.append_counts(counts);
   return counts;
 }
 
 std::vector<FrontEndStatus> FrontEnds::status() const {
   FrontEndStatus http = http_server_.status();
   http.forwarded_ignored = check_.forwarded_ignored();
-  return {std::move(http), grpc_server_.status(), admin_server_.status()};
+  std::vector<FrontEndStatus> all{std::move(http), grpc_server_.status(), admin_server_.status()};
+  if (spoe_server_) all.push_back(spoe_server_->status());
+  return all;
 }
 
 bool FrontEnds::drained() const {
-  return http_server_.drained() && grpc_server_.drained() && tls_.drained();
+  return http_server_.drained() && grpc_server_.drained() && (!spoe_server_ || spoe_server_->drained()) &&
+         tls_.drained();
 }
 
 }  // namespace starling

@@ -1,5 +1,5 @@
-/// The servers of a node process: HTTP and gRPC for gateways, and the admin API for operators. Connects them
-/// to the node.
+/// The servers of a node process: HTTP, gRPC and SPOE for gateways, and the admin API for operators. Connects
+/// them to the node.
 #pragma once
 
 #include <chrono>
@@ -28,8 +28,13 @@
 #include "io/descriptors.hpp"
 #include "log/log.hpp"
 #include "node/engine_driver.hpp"
+#include "spoe/server.hpp"
 
 namespace starling {
+
+inline bool has_spoe(const Settings& settings) {
+  return settings.spoe_port || !settings.spoe_listen.empty();
+}
 
 class FrontEnds final : private http::Http2Handover {
  public:
@@ -46,7 +51,7 @@ class FrontEnds final : private http::Http2Handover {
   /// Starts to listen. Call this after the node has started. Error: one line that names the setting.
   tl::expected<void, std::string> start();
 
-  /// Shuts the HTTP and gRPC servers down: open requests may finish, and idle clients are disconnected after
+  /// Shuts the servers for gateways down: open requests may finish, and idle clients are disconnected after
   /// `silence_max`. The admin API stays available, except for checks.
   void drain(std::chrono::milliseconds silence_max);
   bool drained() const;
@@ -58,6 +63,10 @@ class FrontEnds final : private http::Http2Handover {
   template <class Server>
   tl::expected<void, std::string> listen(Server& server, std::uint16_t port, std::string_view name,
                                          std::size_t connections);
+  template <class Server>
+  tl::expected<void, std::string> listen_unix(Server& server, const std::vector<UnixAddress>& addresses,
+                                              std::string_view name);
+  tl::expected<void, std::string> listen_spoe();
 
   Settings settings_;
   Log log_;
@@ -78,6 +87,8 @@ class FrontEnds final : private http::Http2Handover {
   grpc::RateLimitService grpc_look_;
   grpc::RateLimitService grpc_report_;
   grpc::Server grpc_server_;
+  spoe::Agent spoe_agent_;
+  std::optional<spoe::Server> spoe_server_;
   CallReports call_reports_;
 };
 

@@ -1,4 +1,4 @@
-starling_deps = [cli_dep, xds_dep, grpc_dep, http_dep, check_dep, admin_dep, metrics_dep, node_dep, sodium_dep]
+starling_deps = [cli_dep, xds_dep, grpc_dep, http_dep, check_dep, spoe_dep, admin_dep, metrics_dep, node_dep, sodium_dep]
 starling_exe = executable('starling',
   'main.cpp',
   'call_reports.cpp',

@@ -33,13 +33,13 @@ namespace starling {
 namespace {
 
 constexpr std::uint64_t drain_poll_ms = 20;
-constexpr std::size_t gateway_front_ends = 2;  // HTTP, gRPC
 constexpr std::size_t connections_plenty = 4000;
 constexpr Duration threads_patience = std::chrono::seconds(2);
 
 /// Raises the limit of open files and derives the maximum numbers of connections. Logs a warning if the limit
 /// is too low, so call this after the log is open.
-ConnectionBounds descriptors_to_connections(const Log& log) {
+ConnectionBounds descriptors_to_connections(const Settings& settings, const Log& log) {
+  const std::size_t gateway_front_ends = has_spoe(settings) ? 3 : 2;  // HTTP, gRPC, SPOE
   const std::uint64_t descriptors = raise_descriptors_limit();
   const ConnectionBounds bounds = connection_bounds(descriptors, gateway_front_ends);
   const ConnectionBounds wanted =
@@ -80,7 +80,7 @@ class NodeProcess {
                .keys = std::move(inputs.keys)},
               log),
         front_ends_(loop, loop_meter_, node_, settings_, log, admin::WriteAccess(std::move(inputs.token)),
-                    descriptors_to_connections(log)) {}
+                    descriptors_to_connections(settings_, log)) {}
 
   /// Error: one line.
   tl::expected<void, std::string> start();

@@ -92,17 +92,11 @@ Expected read_dns_servers(std::string_view text, Settings& settings) {
   return {};
 }
 
-Expected read_http_listen(std::string_view text, Settings& settings) {
+template <std::vector<UnixAddress> Settings::*field>
+Expected read_unix_addresses(std::string_view text, Settings& settings) {
   auto addresses = parse_unix_addresses(text);
   if (!addresses) return addresses.error();
-  settings.http_listen = std::move(*addresses);
-  return {};
-}
-
-Expected read_report_listen(std::string_view text, Settings& settings) {
-  auto addresses = parse_unix_addresses(text);
-  if (!addresses) return addresses.error();
-  settings.report_listen = std::move(*addresses);
+  settings.*field = std::move(*addresses);
   return {};
 }
 
@@ -144,8 +138,8 @@ Expected read_tls_ports(std::string_view text, Settings& settings) {
   for (std::size_t from = 0; from <= text.size();) {
     const std::size_t end = std::min(text.find(',', from), text.size());
     const std::string_view port = trimmed(text.substr(from, end - from));
-    if (port != "http" && port != "grpc" && port != "admin")
-      return "some of http, grpc and admin, with commas between them";
+    if (port != "http" && port != "grpc" && port != "admin" && port != "spoe")
+      return "some of http, grpc, admin and spoe, with commas between them";
     settings.tls_ports.emplace_back(port);
     from = end + 1;
   }
@@ -241,12 +235,16 @@ constexpr std::array specs{
     SettingSpec{"http-listen", "", "STARLING_HTTP_LISTEN", "unix:PATH,...", "",
                 "Unix domain sockets of the check API, in addition to the port; unix:PATH?mode=0660 keeps "
                 "other users out",
-                read_http_listen},
+                read_unix_addresses<&Settings::http_listen>},
     SettingSpec{"report-port", "", "STARLING_REPORT_PORT", "PORT|off", "off",
                 "UDP port where gateways report the ends of calls by their access logs",
                 read_optional_port<&Settings::report_port>},
     SettingSpec{"report-listen", "", "STARLING_REPORT_LISTEN", "unix:PATH,...", "",
-                "The same at Unix domain sockets (datagrams)", read_report_listen},
+                "The same at Unix domain sockets (datagrams)", read_unix_addresses<&Settings::report_listen>},
+    SettingSpec{"spoe-port", "", "STARLING_SPOE_PORT", "PORT|off", "off",
+                "TCP port where HAProxy asks by SPOE", read_optional_port<&Settings::spoe_port>},
+    SettingSpec{"spoe-listen", "", "STARLING_SPOE_LISTEN", "unix:PATH,...", "",
+                "The same at Unix domain sockets", read_unix_addresses<&Settings::spoe_listen>},
     SettingSpec{"grpc-port", "", "STARLING_GRPC_PORT", "PORT", "8081",
                 "TCP port of Envoy's Rate Limit Service, gRPC over HTTP/2", read_port<&Settings::grpc_port>},
     SettingSpec{
@@ -274,8 +272,8 @@ constexpr std::array specs{
     SettingSpec{"tls-client-name", "", "STARLING_TLS_CLIENT_NAME", "NAME", "",
                 "The certificate of a client must be for this DNS name or address",
                 read_text<&Settings::tls_client_name>},
-    SettingSpec{"tls-ports", "", "STARLING_TLS_PORTS", "PORT,...", "http,grpc,admin",
-                "Which of http, grpc and admin speak TLS if there is a certificate", read_tls_ports},
+    SettingSpec{"tls-ports", "", "STARLING_TLS_PORTS", "PORT,...", "http,grpc,admin,spoe",
+                "Which of http, grpc, admin and spoe speak TLS if there is a certificate", read_tls_ports},
     SettingSpec{"tls-min-version", "", "STARLING_TLS_MIN_VERSION", "1.2|1.3", "1.2", "Oldest version of TLS",
                 read_tls_version},
     SettingSpec{"xds-server", "", "STARLING_XDS_SERVER", "URL", "",

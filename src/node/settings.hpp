@@ -35,7 +35,9 @@ struct Settings {
   std::uint16_t heartbeat_port = 0;
   std::uint16_t sync_port = 0;
   std::uint16_t http_port = 0;
-  std::vector<UnixAddress> http_listen;  ///< Unix domain sockets of the check API, in addition to the port
+  std::vector<UnixAddress> http_listen;    ///< Unix domain sockets of the check API, in addition to the port
+  std::optional<std::uint16_t> spoe_port;  ///< empty: off
+  std::vector<UnixAddress> spoe_listen;
   std::optional<std::uint16_t> report_port;  ///< UDP; empty: off
   std::vector<UnixAddress> report_listen;    ///< the same at Unix domain sockets
   std::uint16_t grpc_port = 0;

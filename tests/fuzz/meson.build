@@ -19,6 +19,8 @@ fuzz_targets = {
   'rls_json': check_dep,
   'rls_message': grpc_dep,
   'grpc_session': grpc_dep,
+  'spoe': spoe_dep,
+  'nginx_answer': declare_dependency(sources: files('../../src/nginx/starling_answer.c')),
 }
 
 foreach target, target_dep : fuzz_targets

@@ -147,7 +147,7 @@ class Tls(ClusterCase):
                                (["--tls-cert-file", self.key], "expected certificates in PEM format"),
                                (["--tls-cert-file", self.certificate], "expected a private key"),
                                (["--tls-cert-file", self.directory / "none"], "No such file"),
-                               (["--tls-ports", "8081"], "some of http, grpc and admin")):
+                               (["--tls-ports", "8081"], "some of http, grpc, admin and spoe")):
             ended = self.starling("node", "--bind", self.address, *words)
             self.assertNotEqual(ended.returncode, 0)
             self.assertIn(message, ended.stderr)

@@ -24,6 +24,7 @@ unit_layers = {
   'node': node_dep,
   'embed': embed_dep,
   'check': check_dep,
+  'spoe': spoe_dep,
   'admin': admin_dep,
   'metrics': metrics_dep,
   'rls': [check_dep, grpc_dep],  # one protocol in two encodings, JSON and protobuf; only this test needs both

@@ -1,0 +1,25 @@
+/// The nginx module's directives, and what they say about a location. `docs/nginx.md` is the manual.
+///
+/// The module is in C, because nginx's own build compiles it, for any nginx and with nothing else installed.
+#pragma once
+
+#include "starling_client.h"
+
+enum { starling_limits_max = 8 };
+
+/// One `starling_limit`.
+typedef struct {
+  ngx_array_t parameters;
+  bool is_before_auth;
+} StarlingLimit;
+
+typedef struct {
+  ngx_array_t* limits;  ///< of StarlingLimit; null: off
+  ngx_array_t* costs;   ///< of StarlingParameter; null: off
+  ngx_array_t* nodes;   ///< of ngx_addr_t
+  ngx_msec_t timeout_ms;
+  ngx_uint_t fails_closed;
+  StarlingClient* client;  ///< shared by all locations with the same nodes and timeout
+} StarlingLocation;
+
+extern ngx_module_t ngx_http_starling_module;

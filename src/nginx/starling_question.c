@@ -1,0 +1,214 @@
+#include "starling_question.h"
+
+#define END_OF_TARGET " HTTP/1.1\r\nHost: starling"
+
+typedef struct {
+  size_t size;
+  bool is_too_long;
+  u_char bytes[starling_question_bytes_max];
+} Draft;
+
+static bool contains(ngx_str_t text, const char* lower) {
+  const size_t size = ngx_strlen(lower);
+  return text.len >= size &&
+         ngx_strlcasestrn(text.data, text.data + text.len, (u_char*)lower, size - 1) != NULL;
+}
+
+static bool names_a_credential(ngx_str_t source) {
+  static const char* const words[] = {"authorization", "cookie", "key", "token", "secret", "password"};
+  for (size_t i = 0; i < sizeof words / sizeof *words; ++i)
+    if (contains(source, words[i])) return contains(source, "$");
+  return false;
+}
+
+static bool is_key(ngx_str_t key) {
+  for (size_t i = 0; i < key.len; ++i)
+    if (!isalnum(key.data[i]) && ngx_strchr("_-.", key.data[i]) == NULL) return false;
+  return key.len > 0;
+}
+
+static bool add_source(ngx_conf_t* cf, StarlingParameter* parameter, ngx_str_t text) {
+  // The usual key of limit_req. Rules and operators need the address as text.
+  if (starling_equals(text, "$binary_remote_addr")) text = (ngx_str_t)ngx_string("$remote_addr");
+  StarlingSource* source = ngx_array_push(&parameter->sources);
+  if (source == NULL) return false;
+  source->is_secret = names_a_credential(text);
+  source->is_address = starling_equals(text, "$remote_addr") || starling_equals(text, "$proxy_protocol_addr");
+  ngx_http_compile_complex_value_t compiler = {.cf = cf, .value = &text, .complex_value = &source->value};
+  return ngx_http_compile_complex_value(&compiler) == NGX_OK;
+}
+
+StarlingParameter* starling_parameter_find(const ngx_array_t* parameters, ngx_str_t key) {
+  StarlingParameter* all = parameters->elts;
+  for (ngx_uint_t i = 0; i < parameters->nelts; ++i)
+    if (ngx_memn2cmp(all[i].key.data, key.data, all[i].key.len, key.len) == 0) return &all[i];
+  return NULL;
+}
+
+static bool refuse_parameter(ngx_conf_t* cf, const char* expected, ngx_str_t key, ngx_str_t text) {
+  ngx_conf_log_error(NGX_LOG_EMERG, cf, 0, "%V: expected %s, found \"%V=%V\"", cf->args->elts, expected, &key,
+                     &text);
+  return false;
+}
+
+bool starling_parameter_add(ngx_conf_t* cf, ngx_array_t* parameters, ngx_str_t key, ngx_str_t text) {
+  if (!is_key(key)) return refuse_parameter(cf, "a key of letters, digits, _, - and .", key, text);
+  if (starling_equals(key, "deny_status") || starling_equals(key, "explain") ||
+      starling_equals(key, "starling-lease"))
+    return refuse_parameter(cf, "a key that the node does not reserve", key, text);
+  if (starling_parameter_find(parameters, key) != NULL)
+    return refuse_parameter(cf, "each key once (KEY=$first|$second takes the first value)", key, text);
+  if (parameters->nelts == starling_parameters_max) return refuse_parameter(cf, "at most 32 keys", key, text);
+
+  StarlingParameter* parameter = ngx_array_push(parameters);
+  if (parameter == NULL || ngx_array_init(&parameter->sources, cf->pool, 2, sizeof(StarlingSource)) != NGX_OK)
+    return false;
+  parameter->key = key;
+  parameter->is_entry = !starling_equals(key, "domain") && !starling_equals(key, "hits");
+  for (size_t begin = 0, end = 0; end <= text.len; ++end) {
+    if (end < text.len && text.data[end] != '|') continue;
+    if (end == begin) return refuse_parameter(cf, "a variable or a text after = and |", key, text);
+    if (!add_source(cf, parameter, (ngx_str_t){end - begin, text.data + begin})) return false;
+    begin = end + 1;
+  }
+  return true;
+}
+
+static void append(Draft* draft, const void* bytes, size_t size) {
+  if (size > sizeof draft->bytes - draft->size) {
+    draft->is_too_long = true;
+    return;
+  }
+  ngx_memcpy(draft->bytes + draft->size, bytes, size);
+  draft->size += size;
+}
+
+static void append_text(Draft* draft, const char* text) {
+  append(draft, text, ngx_strlen(text));
+}
+
+static void begin(Draft* draft, const char* text) {
+  draft->size = 0;
+  draft->is_too_long = false;
+  append_text(draft, text);
+}
+
+/// Escapes only what has a meaning in a query, so that the longest values fit.
+static void append_escaped(Draft* draft, const u_char* bytes, size_t size) {
+  static const u_char hex[] = "0123456789ABCDEF";
+  size_t plain = 0;
+  for (size_t i = 0; i < size; ++i) {
+    const u_char byte = bytes[i];
+    if (byte > ' ' && byte < 0x7F && byte != '%' && byte != '&' && byte != '+' && byte != '#') continue;
+    append(draft, bytes + plain, i - plain);
+    append(draft, (u_char[]){'%', hex[byte >> 4], hex[byte & 15]}, 3);
+    plain = i + 1;
+  }
+  append(draft, bytes + plain, size - plain);
+}
+
+/// Bit i is for parameter i.
+typedef struct {
+  uint32_t entries;
+  uint32_t secrets;
+  uint32_t addresses;
+} Written;
+
+/// Appends `&key=value` for each parameter that has a value. False: no memory.
+static bool append_parameters(Draft* draft, ngx_http_request_t* r, const ngx_array_t* parameters,
+                              Written* written) {
+  const StarlingParameter* all = parameters->elts;
+  for (ngx_uint_t i = 0; i < parameters->nelts; ++i) {
+    StarlingSource* source = all[i].sources.elts;
+    for (ngx_uint_t left = all[i].sources.nelts; left > 0; --left, ++source) {
+      ngx_str_t value;
+      if (ngx_http_complex_value(r, &source->value, &value) != NGX_OK) return false;
+      if (value.len == 0) continue;
+      append_text(draft, "&");
+      append(draft, all[i].key.data, all[i].key.len);
+      append_text(draft, "=");
+      append_escaped(draft, value.data, value.len);
+      written->entries |= (uint32_t)all[i].is_entry << i;
+      written->secrets |= (uint32_t)source->is_secret << i;
+      written->addresses |= (uint32_t)source->is_address << i;
+      break;
+    }
+  }
+  return true;
+}
+
+static void append_keys(Draft* draft, const char* before, const ngx_array_t* parameters, uint32_t chosen) {
+  for (const StarlingParameter* each = parameters->elts; chosen != 0; chosen >>= 1, ++each) {
+    if ((chosen & 1) == 0) continue;
+    append_text(draft, before);
+    append(draft, each->key.data, each->key.len);
+    before = ",";
+  }
+}
+
+/// Only if it can change the body of a denial: the node is faster if all checks have the same headers.
+static void append_accept(Draft* draft, ngx_http_request_t* r) {
+#if (NGX_HTTP_HEADERS)
+  enum { accept_bytes_max = 256 };
+  if (r->headers_in.accept == NULL) return;
+  const ngx_str_t accept = r->headers_in.accept->value;
+  if (accept.len > accept_bytes_max || !(contains(accept, "problem+json") || contains(accept, "text/plain")))
+    return;
+  for (size_t i = 0; i < accept.len; ++i)
+    if (accept.data[i] < ' ' || accept.data[i] >= 0x7F) return;
+  append_text(draft, "\r\nAccept: ");
+  append(draft, accept.data, accept.len);
+#endif
+}
+
+static StarlingQuestion* make(StarlingQuestionKind kind, const void* bytes, size_t size, size_t spare_bytes) {
+  StarlingQuestion* question = ngx_alloc(sizeof *question + size + spare_bytes, ngx_cycle->log);
+  if (question == NULL) return NULL;
+  *question = (StarlingQuestion){.kind = kind, .size = size};
+  ngx_memcpy(question->bytes, bytes, size);
+  return question;
+}
+
+ngx_int_t starling_question_check(ngx_http_request_t* r, const ngx_array_t* parameters,
+                                  StarlingQuestion** question) {
+  Draft draft;
+  Written written = {0};
+  begin(&draft, "GET /v1/module/check?");
+  if (!append_parameters(&draft, r, parameters, &written)) return NGX_ERROR;
+  if (written.entries == 0) return NGX_DECLINED;
+  append_text(&draft, END_OF_TARGET);
+  append_keys(&draft, "\r\nStarling-Secret: ", parameters, written.secrets & written.entries);
+  append_keys(&draft, "\r\nStarling-Address: ", parameters, written.addresses);
+  append_accept(&draft, r);
+  append_text(&draft, "\r\n\r\n");
+  if (draft.is_too_long) return NGX_ABORT;
+  *question = make(starling_check, draft.bytes, draft.size, 0);
+  return *question != NULL ? NGX_OK : NGX_ERROR;
+}
+
+StarlingQuestion* starling_question_report(StarlingText lease, ngx_http_request_t* r,
+                                           const ngx_array_t* costs) {
+  Draft draft;
+  Written written = {0};
+  begin(&draft, "POST /v1/report?starling-lease=");
+  append_escaped(&draft, (const u_char*)lease.data, lease.size);
+  if (costs != NULL && !append_parameters(&draft, r, costs, &written)) return NULL;
+  append_text(&draft, END_OF_TARGET "\r\n\r\n");
+  if (draft.is_too_long) return costs != NULL ? starling_question_report(lease, NULL, NULL) : NULL;
+  StarlingQuestion* question = make(starling_report, draft.bytes, draft.size, lease.size);
+  if (question != NULL && costs != NULL)
+    question->lease =
+        (StarlingText){memcpy(question->bytes + draft.size, lease.data, lease.size), lease.size};
+  return question;
+}
+
+StarlingQuestion* starling_question_probe(void) {
+  static const char probe[] = "GET /healthcheck" END_OF_TARGET "\r\n\r\n";
+  return make(starling_probe, probe, sizeof probe - 1, 0);
+}
+
+StarlingQuestion* starling_question_copy(const StarlingQuestion* check) {
+  StarlingQuestion* copy = make(check->kind, check->bytes, check->size, 0);
+  if (copy != NULL) copy->failed_nodes = check->failed_nodes;
+  return copy;
+}

@@ -1,0 +1,70 @@
+/// What the module sends to a node: the `KEY=VALUE` words of a directive, and the HTTP request that they
+/// make.
+///
+/// A question has memory of its own, because it outlives a client that leaves. `protocol/README.md` describes
+/// the headers.
+#pragma once
+
+#include <ngx_config.h>
+#include <ngx_core.h>
+#include <ngx_http.h>
+#include <stdbool.h>
+
+#include "starling_answer.h"
+
+/// A node's maximum for a request. It closes the connection after a longer one, which delays other clients.
+enum { starling_question_bytes_max = 16 * 1024, starling_parameters_max = 32 };
+
+typedef struct {
+  ngx_http_complex_value_t value;
+  bool is_secret;
+  bool is_address;  ///< of the client: the node counts an IPv6 network as one caller
+} StarlingSource;
+
+/// `KEY=SOURCE|SOURCE`. The first source that is not empty gives the value.
+typedef struct {
+  ngx_str_t key;
+  ngx_array_t sources;
+  bool is_entry;  ///< rules match it; false for `domain` and `hits`
+} StarlingParameter;
+
+typedef enum { starling_check, starling_report, starling_probe } StarlingQuestionKind;
+
+typedef struct StarlingWaiter StarlingWaiter;
+
+typedef struct {
+  ngx_queue_t queue;
+  StarlingQuestionKind kind;
+  StarlingWaiter* waiter;  ///< null: no request waits for the answer
+  uint32_t failed_nodes;   ///< bit i: node i has not answered it
+  bool was_repeated;
+  uint64_t number;     ///< on its link, from 1
+  ngx_uint_t tick;     ///< of its link, when it was queued
+  StarlingText lease;  ///< of a report with costs
+  size_t size;
+  u_char bytes[];
+} StarlingQuestion;
+
+/// Adds `key` with the sources in `text` to an array of StarlingParameter. False: the error is logged.
+bool starling_parameter_add(ngx_conf_t* cf, ngx_array_t* parameters, ngx_str_t key, ngx_str_t text);
+StarlingParameter* starling_parameter_find(const ngx_array_t* parameters, ngx_str_t key);
+
+/// NGX_OK; NGX_DECLINED: no entry has a value; NGX_ABORT: the values are too long; NGX_ERROR: no memory.
+ngx_int_t starling_question_check(ngx_http_request_t* r, const ngx_array_t* parameters,
+                                  StarlingQuestion** question);
+
+// These return null without memory. `ngx_free` frees a question.
+
+/// Ends a call. `costs` and `r` may be null.
+StarlingQuestion* starling_question_report(StarlingText lease, ngx_http_request_t* r,
+                                           const ngx_array_t* costs);
+StarlingQuestion* starling_question_probe(void);
+StarlingQuestion* starling_question_copy(const StarlingQuestion* check);
+
+static inline StarlingQuestion* starling_question_at(ngx_queue_t* place) {
+  return ngx_queue_data(place, StarlingQuestion, queue);
+}
+
+static inline bool starling_equals(ngx_str_t text, const char* word) {
+  return text.len == ngx_strlen(word) && ngx_strncmp(text.data, word, text.len) == 0;
+}

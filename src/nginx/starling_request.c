@@ -1,0 +1,310 @@
+#include "starling_request.h"
+
+#include "starling_module.h"
+
+/// Of several checks the highest counts. From `rejected` on, the request is refused.
+typedef enum { undecided, passed, learned, unchecked, rejected, invalid, unavailable } Outcome;
+
+static const ngx_str_t outcome_names[] = {
+    [passed] = ngx_string("PASSED"),       [learned] = ngx_string("REJECTED_DRY_RUN"),
+    [unchecked] = ngx_string("UNCHECKED"), [rejected] = ngx_string("REJECTED"),
+    [invalid] = ngx_string("INVALID"),     [unavailable] = ngx_string("UNAVAILABLE"),
+};
+
+typedef struct {
+  StarlingWaiter waiter;  // first, so that a waiter is its state
+  ngx_http_request_t* request;
+  const StarlingLocation* location;
+  unsigned asked_limits;  ///< bit i: limit i of the location
+  bool is_suspended;
+  bool is_refusal_sent;
+  Outcome outcome;
+  ngx_msec_t asked_at_ms;
+  ngx_msec_t waited_ms;
+  const StarlingHeader* headers;
+  size_t headers_count;
+  StarlingText content_type;  ///< of a refusal
+  StarlingText body;
+  size_t leases_count;
+  StarlingText leases[starling_limits_max];
+} State;
+
+static ngx_http_output_header_filter_pt next_header_filter;
+
+static ngx_str_t string_of(StarlingText text) {
+  return (ngx_str_t){text.size, (u_char*)text.data};
+}
+
+static StarlingText text_of(const char* literal) {
+  return (StarlingText){literal, ngx_strlen(literal)};
+}
+
+static void end_calls(State* state, ngx_http_request_t* r, const ngx_array_t* costs) {
+  while (state->leases_count > 0)
+    starling_client_end_call(state->location->client, state->leases[--state->leases_count], r, costs);
+}
+
+static void on_pool_cleanup(void* data) {
+  State* state = data;
+  starling_client_abandon(&state->waiter);
+  end_calls(state, NULL, NULL);  // if another module has skipped the log phase
+}
+
+static State* find_state(ngx_http_request_t* r) {
+  State* state = ngx_http_get_module_ctx(r, ngx_http_starling_module);
+  if (state != NULL || !(r->internal || r->filter_finalize)) return state;
+  for (const ngx_pool_cleanup_t* cleanup = r->pool->cleanup; cleanup != NULL; cleanup = cleanup->next)
+    if (cleanup->handler == on_pool_cleanup) return cleanup->data;
+  return NULL;
+}
+
+static void decide(State* state, Outcome outcome) {
+  state->outcome = ngx_max(state->outcome, outcome);
+  state->waited_ms += ngx_current_msec - state->asked_at_ms;
+  if (!state->is_suspended) return;
+  state->is_suspended = false;
+  ngx_post_event(state->request->connection->write, &ngx_posted_events);
+}
+
+static void decide_invalid(State* state, StarlingText reason) {
+  ngx_log_error(NGX_LOG_WARN, state->request->connection->log, 0,
+                "starling: the request is refused: its values for starling_limit are invalid: %*s",
+                reason.size, reason.data);
+  state->content_type = text_of("application/json");
+  state->body = text_of("{\"message\":\"a value for the rate limit is too long or invalid\"}");
+  decide(state, invalid);
+}
+
+static void decide_unavailable(State* state) {
+  static const StarlingHeader retry = {{"Retry-After", sizeof("Retry-After") - 1}, {"1", 1}};
+  state->headers = &retry;
+  state->headers_count = 1;
+  state->content_type = text_of("application/json");
+  state->body = text_of("{\"message\":\"the rate limit cannot be checked now\"}");
+  decide(state, unavailable);
+}
+
+static void on_failure(StarlingWaiter* waiter, const StarlingFailure* failure) {
+  State* state = (State*)waiter;
+  const bool refuses = state->location->fails_closed || failure->is_overload;
+  ngx_log_error(NGX_LOG_ERR, state->request->connection->log, failure->error,
+                "starling: the request %s: the node at %V %s", refuses ? "is refused" : "passes unchecked",
+                failure->node, failure->reason);
+  if (refuses)
+    decide_unavailable(state);
+  else
+    decide(state, unchecked);
+}
+
+/// With a final zero, which other modules expect after a header.
+static StarlingText keep(char** room, StarlingText text) {
+  const StarlingText kept = {*room, text.size};
+  if (text.size == 0) return text_of("");
+  *room = (char*)ngx_cpymem(*room, text.data, text.size);
+  *(*room)++ = '\0';
+  return kept;
+}
+
+static void on_answer(StarlingWaiter* waiter, const StarlingAnswer* answer) {
+  State* state = (State*)waiter;
+  if (answer->status == NGX_HTTP_BAD_REQUEST) {
+    decide_invalid(state, answer->body);
+    return;
+  }
+  StarlingHeader* headers =
+      ngx_palloc(state->request->pool, answer->headers_count * sizeof *headers + answer->bytes);
+  if (headers == NULL) {
+    decide_unavailable(state);
+    return;
+  }
+  char* room = (char*)(headers + answer->headers_count);
+  for (size_t i = 0; i < answer->headers_count; ++i) {
+    headers[i].name = keep(&room, answer->headers[i].name);
+    headers[i].value = keep(&room, answer->headers[i].value);
+  }
+  if (answer->headers_count > 0) {
+    state->headers = headers;
+    state->headers_count = answer->headers_count;
+  }
+  if (answer->lease.size > 0) state->leases[state->leases_count++] = keep(&room, answer->lease);
+  state->content_type = keep(&room, answer->content_type);
+  state->body = keep(&room, answer->body);
+  decide(state, answer->status != NGX_HTTP_OK ? rejected : answer->learned ? learned : passed);
+}
+
+static State* create_state(ngx_http_request_t* r, const StarlingLocation* location) {
+  ngx_pool_cleanup_t* cleanup = ngx_pool_cleanup_add(r->pool, sizeof(State));
+  if (cleanup == NULL) return NULL;
+  cleanup->handler = on_pool_cleanup;
+  State* state = cleanup->data;
+  *state = (State){
+      .waiter = {.on_answer = on_answer, .on_failure = on_failure}, .request = r, .location = location};
+  ngx_http_set_ctx(r, state, ngx_http_starling_module);
+  return state;
+}
+
+static bool has_error_page(ngx_http_request_t* r, ngx_int_t status) {
+  const ngx_http_core_loc_conf_t* core = ngx_http_get_module_loc_conf(r, ngx_http_core_module);
+  if (r->error_page || core->error_pages == NULL) return false;
+  const ngx_http_err_page_t* pages = core->error_pages->elts;
+  for (ngx_uint_t i = 0; i < core->error_pages->nelts; ++i)
+    if (pages[i].status == status) return true;
+  return false;
+}
+
+static ngx_int_t send_refusal(ngx_http_request_t* r, State* state) {
+  const ngx_int_t status = state->outcome == rejected  ? NGX_HTTP_TOO_MANY_REQUESTS
+                           : state->outcome == invalid ? NGX_HTTP_BAD_REQUEST
+                                                       : NGX_HTTP_SERVICE_UNAVAILABLE;
+  state->is_refusal_sent = true;
+  if (has_error_page(r, status)) return status;
+  r->err_status = 0;     // that of an error page would replace the status
+  r->expect_tested = 1;  // no "100 Continue" for a body that is not wanted
+  ngx_str_t content_type = string_of(state->content_type);
+  ngx_http_complex_value_t body = {.value = string_of(state->body)};
+  ngx_http_finalize_request(r, ngx_http_send_response(r, (ngx_uint_t)status, &content_type, &body));
+  return NGX_DONE;
+}
+
+/// What the checks so far mean for a phase. NGX_DECLINED: the request goes on.
+static ngx_int_t follow(ngx_http_request_t* r, State* state) {
+  if (state->waiter.question != NULL) {
+    // The client is not watched meanwhile: one that has only closed its sending side still gets its answer.
+    state->is_suspended = true;
+    r->write_event_handler = ngx_http_core_run_phases;
+    return NGX_AGAIN;
+  }
+  return state->outcome >= rejected ? send_refusal(r, state) : NGX_DECLINED;
+}
+
+/// nginx calls it again when an answer has arrived, and after each internal redirect.
+static ngx_int_t run_checks(ngx_http_request_t* r, bool is_before_auth) {
+  const StarlingLocation* location = ngx_http_get_module_loc_conf(r, ngx_http_starling_module);
+  if (location->limits == NULL || r != r->main) return NGX_DECLINED;
+  State* state = find_state(r);
+  if (state != NULL && (state->is_refusal_sent || state->location->limits != location->limits))
+    return NGX_DECLINED;
+
+  ngx_int_t result = state != NULL ? follow(r, state) : NGX_DECLINED;
+  const StarlingLimit* limits = location->limits->elts;
+  for (ngx_uint_t i = 0; result == NGX_DECLINED && i < location->limits->nelts; ++i) {
+    if (limits[i].is_before_auth != is_before_auth || (state != NULL && (state->asked_limits >> i & 1) != 0))
+      continue;
+    StarlingQuestion* question = NULL;
+    const ngx_int_t made = starling_question_check(r, &limits[i].parameters, &question);
+    if (made == NGX_DECLINED) continue;
+    if (state == NULL) state = create_state(r, location);
+    if (made == NGX_ERROR || state == NULL) {
+      ngx_free(question);
+      return NGX_HTTP_INTERNAL_SERVER_ERROR;
+    }
+    state->asked_limits |= 1U << i;
+    state->asked_at_ms = ngx_current_msec;
+    if (made == NGX_ABORT)
+      decide_invalid(state, text_of("together they are longer than 16 KiB"));
+    else
+      starling_client_ask(state->location->client, question, &state->waiter);
+    result = follow(r, state);
+  }
+  return result;
+}
+
+static ngx_int_t check_before_auth(ngx_http_request_t* r) {
+  return run_checks(r, true);
+}
+
+static ngx_int_t check_after_auth(ngx_http_request_t* r) {
+  // The error page of a failed login must not use up the limit of the user that the client has claimed to be.
+  if (r->err_status == NGX_HTTP_UNAUTHORIZED || r->err_status == NGX_HTTP_FORBIDDEN) return NGX_DECLINED;
+  return run_checks(r, false);
+}
+
+static ngx_int_t report_costs(ngx_http_request_t* r) {
+  State* state = r == r->main ? find_state(r) : NULL;
+  if (state == NULL) return NGX_OK;
+  const StarlingLocation* last = ngx_http_get_module_loc_conf(r, ngx_http_starling_module);
+  const ngx_array_t* costs = last->costs != NULL ? last->costs : state->location->costs;
+  end_calls(state, r, state->outcome < rejected ? costs : NULL);
+  return NGX_OK;
+}
+
+/// Clients cannot read two values of one header, so the node's replaces that of a service with its own
+/// limits.
+static void remove_namesakes(ngx_http_request_t* r, const State* state) {
+  for (const ngx_list_part_t* part = &r->headers_out.headers.part; part != NULL; part = part->next) {
+    ngx_table_elt_t* header = part->elts;
+    for (ngx_uint_t left = part->nelts; left > 0; --left, ++header)
+      for (size_t i = 0; header->hash != 0 && i < state->headers_count; ++i) {
+        const ngx_str_t name = string_of(state->headers[i].name);
+        if (name.len == header->key.len && ngx_strncasecmp(name.data, header->key.data, name.len) == 0)
+          header->hash = 0;
+      }
+  }
+}
+
+static ngx_int_t add_headers(ngx_http_request_t* r) {
+  const State* state = r == r->main ? find_state(r) : NULL;
+  if (state == NULL) return next_header_filter(r);
+  remove_namesakes(r, state);
+  for (size_t i = 0; i < state->headers_count; ++i) {
+    ngx_table_elt_t* header = ngx_list_push(&r->headers_out.headers);
+    if (header == NULL) return NGX_ERROR;
+    *header = (ngx_table_elt_t){
+        .hash = 1, .key = string_of(state->headers[i].name), .value = string_of(state->headers[i].value)};
+  }
+  return next_header_filter(r);
+}
+
+enum { status_variable, time_variable };
+
+static ngx_int_t get_variable(ngx_http_request_t* r, ngx_http_variable_value_t* value, uintptr_t which) {
+  const State* state = find_state(r->main);
+  if (state == NULL || state->outcome == undecided) {
+    value->not_found = 1;
+    return NGX_OK;
+  }
+  ngx_str_t text = outcome_names[state->outcome];
+  if (which == time_variable) {
+    text.data = ngx_pnalloc(r->pool, NGX_INT_T_LEN + sizeof ".000");
+    if (text.data == NULL) return NGX_ERROR;
+    text.len =
+        ngx_sprintf(text.data, "%M.%03M", state->waited_ms / 1000, state->waited_ms % 1000) - text.data;
+  }
+  *value = (ngx_http_variable_value_t){.len = text.len, .valid = 1, .data = text.data};
+  return NGX_OK;
+}
+
+ngx_int_t starling_request_add_variables(ngx_conf_t* cf) {
+  // Not $starling_status: the files for auth_request set that one, also while the module is loaded.
+  static ngx_str_t names[] = {[status_variable] = ngx_string("starling_limit_status"),
+                              [time_variable] = ngx_string("starling_limit_time")};
+  for (size_t i = 0; i < sizeof names / sizeof *names; ++i) {
+    ngx_http_variable_t* variable = ngx_http_add_variable(cf, &names[i], NGX_HTTP_VAR_NOCACHEABLE);
+    if (variable == NULL) return NGX_ERROR;
+    variable->get_handler = get_variable;
+    variable->data = i;
+  }
+  return NGX_OK;
+}
+
+/// nginx runs the handlers of a phase from the last one to the first.
+static bool add_handler(ngx_conf_t* cf, ngx_http_phases phase, ngx_http_handler_pt handler, bool runs_last) {
+  ngx_http_core_main_conf_t* core = ngx_http_conf_get_module_main_conf(cf, ngx_http_core_module);
+  ngx_array_t* handlers = &core->phases[phase].handlers;
+  ngx_http_handler_pt* place = ngx_array_push(handlers);
+  if (place == NULL) return false;
+  for (; runs_last && place != handlers->elts; --place) place[0] = place[-1];
+  *place = handler;
+  return true;
+}
+
+ngx_int_t starling_request_add_handlers(ngx_conf_t* cf) {
+  next_header_filter = ngx_http_top_header_filter;
+  ngx_http_top_header_filter = add_headers;
+  // After real_ip_header of a location has set the address. Before try_files leaves the location, and before
+  // mirror reads the body.
+  const bool added = add_handler(cf, NGX_HTTP_PREACCESS_PHASE, check_before_auth, true) &&
+                     add_handler(cf, NGX_HTTP_PRECONTENT_PHASE, check_after_auth, false) &&
+                     add_handler(cf, NGX_HTTP_LOG_PHASE, report_costs, false);
+  return added ? NGX_OK : NGX_ERROR;
+}

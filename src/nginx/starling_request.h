@@ -1,0 +1,12 @@
+/// The way of one request through nginx: its checks, its refusal or its headers, and the end of its call.
+///
+/// Checks run before and after the access phase, never in it: there they would count as a permission under
+/// `satisfy any`. As with limit_req, the first location that checks a request is the only one. Internal
+/// redirects clear the contexts of modules, so the state is also found through its cleanup in the pool.
+#pragma once
+
+#include <ngx_config.h>
+#include <ngx_core.h>
+
+ngx_int_t starling_request_add_variables(ngx_conf_t* cf);
+ngx_int_t starling_request_add_handlers(ngx_conf_t* cf);

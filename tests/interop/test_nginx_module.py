@@ -1,0 +1,320 @@
+#!/usr/bin/env python3
+"""The nginx module in a real nginx, under AddressSanitizer. test_sites.py and test_calls.py use the plain build."""
+
+import re
+import select
+import signal
+import socket
+import subprocess
+import types
+
+from gateways import (
+    NODE,
+    Contract,
+    GatewayCase,
+    Process,
+    copied,
+    main,
+    nginx_conf,
+    nginx_module,
+    skip,
+    wait_equal,
+    wait_until,
+)
+from gateways.case import first_gateway_host, gateway_port
+from gateways.process import program
+from gateways.sites import files, password
+from gateways.steady import SteadyClients
+from harness import HTTP_PORT, patience
+
+by_key = "starling_limit principal=$http_x_api_key|$remote_addr;"
+one_call = ('rules: [{name: calls, match: {principal: "*"}, at_once: 1, expected_cost: 1, lease: 10m,'
+            " limits: [{tokens: 1000, per: 366d}]}]")
+
+
+class ModuleCase(GatewayCase):
+    lines = by_key  # in the server
+    timeout = "1s"
+    workers = ""    # lines at the top of nginx.conf, for an nginx with a master
+
+    def command(self, node_address, listen, scratch, variant):
+        substitutes = {**self.substitutes(node_address, listen), "starling_timeout 1s": f"starling_timeout {self.timeout}",
+                       "starling_limit principal=$remote_addr;": self.lines,
+                       "server {": "log_format told '$status $starling_limit_status $starling_limit_time';\n"
+                                   f"server {{ listen {listen}:8001 http2; access_log {self.directory}/access told;"}
+        if variant == "unix":
+            substitutes[NODE] = f"unix:{self.socket_path()}"
+        if variant in ("closed", "two"):
+            substitutes["starling_fail open"] = "starling_fail closed"
+        if variant == "two":
+            substitutes[NODE] += f" {self.subnet.host(2)}"
+        copied("nginx-module/site.conf", scratch / "site.conf", substitutes)
+        config = nginx_conf(scratch, [nginx_module.built(sanitized=True)], 64 if variant == "cramped" else 4096)
+        if self.workers:
+            config.write_text(config.read_text(encoding="utf-8").replace("master_process off;", self.workers), encoding="utf-8")
+        return [program("nginx"), "-p", scratch, "-e", "stderr", "-c", config]
+
+    def start_proxy(self, node_address, listen, scratch, variant):
+        process = Process(self.command(node_address, listen, scratch, variant), scratch.with_suffix(".log"),
+                          nginx_module.sanitizer_environment())
+        self.addCleanup(lambda: self.assertNotRegex(process.log(), "Sanitizer|runtime error|exited on signal|open socket"))
+        return process
+
+    def with_rules(self, text, **settings):
+        return self.node(1, config=self.rules(text), **self.settings_beside(), **settings).wait_ready()
+
+    def get(self, target="/", key="alice", **headers):
+        with self.client() as client:
+            return client.get(target, key, **headers)
+
+    def statuses(self, count, *arguments, **headers):
+        return [self.get(*arguments, **headers).status for _ in range(count)]
+
+    def begin(self, key="alice", target="/"):
+        """A socket whose request is sent."""
+        client = self.enterContext(socket.create_connection((self.subnet.host(first_gateway_host + 1), gateway_port), 20 * patience()))
+        client.sendall(f"GET {target} HTTP/1.1\r\nHost: a\r\nX-Api-Key: {key}\r\n\r\n".encode())
+        return client
+
+    def wait_logged(self, *lines):
+        wait_equal("the access log", lambda: re.sub(r" (\d+\.\d{3}|-)$", "", (self.directory / "access").read_text(encoding="ascii"),
+                                                    flags=re.MULTILINE).splitlines(), list(lines))
+
+
+class Promises(Contract, ModuleCase):
+    lines = by_key.replace(";", " method=$request_method host=$host path=$uri;")
+    node_settings = types.MappingProxyType({"attributes": "principal=@client_ip"})
+    tells_original = True
+    variants_limited = ("open", "closed", "unix")
+    unchecked_mark = "starling: the request passes unchecked"
+    avoids_hung_node = True
+    has_cramped_variant = True
+
+
+class Directives(ModuleCase):
+    def test_a_mistake_is_one_error_with_its_line(self):
+        for self.lines, expected in {
+            "starling_limit $remote_addr;": "KEY=VALUE", "starling_limit a=;": "a variable or a text",
+            "starling_limit a=$uri|;": "a variable or a text", "starling_limit a&b=1;": "a key of letters",
+            "starling_limit a=1 a=2;": "each key once", "starling_limit hits=2;": "a key for the rules",
+            "starling_limit a=1 hits=x;": "a number", "starling_limit a=1 secret=b;": "one key of this line",
+            "starling_limit explain=1;": "a key that the node", "starling_limit off; starling_limit a=1;": "either off",
+            "starling_limit a=1;" * 9: "at most 8", f"starling_limit {' '.join(f'k{n}=1' for n in range(33))};": "at most 32",
+            "starling_cost 5;": "UNIT=VALUE", "starling_node http://127.0.0.1:8080;": "HOST:PORT",
+            "starling_timeout 5ms;": "a time", "starling_fail never;": "open or closed",
+        }.items():
+            said = subprocess.run([*self.command(self.subnet.host(1), self.subnet.host(2), self.directory, "open"), "-t"],
+                                  env=nginx_module.sanitizer_environment(), capture_output=True, text=True, check=False).stderr
+            self.assertRegex(said, rf"starling_\w+: expected {expected}.*, found .*site.conf:\d+")
+
+    def test_a_location_inherits_replaces_or_turns_off_the_limit(self):
+        self.lines += """location /free { starling_limit off; proxy_pass http://backend; }
+                         location /dear { starling_limit principal=dear hits=$arg_n; proxy_pass http://backend; }
+                         location /named { starling_limit principal=$arg_name; proxy_pass http://backend; }"""
+        self.gateway(self.beside(2))
+        for target in ("/", "/", "/", "/free", "/named", "/dear?n=x", "/dear?n=2", "/dear"):
+            self.get(target)
+        self.wait_logged("200 PASSED", "200 PASSED", "429 REJECTED", "200 -", "200 -", "400 INVALID", "200 PASSED", "429 REJECTED")
+
+    def test_failed_logins_count_for_the_address_and_not_for_the_user_that_they_claim(self):
+        (self.directory / "users").write_text(files["users"], encoding="ascii")
+        self.lines = f"""auth_basic staff; auth_basic_user_file {self.directory}/users;
+                         error_page 401 /sorry; location /sorry {{ auth_basic off; proxy_pass http://backend; }}
+                         starling_limit principal=$binary_remote_addr before_auth; starling_limit principal=$remote_user;"""
+        node = self.beside(3)
+        self.gateway(node)
+        self.assertEqual(self.statuses(1, **password) + self.statuses(3, Authorization="Basic YW5uOng="), [200, 401, 401, 429])  # ann:x
+        self.assertEqual((node.total(principal="ann"), node.total(principal="127.0.0.1")), (1, 3))
+
+    def test_the_real_address_of_a_location_counts_and_an_ipv6_network_is_one_caller(self):
+        self.lines = """location /in { set_real_ip_from 127.0.0.0/8; proxy_pass http://backend;
+                                       starling_limit principal=$remote_addr before_auth; }"""
+        self.gateway(self.beside(1))
+        self.assertEqual([self.get("/in", X_Real_IP=each).status for each in ("2001:db8::1", "2001:db8::2", "2001:db8:1::1")], [200, 429, 200])
+
+    def test_the_attributes_of_the_node_do_not_make_all_clients_one(self):
+        self.lines = "starling_limit user=$http_x_api_key;"
+        self.gateway(self.beside(1, attributes="principal=@client_ip"))
+        self.assertEqual(self.statuses(2), [200, 200])
+
+    def test_keys_are_secrets_and_addresses_are_not(self):
+        self.lines += "location /own { starling_limit secret=principal principal=$arg_pin; proxy_pass http://backend; }"
+        node = self.beside(5)
+        self.gateway(node)
+        for target, key in (("/", "made-up-key"), ("/own?pin=made-up-pin", None), ("/", None)):
+            self.get(target, key)
+        top = node.get("/v1/top?by=usage").body.decode()
+        self.assertEqual(len(set(re.findall('principal=[^"]+', top))), 3, top)
+        self.assertIn("principal=127.0.0.1", top)
+        self.assertNotIn("made-up", top)
+
+    def test_a_denial_is_that_of_the_node_unless_the_site_has_a_page_for_it(self):
+        self.lines += "location /own { error_page 429 /page; proxy_pass http://backend; }"
+        self.gateway(self.beside(1, headers="openai"))
+        self.assertEqual(self.get().headers["X-RateLimit-Remaining-Requests"], "0")
+        self.assertEqual(self.get().json()["error"]["code"], "rate_limit_exceeded")
+        self.assertEqual(self.get(Accept="application/problem+json").json()["violated-policies"], ["each"])
+        own = self.get("/own")
+        self.assertEqual((own.status, own.json()["target"], "Retry-After" in own.headers), (429, "/page", True))
+
+    def test_the_log_tells_learning_mode_and_a_missing_node(self):
+        self.lines += "location /safe { starling_fail closed; proxy_pass http://backend; }"
+        node = self.with_rules("learning: true\nrules: [{name: none, match: {principal: '*'}, limits: [{requests: 0, per: 1m}]}]")
+        self.gateway(node)
+        self.assertEqual(self.get().headers["Starling-Learning"], "true")
+        node.kill()
+        self.get()
+        self.get("/safe")
+        self.wait_logged("200 REJECTED_DRY_RUN", "200 UNCHECKED", "503 UNAVAILABLE")
+
+    def test_a_client_that_closes_its_sending_side_gets_its_file(self):
+        self.lines += "location /pixel { empty_gif; }"
+        self.gateway(self.beside(1))
+        client = self.begin(target="/pixel")
+        client.shutdown(socket.SHUT_WR)
+        self.assertEqual(client.recv(12), b"HTTP/1.1 200")
+
+
+class Faults(ModuleCase):
+    lines = by_key + "starling_cost tokens=$arg_cost;"
+
+    def reload(self, process):
+        ended = process.log().count("exited with code 0")
+        process.signal(signal.SIGHUP)
+        wait_equal("the workers that have ended", lambda: process.log().count("exited with code 0"), ended + 2)
+
+    def relayed(self, node):
+        """Starts nginx with a relay in place of the node. Returns the process, and functions that take a check and give an answer."""
+        listener = self.enterContext(socket.create_server((self.subnet.host(9), HTTP_PORT)))
+        listener.settimeout(20 * patience())
+        onward = self.enterContext(socket.create_connection((node.address, HTTP_PORT)))
+        accepted = []
+
+        def answer_to_next():
+            if not accepted:
+                accepted.append(self.enterContext(listener.accept()[0]))
+                accepted[0].settimeout(20 * patience())
+            onward.sendall(accepted[0].recv(4096))
+            return onward.recv(4096)
+
+        return self.gateway(types.SimpleNamespace(address=self.subnet.host(9))), answer_to_next, lambda text: accepted[0].sendall(text)
+
+    def test_each_request_counts_once_over_reloads_and_the_stop_of_a_node(self):
+        self.workers = "worker_processes 2;"
+        first, second = self.cluster(2, config=self.one_rule(1_000_000), max_counters="10000")
+        process = self.gateway(first, variant="two")
+        with SteadyClients(self.client, "alice") as clients:
+            for step in (lambda: self.reload(process), first.terminate, lambda: self.reload(process), lambda: first.start().wait_ready()):
+                clients.wait_more()
+                step()
+            wait_until("checks at the first node again", lambda: first.origin() in first.components(principal="alice"))
+        self.assertEqual(set(clients.results()) - {"no answer"}, {200})  # a worker that exits closes connections without a request
+        self.wait_totals([first, second], clients.results()[200], principal="alice")
+
+    def test_the_second_node_answers_for_one_that_hangs_and_old_workers_still_exit(self):
+        self.workers = "worker_processes 2;"
+        first, _ = self.cluster(2, config=self.one_rule(2), max_counters="10000")
+        process = self.gateway(first, variant="two")
+        first.pause()
+        self.assertEqual(self.statuses(3), [200, 200, 429])
+        self.reload(process)
+
+    def test_the_first_request_after_a_restart_is_checked(self):
+        node = self.beside(0)
+        self.gateway(node)
+        node.kill()
+        self.assertEqual(self.get().status, 200)
+        node.start().wait_ready()
+        self.assertEqual(self.get().status, 429)
+
+    def test_a_late_answer_goes_to_no_other_request_and_its_call_is_ended(self):
+        node = self.with_rules(one_call)
+        self.gateway(node)
+        node.pause()
+        self.assertIsNone(self.get().headers["RateLimit"])
+        node.resume()
+        wait_until("checks again", lambda: self.get(key="bob").headers["RateLimit"])
+        wait_until("the place of the call", lambda: node.check(principal="alice").status == 200)
+
+    def test_a_wrong_cost_is_logged_and_the_call_ends(self):
+        node = self.with_rules(one_call)
+        process = self.gateway(node)
+        self.assertEqual(self.statuses(20, "/?cost=3") + self.statuses(1, "/?cost=much"), [200] * 21)
+        wait_until("the place of the call", lambda: node.check(principal="alice").status == 200)
+        self.assertEqual(node.total(principal="alice"), 60)
+        self.assertRegex(process.log(), "the cost of a call is lost.*tokens: expected a whole number.*much")
+
+    def test_the_cost_of_a_call_that_ends_without_a_node_is_counted_later(self):
+        self.lines += "location /stream { proxy_buffering off; proxy_pass http://backend$uri; }"
+        node = self.with_rules(one_call)
+        self.gateway(node)
+        client = self.begin(target="/stream?cost=7")
+        self.assertEqual(client.recv(12), b"HTTP/1.1 200")
+        node.kill()
+        client.close()
+        self.wait_logged("200 PASSED")
+        self.wait_totals([node.start().wait_ready()], 7, principal="alice")
+
+    def test_a_request_that_is_cut_off_while_it_waits_ends_its_call(self):
+        self.workers, self.timeout = "worker_processes 2; worker_shutdown_timeout 10ms;", "30s"
+        node = self.with_rules(one_call)
+        process, answer_to_next, give = self.relayed(node)
+        client = self.begin()
+        answer = answer_to_next()
+        self.assertEqual(node.check(principal="alice").status, 429)
+        process.signal(signal.SIGHUP)
+        self.assertEqual(client.recv(12), b"")
+        give(answer)
+        give(answer_to_next())
+        self.assertEqual(node.check(principal="alice").status, 200)
+
+    def test_an_answer_that_names_its_check_overtakes_one_that_waits(self):
+        self.timeout = "30s"
+        node = self.beside(1)
+        node.hit(1, principal="bob")
+        _, answer_to_next, give = self.relayed(node)
+        alice, held = self.begin("alice"), answer_to_next()
+        bob = self.begin("bob")
+        give(answer_to_next().replace(b"\r\n", b"\r\nStarling-Answer-To: 2\r\n", 1))
+        self.assertEqual(bob.recv(12), b"HTTP/1.1 429")
+        give(held)
+        self.assertEqual(alice.recv(12), b"HTTP/1.1 200")
+
+    def test_a_node_that_goes_on_answering_is_waited_for_beyond_the_timeout(self):
+        _, answer_to_next, give = self.relayed(self.beside(0))
+        waiting = [(self.begin(), answer_to_next()) for _ in range(10)]
+        for client, answer in waiting:
+            self.assertEqual(select.select([client], [], [], 0.2)[0], [])
+            give(answer)
+            self.assertEqual(client.recv(12), b"HTTP/1.1 429")
+
+    def test_another_program_on_the_port_is_named(self):
+        process, answer_to_next, give = self.relayed(self.beside(1))
+        client = self.begin()
+        answer_to_next()
+        give(b"-ERR unknown command\r\n")
+        self.assertEqual(client.recv(12), b"HTTP/1.1 200")
+        self.assertRegex(process.log(), "passes unchecked.*another program")
+
+    def test_streams_of_http_2_with_long_keys_are_limited_and_may_leave(self):
+        if not program("h2load"):
+            self.skipTest("h2load is not installed")
+        self.timeout = "30s"
+        node = self.beside(5, log_level="info")
+        self.gateway(node, variant="unix")
+
+        def load(key, *more):
+            return subprocess.run(["h2load", "-n2000", "-c4", "-m100", "-H", f"x-api-key: {key}", *more,
+                                   f"http://{self.subnet.host(first_gateway_host + 1)}:8001/"], capture_output=True, text=True, check=False).stdout
+
+        node.pause()
+        self.assertIn(" 0 2xx, 0 3xx, 0 4xx", load("a" * 3000, "--duration=500ms"))
+        node.resume()
+        self.assertIn(" 5 2xx, 0 3xx, 1995 4xx", load("b" * 3000))
+        self.assertEqual(self.backend().requests_count(), 5)
+
+
+if __name__ == "__main__":
+    if not nginx_module.can_build():
+        skip(nginx_module.missing)
+    main()
