@@ -17,6 +17,7 @@ from bench import (
     book,
     core,
     front_step,
+    gateways,
     idle,
     latency,
     memory,
@@ -28,11 +29,11 @@ from bench import (
 from bench.processes import BenchError, need
 
 modules = {"core": core, "frontends": front_step, "memory": memory, "latency": latency, "idle": idle, "swarm": swarm, "stalls": stalls, "tls": tls,
-           "rivals": rivals}
+           "gateways": gateways, "rivals": rivals}
 # The programs that each step needs from scripts/build; `core` builds more.
 node, load = "src/app/starling", "tests/load/starling-load"
 built = {"core": (), "frontends": (node, load, "tests/bench/bare_http", "tests/bench/bare_grpc"), "memory": (node,), "latency": (node, load, "tests/bench/count_delay"), "idle": (node,), "swarm": (node,), "stalls": (node, load), "tls": (node,),
-         "rivals": (node, load)}
+         "gateways": (node,), "rivals": (node, load)}
 plotter = pathlib.Path(__file__).resolve().parent / "plot.py"
 
 

@@ -1,0 +1,99 @@
+"""The ways in which `scripts/bench gateways` lets nginx and HAProxy limit: each is a configuration made of the shipped files."""
+
+import dataclasses
+import os
+import pathlib
+import re
+import shutil
+import subprocess
+
+from bench.processes import BenchError
+
+tree = pathlib.Path(__file__).resolve().parents[3]
+released = "9b64ce2"  # version 0.2.0
+no_limit, own_limiter, released_files = "no limit", "its own limiter", "files of 0.2.0"
+
+
+@dataclasses.dataclass
+class Way:
+    gateway: str
+    name: str
+    command: list[str | pathlib.Path]
+
+    def asks(self) -> bool:
+        return self.name not in (no_limit, own_limiter)
+
+
+def _program(name: str) -> str:
+    return shutil.which(name, path=f"{os.environ.get('PATH', '')}:/usr/sbin") or name
+
+
+def _version(program: str) -> str:
+    said = subprocess.run([program, "-v"], capture_output=True, text=True, check=False)
+    found = re.search(r"\d+\.\d+", said.stdout + said.stderr)
+    return found[0] if found else "?"
+
+
+class Ways:
+    """Gateway, node and service have their usual ports on `address`. The node's Unix sockets are in `folder`."""
+
+    def __init__(self, folder: pathlib.Path, address: str, build_dir: pathlib.Path) -> None:
+        self._folder, self._address, self._build_dir = folder, address, build_dir
+        self._count = 0
+        self._today = self._adapt(shutil.copytree(tree / "scripts/gateways", folder / "today"))
+        archive = subprocess.run(["git", "-C", tree, "archive", "-o", folder / "old.tar", f"{released}:scripts/gateways"],
+                                 capture_output=True, check=False)
+        self._released = None  # in a clone without the history
+        if archive.returncode == 0:
+            shutil.unpack_archive(folder / "old.tar", folder / "old")
+            self._released = self._adapt(folder / "old")
+
+    def _adapt(self, files: pathlib.Path) -> pathlib.Path:
+        for path in (*files.glob("nginx*/*"), *files.glob("haproxy/*")):
+            text = path.read_text(encoding="utf-8").replace("127.0.0.1", self._address).replace("abns@", f"abns@{self._address}")
+            path.write_text(re.sub("/etc/nginx/starling|/etc/haproxy", str(path.parent), text), encoding="utf-8")
+        return files
+
+    def _write(self, text: str) -> pathlib.Path:
+        self._count += 1
+        path = self._folder / f"{self._count}.conf"
+        path.write_text(text, encoding="utf-8")
+        return path
+
+    def nginx_command(self, http: str, top: str = "") -> list[str | pathlib.Path]:
+        folders = "".join(f"{kind}_temp_path {kind};" for kind in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
+        config = self._write(f"{top} daemon off; master_process off; pid {self._count}.pid; events {{ worker_connections 4096; }}\n"
+                             f"http {{ access_log off; keepalive_requests 1000000; {folders}\n{http} }}")
+        return [_program("nginx"), "-e", "stderr", "-p", self._folder, "-c", config]
+
+    def of_nginx(self) -> list[Way]:
+        built = subprocess.run([tree / "scripts/build-nginx-module", "--dir", self._build_dir / "nginx"], capture_output=True, text=True,
+                               check=False)
+        if built.returncode != 0:
+            raise BenchError(built.stderr.strip()[-300:])
+        site = (self._today / "nginx-module/site.conf").read_text(encoding="utf-8")
+        site = site.replace("principal=$remote_addr", "principal=$http_x_api_key|$remote_addr")
+        plain = re.sub(r"(?m)^ *starling_.*", "", site)
+        zone = "limit_req_zone $http_x_api_key zone=keys:1m rate=1000000r/s; limit_req zone=keys burst=1000000 nodelay;\n"
+        sites = {no_limit: plain, own_limiter: zone + plain, "module": site,
+                 "module, Unix socket": site.replace(f"{self._address}:8080", f"unix:{self._folder}/http.sock"),
+                 "`auth_request`": f"include {self._today}/nginx/site.conf;"}
+        if self._released:
+            sites[released_files] = f"include {self._released}/nginx/site.conf;"
+        load = f'load_module "{built.stdout.strip()}";'
+        return [Way(f"nginx {_version(_program('nginx'))}", name, self.nginx_command(text, load if "module" in name else ""))
+                for name, text in sites.items()]
+
+    def of_haproxy(self, program: str) -> list[Way]:
+        spoe = (self._today / "haproxy/spoe.cfg").read_text(encoding="utf-8")
+        plain = re.sub(r".*starling.*", "", spoe.partition("\nbackend starling")[0])
+        table = ("stick-table type string size 1k expire 1m store http_req_rate(1m)\n http-request track-sc0 req.fhdr(x-api-key)\n"
+                 " http-request deny if { sc_http_req_rate(0) gt 1000000000 }\n default_backend")
+        sites = {no_limit: plain, own_limiter: plain.replace("default_backend", table), "SPOE": spoe,
+                 "SPOE, Unix socket": spoe.replace(f"{self._address}:8082", f"unix@{self._folder}/spoe.sock"),
+                 "Lua": (self._today / "haproxy/haproxy.cfg").read_text(encoding="utf-8")}
+        if self._released:
+            sites[released_files] = (self._released / "haproxy/haproxy.cfg").read_text(encoding="utf-8")
+        return [Way(f"HAProxy {_version(_program(program))}", name,
+                    [_program(program), "-db", "-f", self._write(text + "\nglobal\n nbthread 1\n maxconn 4096\n")])
+                for name, text in sites.items()]
