@@ -81,12 +81,14 @@ class Machine:
     def __exit__(self, *_: object) -> None:
         self._stack.close()
 
-    def run(self, *command: str, check: bool = True, **more: Any) -> subprocess.CompletedProcess[str]:
-        """As root on the machine. A failure shows what the command said."""
-        done = subprocess.run(["nsenter", f"--target={self._init()}", "--mount", "--pid", "--cgroup", "--uts", "--ipc", "--net",
+    def run(self, *command: str, check: bool = True, is_online: bool = False, timeout_s: float = 120,
+            **more: Any) -> subprocess.CompletedProcess[str]:
+        """As root on the machine. A failure shows what the command said. `is_online`: in the network of the host, for downloads."""
+        done = subprocess.run(["nsenter", f"--target={self._init()}", "--mount", "--pid", "--cgroup", "--uts", "--ipc",
+                               *([] if is_online else ["--net"]),
                                "env", "-i", "PATH=/usr/sbin:/usr/bin:/sbin:/bin", "HOME=/root", "LANG=C.UTF-8", "SYSTEMD_PAGER=",
                                "DEBIAN_FRONTEND=noninteractive", *command],
-                              stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=120 * patience(), check=False, **more)
+                              stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=timeout_s * patience(), check=False, **more)
         if check and done.returncode != 0:
             raise AssertionError(f"{' '.join(command)}: expected success, found exit code {done.returncode}\n{done.stdout}{done.stderr}")
         return done

@@ -36,7 +36,7 @@ def setUpModule():
     folder = tempfile.TemporaryDirectory(prefix="starling-package-")
     unittest.addModuleCleanup(folder.cleanup)
     Package.folder = pathlib.Path(folder.name) / "first"
-    Package.devel, Package.service, Package.tarball, Package.image = Package.files = pack(Package.folder)
+    *Package.module, Package.devel, Package.service, Package.tarball, Package.image = Package.files = pack(Package.folder)
 
 
 class Package(ClusterCase):
@@ -76,8 +76,8 @@ class Package(ClusterCase):
     def test_lintian_says_nothing_that_is_not_explained(self):
         if not shutil.which("lintian"):
             self.skipTest("lintian is not installed")
-        done = subprocess.run(["lintian", "--display-info", "--pedantic", self.service, self.devel], capture_output=True, text=True,
-                              check=False)
+        done = subprocess.run(["lintian", "--display-info", "--pedantic", self.service, self.devel, *self.module],
+                              capture_output=True, text=True, check=False)
         self.assertEqual(done.stdout, "", done.stderr)
 
     def test_the_service_needs_no_library_and_has_two_conffiles(self):
@@ -89,6 +89,17 @@ class Package(ClusterCase):
         unit, = root.rglob("starling.service")
         self.assertIn("\nExecStart=/usr/bin/starling node\n", unit.read_text(encoding="utf-8"))
         self.assertEqual(self.starling("config", "validate", str(root / "etc/starling")).returncode, 0)
+
+    @unittest.skipUnless(shutil.which("dh_nginx"), "nginx-dev is not installed")
+    def test_the_module_needs_its_nginx_and_loads_into_it(self):
+        module, = self.module
+        self.assertIn("nginx-abi-", self.field(module, "Depends"))
+        root = self.unpacked(module)
+        config = self.rules(f"""include {root}/usr/share/nginx/modules-available/*.conf; pid {root}/pid; events {{}}
+                                http {{ access_log off; starling_limit principal=$remote_addr; }}""", "nginx.conf")
+        said = subprocess.run(["/usr/sbin/nginx", "-t", "-p", root / "usr/lib/nginx", "-c", config], capture_output=True, text=True,
+                              check=False)
+        self.assertIn("syntax is ok", said.stderr)
 
     def test_all_packages_have_the_same_binary(self):
         with tarfile.open(self.tarball) as tar:
