@@ -41,7 +41,7 @@ static char* read_secrets(ngx_conf_t* cf, StarlingLimit* limit) {
   return NGX_CONF_OK;
 }
 
-static char* read_limit(ngx_conf_t* cf, ngx_command_t* command, void* conf) {
+static char* read_limit(ngx_conf_t* cf, ngx_command_t* command __attribute__((unused)), void* conf) {
   StarlingLocation* location = conf;
   const ngx_str_t* words = cf->args->elts;
   char* result = begin_list(cf, &location->limits, sizeof(StarlingLimit));
@@ -71,7 +71,7 @@ static char* read_limit(ngx_conf_t* cf, ngx_command_t* command, void* conf) {
   return read_secrets(cf, limit);
 }
 
-static char* read_cost(ngx_conf_t* cf, ngx_command_t* command, void* conf) {
+static char* read_cost(ngx_conf_t* cf, ngx_command_t* command __attribute__((unused)), void* conf) {
   StarlingLocation* location = conf;
   const ngx_str_t* words = cf->args->elts;
   char* result = begin_list(cf, &location->costs, sizeof(StarlingParameter));
@@ -105,14 +105,14 @@ static char* add_node(ngx_conf_t* cf, StarlingLocation* location, ngx_str_t addr
   return NGX_CONF_OK;
 }
 
-static char* read_node(ngx_conf_t* cf, ngx_command_t* command, void* conf) {
+static char* read_node(ngx_conf_t* cf, ngx_command_t* command __attribute__((unused)), void* conf) {
   const ngx_str_t* words = cf->args->elts;
   for (ngx_uint_t i = 1; i < cf->args->nelts; ++i)
     if (add_node(cf, conf, words[i]) != NGX_CONF_OK) return NGX_CONF_ERROR;
   return NGX_CONF_OK;
 }
 
-static char* read_timeout(ngx_conf_t* cf, ngx_command_t* command, void* conf) {
+static char* read_timeout(ngx_conf_t* cf, ngx_command_t* command __attribute__((unused)), void* conf) {
   StarlingLocation* location = conf;
   ngx_str_t* words = cf->args->elts;
   if (location->timeout_ms != NGX_CONF_UNSET_MSEC) return "is duplicate";
@@ -122,7 +122,7 @@ static char* read_timeout(ngx_conf_t* cf, ngx_command_t* command, void* conf) {
   return NGX_CONF_OK;
 }
 
-static char* read_fail(ngx_conf_t* cf, ngx_command_t* command, void* conf) {
+static char* read_fail(ngx_conf_t* cf, ngx_command_t* command __attribute__((unused)), void* conf) {
   StarlingLocation* location = conf;
   const ngx_str_t* words = cf->args->elts;
   if (location->fails_closed != NGX_CONF_UNSET_UINT) return "is duplicate";

@@ -22,6 +22,7 @@ from gateways import (
     copied,
     gateways,
     nginx_conf,
+    nginx_module,
 )
 from gateways.process import program
 from harness import ClusterCase, main, request, wait_equal, wait_until
@@ -158,6 +159,28 @@ class HaProxy(Calls, ClusterCase):
         config = copied("haproxy/calls.cfg", scratch / "haproxy.cfg", {
             NODE: f"{nodes[0].address}:8080", REPORTS: f"{nodes[1].address}:4292", GATEWAY: f"{self.address}:{gateway_port}",
             BACKEND: f"{self.subnet.host(101)}:{app_port}", "/etc/haproxy/": f"{scratch}/"})
+        return Started(self, [program("haproxy"), "-db", "-f", config], scratch)
+
+
+@unittest.skipUnless(nginx_module.can_build(), nginx_module.missing)
+class NginxModule(Calls, ClusterCase):
+    def start_gateway(self, nodes):
+        scratch = self.directory / f"nginx-{len(list(self.directory.glob('nginx-*')))}"
+        copied("nginx-module/site.conf", scratch / "site.conf", {
+            NODE: f"{nodes[0].address}:8080", GATEWAY: f"{self.address}:{gateway_port}", BACKEND: f"{self.subnet.host(101)}:{app_port}",
+            "principal=$remote_addr": "principal=$http_x_api_key", "#starling_cost": "starling_cost"})
+        return Started(self, [program("nginx"), "-p", scratch, "-e", "stderr", "-c", nginx_conf(scratch, [nginx_module.built()])], scratch)
+
+
+@unittest.skipUnless(program("haproxy"), "no HAProxy; scripts/interop --install brings one")
+class HaProxySpoe(Calls, ClusterCase):
+    node_settings = MappingProxyType({"spoe_port": "8082"})
+
+    def start_gateway(self, nodes):
+        scratch = self.directory / f"haproxy-{len(list(self.directory.glob('haproxy-*')))}"
+        config = copied("haproxy/spoe.cfg", scratch / "haproxy.cfg", {
+            "127.0.0.1:8082": f"{nodes[0].address}:8082", REPORTS: f"{nodes[1].address}:4292", GATEWAY: f"{self.address}:{gateway_port}",
+            BACKEND: f"{self.subnet.host(101)}:{app_port}", "/etc/haproxy": f"{gateways}/haproxy", "#calls ": ""})
         return Started(self, [program("haproxy"), "-db", "-f", config], scratch)
 
 

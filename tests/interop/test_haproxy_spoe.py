@@ -1,6 +1,8 @@
 #!/usr/bin/env python3
 """HAProxy with SPOE, as scripts/gateways/haproxy/spoe.cfg has it. $STARLING_HAPROXY names another version."""
 
+import socket
+
 from gateways import NODE, Contract, GatewayCase, Process, copied, main, need
 from gateways.steady import SteadyClients
 from harness import wait_until
@@ -29,6 +31,7 @@ class HaProxySpoe(Contract, GatewayCase):
         del substitutes[NODE]
         substitutes |= {"open": {},
                         "closed": {"#fail-closed ": ""},
+                        "aborting": {"#calls option abortonclose": "option abortonclose\n http-reuse always"},
                         "unix": {AGENT: f"unix@{self.directory}/spoe.sock"},
                         "cramped": {"\nglobal\n": "\nglobal\n maxconn 50\n", "mode http": "mode http\n backlog 1024"},
                         "two": {"#fail-closed ": "", "#second-node ": "", "10.0.0.2": self.subnet.host(2)}}[variant]
@@ -64,6 +67,16 @@ class HaProxySpoe(Contract, GatewayCase):
         for length in (*range(8140, 8190), 12_000):  # twice that fills a frame
             with self.client() as client:
                 self.assertIn(client.get(key="k" * length, X_Cost="6").status, (400, 429), length)
+
+    def test_a_client_cannot_cut_its_check_short_by_closing(self):
+        self.gateway(self.beside(1), variant="aborting")
+        for number in range(20):
+            self.assertEqual(self._status(f"key-{number}"), 200)  # leaves a connection to the service open
+            with socket.create_connection((self.subnet.host(101), 8000), 20) as client:
+                client.send(b"GET / HTTP/1.1\r\nHost: a\r\nX-Api-Key: key-0\r\n\r\n", socket.MSG_MORE)
+                client.shutdown(socket.SHUT_WR)
+                self.assertIn(client.recv(12), (b"", b"HTTP/1.1 400", b"HTTP/1.1 429"))
+        self.assertEqual(self.backend().requests_count(), 20)
 
     def test_what_can_never_pass_is_denied_without_an_invitation_to_retry(self):
         self.gateway(self.beside(0))

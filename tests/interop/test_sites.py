@@ -7,7 +7,7 @@ import unittest
 from types import MappingProxyType
 
 from envoy_proxy import envoy_binary, replaced
-from gateways import BACKEND, NODE, GatewayCase, Process, gateways, main
+from gateways import BACKEND, NODE, GatewayCase, Process, gateways, main, nginx_module
 from gateways.case import backend_host
 from gateways.process import program
 from gateways.ways import HaProxyWay, NginxWay, Way
@@ -27,6 +27,27 @@ def between(text, start, end):
 
 def include(*names):
     return "".join(f"include {gateways}/nginx/{name}.conf;" for name in names)
+
+
+@unittest.skipUnless(nginx_module.can_build(), nginx_module.missing)
+class NginxModule(NginxWay, GatewayCase):
+    @property
+    def modules(self):
+        return [nginx_module.built()]
+
+    def lines(self, site, node, scratch):
+        return {"http": f"starling_node {node.address}:8080;", "location": "starling_limit principal=$http_x_api_key|$remote_addr;"}
+
+
+class NginxModuleEverywhere(NginxModule):
+    """Also error pages and the location of a login inherit the limit."""
+
+    def lines(self, site, node, scratch):
+        return {"http": f"starling_node {node.address}; starling_limit principal=$http_x_api_key {'before_auth' * self.before_login};"}
+
+
+class NginxModuleBeforeLogin(NginxModuleEverywhere):
+    before_login = True
 
 
 @unittest.skipUnless(program("nginx"), "no nginx; scripts/interop --install brings one")
@@ -77,6 +98,16 @@ class HaProxyLua(HaProxyWay, GatewayCase):
         text = replaced(shipped("haproxy/haproxy.cfg"), "/etc/haproxy", f"{gateways}/haproxy")
         return {"global": between(text, "\nglobal", "\ndefaults"),
                 "frontend": replaced(between(text, ":8000", "default_backend"), NODE, f"{node.address}:8080")}
+
+
+@unittest.skipUnless(program("haproxy"), "no HAProxy; scripts/interop --install brings one")
+class HaProxySpoe(HaProxyWay, GatewayCase):
+    node_settings = MappingProxyType({"spoe_port": "8082"})
+
+    def lines(self, site, node, scratch):
+        text = replaced(shipped("haproxy/spoe.cfg"), "/etc/haproxy", f"{gateways}/haproxy")
+        return {"frontend": between(text, ":8000", "default_backend"),
+                "sections": replaced(text[text.index("\nbackend starling"):], "127.0.0.1", node.address)}
 
 
 @unittest.skipUnless(program("caddy"), "no Caddy; scripts/interop --install brings one")

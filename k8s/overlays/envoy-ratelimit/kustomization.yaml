@@ -20,3 +20,6 @@ patches:
       - op: add
         path: /spec/template/spec/containers/0/env/-
         value: {name: STARLING_HEADERS, value: ietf}
+      - op: add
+        path: /spec/template/spec/containers/0/env/-
+        value: {name: STARLING_SECRET_KEYS, value: principal}  # the API key

@@ -1,5 +1,5 @@
 # Contour asks Starling by gRPC. Deploy k8s/base in the namespace below (for its Service starling), and run the nodes with
-# rules.yaml and `--headers ietf`.
+# rules.yaml and `--headers ietf --secret-keys principal`.
 #
 # Tested: Contour generates the same Envoy configuration as ratelimit.yaml (rate limit filter, HTTP/2 without TLS, descriptors),
 # which is tested with a real Envoy. NOT tested: this file in a cluster. Its fields follow Contour's own examples/ratelimit.

@@ -1,5 +1,5 @@
 # Istio's ingress gateway asks Starling by gRPC. Deploy k8s/base (for its Service starling), and run the nodes with rules.yaml and
-# `--headers ietf`.
+# `--headers ietf --secret-keys principal`.
 #
 # Tested: the filter and the rate_limits below are those of ratelimit.yaml, which is tested with a real Envoy. NOT tested: this file
 # in an Istio cluster. The two patches follow Istio's own task "Enabling Rate Limits using Envoy".

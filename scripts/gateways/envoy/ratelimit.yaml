@@ -1,6 +1,6 @@
 # Envoy asks Starling by gRPC: Envoy's own HTTP rate limit filter uses Starling as its rate limit service.
 #
-#     starling node --config rules.yaml --headers ietf
+#     starling node --config rules.yaml --headers ietf --secret-keys principal
 #     envoy -c ratelimit.yaml
 #
 # Envoy listens on 127.0.0.1:8000, the node runs on the same machine, and the service to protect is 127.0.0.1:9000.

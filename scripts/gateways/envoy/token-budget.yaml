@@ -1,7 +1,7 @@
 # Envoy limits each caller to a budget of tokens, bytes or any other cost that is known only from the response. Before a call, it
 # asks Starling whether any budget is left. After the response, it reports the cost of the call.
 #
-#     starling node --config token-budget-rules.yaml --headers ietf
+#     starling node --config token-budget-rules.yaml --headers ietf --secret-keys principal
 #     envoy -c token-budget.yaml
 #
 # Needs Envoy 1.33 or later. Envoy listens on 127.0.0.1:8000, the node runs on the same machine, and the service to protect is

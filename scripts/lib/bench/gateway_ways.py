@@ -95,5 +95,5 @@ class Ways:
         if self._released:
             sites[released_files] = (self._released / "haproxy/haproxy.cfg").read_text(encoding="utf-8")
         return [Way(f"HAProxy {_version(_program(program))}", name,
-                    [_program(program), "-db", "-f", self._write(text + "\nglobal\n nbthread 1\n maxconn 4096\n")])
+                    [_program(program), "-db", "-f", self._write("global\n nbthread 1\n maxconn 4096\n" + text)])
                 for name, text in sites.items()]

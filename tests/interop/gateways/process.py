@@ -49,6 +49,9 @@ class Process:
         with open(self.log_path, encoding="utf-8", errors="replace") as log:
             return log.read()
 
+    def signal(self, number):
+        self._process.send_signal(number)
+
     def kill(self):
         """A crash."""
         self._process.kill()
