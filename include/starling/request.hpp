@@ -28,6 +28,9 @@ struct Entry {
   /// True: `value` is a credential, so the node keeps and shows only its fingerprint. It is matched and
   /// counted like any other value.
   bool is_secret = false;
+  /// Leave it false. The node sets it where an operator names a caller by a fingerprint: that is
+  /// `counted_as`, and `value` is a text that the same rules match as the secret.
+  bool is_stand_in = false;
 };
 
 /// A limit that a request sets for one of its descriptors, instead of the limits of the rules (Envoy's

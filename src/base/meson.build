@@ -8,6 +8,8 @@ build_lib = static_library('starling_build', build_cpp, include_directories: [in
   cpp_args: '-DSTARLING_VERSION="@0@"'.format(meson.project_version()))
 
 base_lib = static_library('starling_base', 'amount_text.cpp', 'base64.cpp', 'check.cpp', 'endpoint.cpp', 'json_text.cpp', 'keyed_hash.cpp', 'shown_text.cpp',
+  'fingerprint.cpp',
+  'secret_keys.cpp',
   'text_buffer.cpp',
   'visible_text.cpp',
   include_directories: [include_dir, src_dir], dependencies: [fmt_dep, sodium_dep], override_options: whole_folder)
