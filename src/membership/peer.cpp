@@ -15,6 +15,7 @@ void Peer::on_heartbeat(const wire::Heartbeat& heard, Instant written, Instant n
     node_state = heard.state;
     rules_digest = heard.rules;
     region = heard.region;
+    clues = heard.clues;
     version = heard.version;  // not the highest one ever reported: one false value must not stay forever
   }
 }

@@ -96,12 +96,16 @@ struct Peer {
   HeartbeatLoss loss;
   std::uint32_t region = 0;       ///< as it reports (`regions.cpp`); 0: none
   std::uint16_t number_sent = 0;  ///< in our last heartbeat to it
+  std::uint64_t clues = 0;        ///< as in its last heartbeat
 
   /// Alive or suspect: it is sent packets and counted in N.
   bool live() const { return state == PeerState::alive || state == PeerState::suspect; }
 
   /// Packets pass in both directions, and its version knows Vitals and RulesPage.
   bool can_answer() const { return state == PeerState::alive && hears_us && loss.is_counted(); }
+
+  /// Its version knows fingerprints and clues.
+  bool knows_secrets() const { return clues != 0; }
 
   /// One way, as it is now. The bound is for a peer that has stood still.
   Duration distance() const {

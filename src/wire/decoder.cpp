@@ -182,6 +182,7 @@ Result<const Heartbeat*> Decoder::heartbeat() {
         out.bequests.push_back({OriginId{each->origin()}, Version{each->version()}, each->turn()});
   out.counts_as = OriginId{table->counts_as()};
   out.corrections = table->corrections();
+  out.clues = table->clues();
   out.number = table->number();
   out.region = table->region();
   if (out.peers.size() > out.peers_max()) out.peers.pop_back();

@@ -159,7 +159,7 @@ std::span<const std::byte> Encoder::encode(const Heartbeat& heartbeat) {
       heartbeat.echo_held_us, peers_at, holdings_at, heartbeat.holdings_count, heartbeat.lists_holdings,
       heartbeat.interval_ms, heartbeat.wants_answer, heartbeat.peer_delay_us, heartbeat.overrides,
       heartbeat.rules, own_at, static_cast<fb::Heirship>(heartbeat.heirship), bequests_at,
-      heartbeat.counts_as.value, heartbeat.corrections, heartbeat.number, heartbeat.region));
+      heartbeat.counts_as.value, heartbeat.corrections, heartbeat.number, heartbeat.region, heartbeat.clues));
   return finish(Kind::heartbeat);
 }
 

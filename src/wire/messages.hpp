@@ -3,10 +3,12 @@
 
 #include <array>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "base/clue.hpp"
 #include "base/endpoint.hpp"
 #include "base/ids.hpp"
 #include "base/time.hpp"
@@ -30,6 +32,7 @@ inline constexpr std::uint32_t heartbeat_interval_ms_max = 60'000;
 inline constexpr std::uint32_t peer_delay_us_max = 64'000;
 inline constexpr std::size_t keys_per_query_max = 128;
 inline constexpr std::size_t names_per_answer_max = 24;
+inline constexpr std::size_t clues_per_page_max = 42;
 inline constexpr std::size_t rule_name_bytes_max = 256;
 inline constexpr std::size_t principal_bytes_max = 256;
 inline constexpr std::size_t to_do_bytes_max = 256;
@@ -186,9 +189,12 @@ struct Heartbeat {
   std::uint64_t corrections = 0;  ///< digest of the sender's corrections; 0: it does not support them
   std::uint16_t number = 0;       ///< counts the heartbeats to `recipient`; 0: not counted
   std::uint32_t region = 0;       ///< 0: the sender has no far peer
+  std::uint64_t clues = 0;        ///< 1 + the end of the sender's clues; 0: it knows no secrets
 
-  /// The fullest heartbeat has no room for both.
-  std::size_t peers_max() const { return peers_per_heartbeat_max - (region != 0 ? 1 : 0); }
+  /// The fullest heartbeat has no room for all peers beside `region` or `clues`.
+  std::size_t peers_max() const {
+    return peers_per_heartbeat_max - (region != 0 ? 1 : 0) - (clues != 0 && !bequests.empty() ? 1 : 0);
+  }
 
   friend bool operator==(const Heartbeat&, const Heartbeat&) = default;
 };
@@ -291,10 +297,22 @@ struct CounterName {
   friend bool operator==(const CounterName&, const CounterName&) = default;
 };
 
+struct CluePage {
+  enum class Role : std::uint8_t { push, question, answer };
+  Role role = Role::push;
+  std::uint64_t from = 0;
+  std::uint64_t to = 0;
+  std::uint64_t digest = 0;  ///< only in a question
+  std::vector<Clue> clues = {};
+
+  friend bool operator==(const CluePage&, const CluePage&) = default;
+};
+
 struct Names {
   OriginId sender;
   OriginId recipient;
   std::vector<CounterName> names;
+  std::optional<CluePage> clues = {};  ///< instead of `names`
 
   friend bool operator==(const Names&, const Names&) = default;
 };

@@ -1,4 +1,4 @@
-// Encodes and decodes queries for the names of counters, and their answers.
+// Encodes and decodes queries for the names of counters, their answers, and pages of clues.
 #include <algorithm>
 
 #include "starling_generated.h"
@@ -14,6 +14,30 @@ constexpr std::size_t name_bytes = 4 + 48 + 2 * (4 + 1 + 3);
 
 std::string_view text(const flatbuffers::String* string) {
   return string == nullptr ? std::string_view{} : string->string_view();
+}
+
+flatbuffers::Offset<fb::CluePage> write_clues(flatbuffers::FlatBufferBuilder& builder, const CluePage& page) {
+  std::vector<fb::Clue> clues;
+  for (const Clue& clue : page.clues)
+    if (clues.size() < clues_per_page_max) clues.emplace_back(clue.question, clue.answer, clue.until_s);
+  const auto clues_at = clues.empty() ? 0 : builder.CreateVectorOfStructs(clues);
+  return fb::CreateCluePage(builder, static_cast<std::uint8_t>(page.role), page.from, page.to, page.digest,
+                            clues_at);
+}
+
+Result<CluePage> read_clues(const fb::CluePage& table) {
+  if (!is_aligned(table.clues())) return fail(ErrorCode::malformed);
+  CluePage page{.role = static_cast<CluePage::Role>(table.role()),
+                .from = table.from(),
+                .to = table.to(),
+                .digest = table.digest()};
+  if (page.role > CluePage::Role::answer) return tl::unexpected(bad(Field::names_list));
+  if (table.clues() == nullptr) return page;
+  if (table.clues()->size() > clues_per_page_max) return tl::unexpected(bad(Field::names_list));
+  for (const fb::Clue* clue : *table.clues())
+    page.clues.push_back(
+        {.question = clue->question(), .answer = clue->answer(), .until_s = clue->until_s()});
+  return page;
 }
 
 }  // namespace
@@ -39,8 +63,9 @@ std::span<const std::byte> Encoder::encode(const Names& names) {
     all.push_back(fb::CreateCounterName(builder_, name.key.value, name.limit, name.window_s, rule, principal,
                                         name.ends_s));
   }
-  builder_.Finish(
-      fb::CreateNames(builder_, names.sender.value, names.recipient.value, builder_.CreateVector(all)));
+  const auto clues = names.clues ? write_clues(builder_, *names.clues) : 0;
+  builder_.Finish(fb::CreateNames(builder_, names.sender.value, names.recipient.value,
+                                  builder_.CreateVector(all), clues));
   return finish(Kind::names);
 }
 
@@ -71,12 +96,19 @@ Result<const Names*> Decoder::names() {
   const auto* table = verified_root<fb::Names>();
   if (table == nullptr) return fail(ErrorCode::malformed);
   if (!may_speak_for(OriginId{table->sender()})) return tl::unexpected(bad(Field::sender));
-  if (table->names() == nullptr || table->names()->size() == 0 ||
-      table->names()->size() > names_per_answer_max)
-    return tl::unexpected(bad(Field::names_list));
   names_.sender = OriginId{table->sender()};
   names_.recipient = OriginId{table->recipient()};
   names_.names.clear();
+  names_.clues.reset();
+  if (table->clues() != nullptr) {
+    auto page = read_clues(*table->clues());
+    if (!page) return tl::unexpected(page.error());
+    names_.clues = std::move(*page);
+    return &names_;
+  }
+  if (table->names() == nullptr || table->names()->size() == 0 ||
+      table->names()->size() > names_per_answer_max)
+    return tl::unexpected(bad(Field::names_list));
   for (const fb::CounterName* name : *table->names()) {
     if (name->window_s() == 0) return tl::unexpected(bad(Field::window_length));
     const std::string_view rule = text(name->rule());

@@ -267,6 +267,27 @@ TEST_SUITE("wire.round_trip") {
     CHECK((*read)->holdings_count == 0xFFFF'FFFF);
     written.region = 1;
     CHECK(encoder.encode(written).size() <= bytes.size());
+    written.clues = 1;
+    CHECK(encoder.encode(written).size() <= bytes.size());
+    written.region = 0;
+    CHECK(encoder.encode(written).size() <= bytes.size());
+    written.bequests.clear();
+    CHECK(encoder.encode(written).size() <= bytes.size());
+  }
+
+  TEST_CASE("a full page of clues is read as it was written, and an unknown role is refused") {
+    Encoder encoder(tag);
+    Decoder decoder(tag);
+    Names written{.sender = OriginId{1},
+                  .recipient = OriginId{2},
+                  .clues = CluePage{.role = CluePage::Role::answer, .from = 3, .to = 4, .digest = 5}};
+    for (std::uint32_t i = 0; i < clues_per_page_max; ++i)
+      written.clues->clues.push_back({i, ~std::uint64_t{i}, i + 1});
+    REQUIRE(decoder.open(encoder.encode(written), Port::sync) == Kind::names);
+    CHECK(*decoder.names().value() == written);
+    written.clues->role = static_cast<CluePage::Role>(3);
+    REQUIRE(decoder.open(encoder.encode(written), Port::sync) == Kind::names);
+    CHECK_FALSE(decoder.names());
   }
 
   TEST_CASE("vitals are read as they were written, unless their codes could harm a terminal") {
