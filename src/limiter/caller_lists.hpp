@@ -33,7 +33,7 @@ class CallerLists {
   /// Exactly one of `principal` and `match` is given. Both are kept as views and must outlive the lists.
   void add(std::string_view principal, std::span<const Matcher> match, Listed lists);
   void clear();
-  bool empty() const { return by_principal_.empty() && by_match_.empty(); }
+  bool empty() const { return by_principal_.empty() && by_fingerprint_.empty() && by_match_.empty(); }
 
   /// The lists that contain the caller of `rule`. O(1) in the number of callers named by a value.
   Listed find(const Rule& rule, const Descriptor& descriptor) const {
@@ -44,10 +44,11 @@ class CallerLists {
 
  private:
   Listed find_listed(const Rule& rule, const Descriptor& descriptor) const;
-  Listed find_principal(std::string_view value) const;
+  Listed find_principal(const Entry& entry) const;
   Listed find_match(const Descriptor& descriptor) const;
 
   absl::flat_hash_map<std::string_view, Listed> by_principal_;
+  absl::flat_hash_map<std::uint64_t, Listed> by_fingerprint_;
   MatchIndex by_match_;
   std::vector<Listed> lists_;  // by id in `by_match_`
 };

@@ -11,6 +11,10 @@
 namespace starling {
 namespace {
 
+/// Bounds for the size of the book of clues, which otherwise has a row for each counter.
+constexpr std::size_t clues_min = 1024;
+constexpr std::size_t clues_max = std::size_t{1} << 30;
+
 /// The rule settings for limits that come with requests: all defaults.
 const Rule& request_rule() {
   static const Rule rule{.name = std::string(request_rule_name)};
@@ -86,7 +90,11 @@ bool guarded(const Rule& rule, Hits limit, const ClusterState& around) {
 }  // namespace
 
 Limiter::Limiter(RuleSet rules, KeyedHash hash, std::size_t counters_max, OriginId self)
-    : hash_(hash), rules_(std::move(rules), hash_), guard_(counters_max), leases_(hash_, self) {
+    : hash_(hash),
+      rules_(std::move(rules), hash_),
+      guard_(counters_max),
+      leases_(hash_, self),
+      clues_(static_cast<std::uint32_t>(std::clamp(counters_max, clues_min, clues_max))) {
   principal_.reserve(match_keys_max);
   on_new_rules();
 }
@@ -108,7 +116,7 @@ void Limiter::set_runtime_overrides(std::vector<RuntimeOverride> overrides) {
   overrides_changed_ = true;
 }
 
-inline bool Limiter::keep(const CounterId& id, const Rule& rule, Hits incurred) {
+[[gnu::always_inline]] inline bool Limiter::keep(const CounterId& id, const Rule& rule, Hits incurred) {
   const LimitStatus& status = limits_[limits_count_];
   for (std::size_t i = 0; i < limits_count_; ++i) {
     if (ids_[i] != id) continue;
@@ -241,9 +249,19 @@ bool Limiter::add_call_limits(const Rule& rule, std::uint32_t rule_index, const 
   return keep(leases_.calls().begun(hasher.state(), rule.lease_s, wall), rule, 0);
 }
 
-inline bool Limiter::add_rule(std::uint32_t rule_index, const Asked& asked, WallTime wall) {
+[[gnu::always_inline]] inline bool Limiter::add_rule(std::uint32_t rule_index, const Asked& asked,
+                                                     WallTime wall) {
   PrincipalHasher hasher(hash_, rules_.index.key_state(rule_index));
-  for (const std::string_view value : principal_) hasher.add_value(value);
+  for (const std::string_view value : principal_) {
+    // It may be of a stand-in. `caller_state` tells that from the text of a client.
+    if (is_fingerprint(value)) [[unlikely]] {
+      const auto state = caller_state(rule_index, asked.descriptor);
+      if (!state) return true;
+      hasher.set_state(*state);
+      break;
+    }
+    hasher.add_value(value);
+  }
   if (const Rule& rule = rules_.rules->rules[rule_index]; rule.lease_s != 0) [[unlikely]]
     return add_call_limits(rule, rule_index, asked, rules_.index.terms(rule_index, asked.descriptor), hasher,
                            wall);

@@ -16,7 +16,8 @@ std::uint64_t add_value(std::uint64_t hash, const Network& network) {
 const MatchIndex::Shape& MatchIndex::shape_of(std::span<const Matcher> match) {
   keys_.clear();
   for (const Matcher& matcher : match) {
-    if (matcher.kind == Matcher::Kind::equal) keys_.emplace_back(matcher.key, whole_value);
+    if (matcher.kind == Matcher::Kind::equal)
+      keys_.emplace_back(matcher.key, matcher.names_fingerprint() ? by_fingerprint : whole_value);
     if (matcher.network) keys_.emplace_back(matcher.key, matcher.network->bits());
   }
   const auto [found, is_new] = shape_by_keys_.try_emplace(keys_, static_cast<std::uint32_t>(shapes_.size()));
@@ -28,7 +29,10 @@ void MatchIndex::add(std::span<const Matcher> match, std::uint32_t id) {
   const Shape& shape = shape_of(match);
   std::uint64_t hash = shape.seed;
   for (const Matcher& matcher : match) {
-    if (matcher.kind == Matcher::Kind::equal) hash = add_value(hash, matcher.text);
+    if (matcher.names_fingerprint())
+      hash = absl::HashOf(hash, Fingerprint::meant_by(matcher.text).value);
+    else if (matcher.kind == Matcher::Kind::equal)
+      hash = add_value(hash, matcher.text);
     if (matcher.network) hash = add_value(hash, *matcher.network);
   }
   const auto at = static_cast<std::uint32_t>(items_.size());
@@ -52,6 +56,10 @@ std::uint32_t MatchIndex::first_of(const Shape& shape, const Descriptor& descrip
     if (entry == nullptr) return none;
     if (bits == whole_value) {
       hash = add_value(hash, entry->value);
+      continue;
+    }
+    if (bits == by_fingerprint) {
+      hash = absl::HashOf(hash, Fingerprint::of_value(*entry).value);
       continue;
     }
     const std::optional<Network>& address = last.of(*entry);

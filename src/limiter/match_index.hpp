@@ -48,9 +48,10 @@ class MatchIndex {
  private:
   static constexpr std::uint32_t none = std::numeric_limits<std::uint32_t>::max();
   static constexpr std::uint8_t whole_value = 0xFF;
+  static constexpr std::uint8_t by_fingerprint = 0xFE;
 
   /// A key, and how many leading bits of its value, an address, are compared. `whole_value`: the complete
-  /// text.
+  /// text. `by_fingerprint`: its fingerprint, so a value that is a fingerprint does not fit itself.
   using Asked = std::pair<std::string_view, std::uint8_t>;
   using Keys = std::vector<Asked>;
   struct Shape {

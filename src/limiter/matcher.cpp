@@ -95,6 +95,8 @@ std::string_view Matcher::head() const {
 }
 
 bool Matcher::overlaps(const Matcher& other) const {
+  if (names_fingerprint() || other.names_fingerprint())
+    return kind != other.kind || Fingerprint::meant_by(text) == Fingerprint::meant_by(other.text);
   if (kind == Kind::equal) return other.matches(text);
   if (other.kind == Kind::equal) return matches(other.text);
   if (network && other.network) return network->contains(*other.network) || other.network->contains(*network);
@@ -104,6 +106,7 @@ bool Matcher::overlaps(const Matcher& other) const {
 
 bool Matcher::covers(const Matcher& other) const {
   if (kind == Kind::any) return true;
+  if (other.names_fingerprint()) return kind == Kind::equal && overlaps(other);
   if (other.kind == Kind::equal) return matches(other.text);
   if (kind == Kind::equal) return false;
   if (network || other.network) return network && other.network && network->contains(*other.network);

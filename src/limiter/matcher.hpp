@@ -12,6 +12,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/fingerprint.hpp"
 #include "limiter/network.hpp"
 
 namespace starling {
@@ -52,6 +53,8 @@ struct Matcher {
     }
     return false;
   }
+  /// Such a matcher of an override or a list fits the value with this fingerprint (`match_index.hpp`).
+  bool names_fingerprint() const { return kind == Kind::equal && is_fingerprint(text); }
   /// False only if no value fits both.
   bool overlaps(const Matcher& other) const;
   /// True only if every value that fits `other` also fits this. If `other` is a network, only its addresses

@@ -16,7 +16,9 @@ bool has_no_more_keys(const Rule& rule, const Descriptor& descriptor) {
 bool fits(std::span<const Matcher> match, const Descriptor& descriptor) {
   return std::all_of(match.begin(), match.end(), [&](const Matcher& matcher) {
     const Entry* entry = find_entry(descriptor, matcher.key);
-    return entry != nullptr && matcher.matches(entry->value);
+    if (entry == nullptr) return false;
+    if (matcher.names_fingerprint()) return Fingerprint::parse(matcher.text) == Fingerprint::of_value(*entry);
+    return matcher.matches(entry->value);
   });
 }
 

@@ -32,6 +32,17 @@ void for_each_caller_key(const Rule& rule, const Visit& visit) {
     if (matcher.kind != Matcher::Kind::equal) visit(std::string_view(matcher.key));
 }
 
+/// True if `test` is true for an entry by which the rule distinguishes callers.
+template <class Test>
+bool any_caller_entry(const Rule& rule, const Descriptor& descriptor, const Test& test) {
+  bool found = false;
+  for_each_caller_key(rule, [&](std::string_view key) {
+    const Entry* entry = find_entry(descriptor, key);
+    found = found || (entry != nullptr && test(*entry));
+  });
+  return found;
+}
+
 /// The value of an entry that distinguishes callers. A missing entry (null) counts like an empty value.
 inline std::string_view counted_value(const Entry* entry) {
   if (entry == nullptr) return {};

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <set>
 
+#include "base/secret_keys.hpp"
 #include "base/shown_text.hpp"
 #include "limiter/limits_reader.hpp"
 #include "limiter/match_reader.hpp"
@@ -20,13 +21,24 @@ const Matcher* find(const Rule& rule, std::string_view key) {
   return nullptr;
 }
 
+/// Messages about a file reach the log and the status. The reader does not know which keys are secret, and
+/// the place in the file identifies the value anyway.
+std::string discreet(std::string_view value) {
+  const bool is_path = value.starts_with('/');
+  return is_path || !looks_like_credential(value) ? std::string(value) : Fingerprint::meant_by(value).text();
+}
+
+std::string discreet(const Matcher& matcher) {
+  return matcher.kind == Matcher::Kind::equal ? discreet(matcher.text) : matcher.to_string();
+}
+
 /// Says why no descriptor that `rule` matches can fit `matcher`; empty if one can.
 std::string obstacle(const Rule& rule, const Matcher& matcher) {
   if (rule.match.empty()) return "";
   const Matcher* own = find(rule, matcher.key);
   if (own != nullptr && !own->overlaps(matcher))
     return fmt::format("`{}: {}` can never match: the rule itself matches only {}", shown(matcher.key),
-                       shown(matcher.to_string()), in_quotes(own->to_string()));
+                       shown(discreet(matcher)), in_quotes(discreet(*own)));
   if (own == nullptr && rule.exact)
     return fmt::format("`{}` can never match: the rule is `exact`, and its `match` does not have this key",
                        shown(matcher.key));
@@ -44,7 +56,7 @@ Reach reach_of(const Rule& rule, std::string_view name) {
   for_each_caller_key(rule, [&](std::string_view key) {
     const Matcher* own = find(rule, key);
     reach.has_key = true;
-    reach.has_value = reach.has_value || own == nullptr || own->matches(name);
+    reach.has_value = reach.has_value || own == nullptr || own->matches(name) || is_fingerprint(name);
   });
   return reach;
 }
@@ -60,10 +72,10 @@ std::string identity(const Caller& caller) {
 }
 
 std::string shown_caller(const Caller& caller) {
-  if (caller.match.empty()) return in_quotes(caller.principal);
+  if (caller.match.empty()) return in_quotes(discreet(caller.principal));
   std::string out;
   for (const Matcher& matcher : caller.match)
-    out += fmt::format("{}{}: {}", out.empty() ? "" : ", ", matcher.key, matcher.to_string());
+    out += fmt::format("{}{}: {}", out.empty() ? "" : ", ", matcher.key, discreet(matcher));
   return fmt::format("{{{}}}", shown(out));
 }
 
@@ -188,13 +200,16 @@ Caller OverridesReader::read_principal(const YamlNode& node, std::string_view li
   } else if (rule_.match.empty() && reader_.errors_count() > 0) {
     // probably an error in `match`, which was reported already
   } else if (!reach.has_key) {
-    reader_.expected(node, what, "a map such as {principal: alice} (this rule does not distinguish callers)");
+    reader_.error(node.place(),
+                  fmt::format("{}: expected a map such as {{principal: alice}} (this rule does not "
+                              "distinguish callers), found {}",
+                              what, in_quotes(discreet(*name))));
   } else if (!reach.has_value) {
     reader_.error(
         node.place(),
         fmt::format(
             "{}: {} can never match: no key by which this rule distinguishes callers can have this value",
-            what, in_quotes(*name)));
+            what, in_quotes(discreet(*name))));
   } else if (Matcher::read("", *name).kind != Matcher::Kind::equal) {
     reader_.warn(node.place(), fmt::format("{}: expected a complete value, found {}, which matches only this "
                                            "exact text; write a network or a pattern as {{KEY: {}}}",

@@ -44,6 +44,7 @@ class PrincipalHasher {
   /// May be called again with another window length.
   CounterKey key(std::uint32_t window_s) const { return CounterKey{hash_(state_, window_s)}; }
   std::uint64_t state() const { return state_; }
+  void set_state(std::uint64_t state) { state_ = state; }
 
  private:
   /// Larger than the length of any value, so names of keys cannot be mistaken for values.

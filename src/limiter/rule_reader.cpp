@@ -130,6 +130,12 @@ void RuleReader::read_rule_match(const YamlNode& node) {
   has_match_ = true;
   if (node.is_map() && node.entries().empty()) return;  // every descriptor
   rule_.match = read_match(reader_, node, "match");
+  for (const Matcher& matcher : rule_.match)
+    if (matcher.names_fingerprint())
+      reader_.error(node.place(),
+                    fmt::format("match: expected a value or a pattern, found the fingerprint {}; "
+                                "match \"*\", and name the fingerprint under `overrides`",
+                                matcher.text));
 }
 
 /// Call this after `match` is read, because `by` is compared with its keys.

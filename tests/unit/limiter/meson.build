@@ -1,5 +1,7 @@
 unit_sources = files(
   'by_test.cpp',
+  'clue_book_test.cpp',
+  'key_patterns_test.cpp',
   'calendar_limits_test.cpp',
   'call_rules_test.cpp',
   'caller_lists_test.cpp',

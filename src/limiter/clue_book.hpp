@@ -1,0 +1,74 @@
+/// The clues that a node has (`base/clue.hpp`), by their questions and in the order of their arrival.
+///
+/// The rows are a ring, and a *position* counts the steps of the hand that goes round it. So whoever has read
+/// up to a position, a peer or the saved file, finds all that is new between there and `end`.
+///
+/// The hard case is a flood of invented keys. In a full ring the hand passes over clues that are needed for
+/// longer than the new one, so callers of a limit per second do not displace those of a budget per month. A
+/// clue never becomes false, so it stays after its time until the hand comes.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <vector>
+
+#include "base/clue.hpp"
+#include "counter/growing_index.hpp"
+
+namespace starling {
+
+class ClueBook {
+ public:
+  using Position = std::uint64_t;
+  enum class Source : std::uint8_t {
+    here,
+    pushed,  ///< a peer has just made it, or it was saved
+    copied,  ///< from the book of a peer
+  };
+  /// Rows that the hand passes over for one clue. Then that clue is dropped.
+  static constexpr std::size_t passes_max = 512;
+
+  explicit ClueBook(std::uint32_t clues_max) : clues_max_(clues_max), index_(clues_max) {}
+
+  /// Does nothing if the book has this question for at least as long.
+  void add(const Clue& clue, Source source);
+  /// Null if there is none. Valid until the next `add`.
+  const Clue* find(std::uint64_t question) const;
+
+  /// Calls `visit(clue, source)` from a position on, until it returns false or `rows_max` rows are read.
+  /// Returns the position after the last row read.
+  template <class Visit>
+  Position read(Position from, std::size_t rows_max, const Visit& visit) const {
+    Position at = std::clamp<Position>(from, end_ - rows_.size(), end_);
+    for (const Position last = at + std::min<Position>(end_ - at, rows_max); at < last;) {
+      const Row& row = rows_[at++ % clues_max_];
+      if (row.clue.until_s != 0 && !visit(row.clue, row.source)) break;
+    }
+    return at;
+  }
+
+  Position end() const { return end_; }
+  /// The position after the last clue from `Source::here`.
+  Position own_end() const { return own_end_; }
+  /// Equal in books with the same clues.
+  std::uint64_t digest() const { return digest_; }
+
+ private:
+  struct Row {
+    [[no_unique_address]] Clue clue;  // `until_s` is 0 in a free row
+    Source source = Source::here;
+  };
+
+  std::uint32_t row_of(std::uint64_t question) const;
+  std::uint32_t take_row(std::uint32_t until_s);
+  void free_row(std::uint32_t row);
+
+  std::uint32_t clues_max_;
+  GrowingIndex index_;
+  std::vector<Row> rows_;
+  Position end_ = 0;
+  Position own_end_ = 0;
+  std::uint64_t digest_ = 0;
+};
+
+}  // namespace starling

@@ -1,0 +1,40 @@
+#include "limiter/clue_book.hpp"
+
+#include <doctest/doctest.h>
+
+namespace starling {
+
+TEST_SUITE("limiter.clue_book") {
+  TEST_CASE("a flood of short clues does not displace a long one") {
+    ClueBook book(8);
+    book.add({1, 11, 900}, ClueBook::Source::here);
+    for (std::uint64_t i = 2; i <= 100; ++i) book.add({i, i, 5}, ClueBook::Source::here);
+    CHECK(book.find(1) != nullptr);
+    CHECK(book.find(2) == nullptr);
+    CHECK(book.find(100) != nullptr);
+  }
+
+  TEST_CASE("a clue is news only if it lasts longer, and the order does not change the digest") {
+    ClueBook book(8);
+    ClueBook other(8);
+    for (const std::uint32_t until_s : {5U, 5U, 6U}) book.add({1, 11, until_s}, ClueBook::Source::here);
+    for (const std::uint32_t until_s : {6U, 5U}) other.add({1, 11, until_s}, ClueBook::Source::pushed);
+    CHECK(book.digest() == other.digest());
+    std::vector<Clue> read;
+    const auto keep = [&](const Clue& clue, ClueBook::Source) {
+      read.push_back(clue);
+      return true;
+    };
+    CHECK(book.read(0, 99, keep) == 2);
+    CHECK(book.read(~std::uint64_t{0}, 99, keep) == 2);
+    CHECK(read == std::vector<Clue>{{1, 11, 6}});
+  }
+
+  TEST_CASE("copies of equal age make no news in a full book") {
+    ClueBook book(8);
+    for (std::uint64_t i = 1; i <= 100; ++i) book.add({i, i, 5}, ClueBook::Source::copied);
+    CHECK(book.end() == 8);
+  }
+}
+
+}  // namespace starling
