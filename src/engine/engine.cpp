@@ -65,9 +65,11 @@ Engine::Engine(EngineOptions options, RuleSet rules, Instant now)
       corrections_(OverrideTable::Options{.self = options_.origin, .entries_max = corrections_max}, hash_),
       correction_sync_(options_.origin, corrections_, membership_, gossip_.egress(), gossip_.encoder(),
                        OverrideSync::Topic::corrections),
+      secrets_(options_.secret_keys, hash_, limiter_),
+      clue_exchange_(options_.origin, limiter_.clues(), membership_, gossip_),
       top_(TopBoard::Options{.self = options_.origin,
                              .names_max = std::min<std::size_t>(names_max_default, options_.counters_max)},
-           counters_, limiter_, membership_, gossip_),
+           counters_, limiter_, membership_, gossip_, secrets_),
       vitals_(options_.origin, membership_, gossip_.egress(), gossip_.encoder()),
       rules_exchange_(options_.origin, membership_, gossip_.egress(), gossip_.encoder()),
       decoder_(hash_.cluster_tag(), &unsealer_),
@@ -144,6 +146,7 @@ Result<void> Engine::dispatch(const Endpoint& from, wire::Kind kind, std::size_t
     case wire::Kind::names_query: {
       const auto query = decoder_.names_query();
       if (!query) return tl::unexpected(query.error());
+      clue_exchange_.push(now, effects);
       return top_.exchange().on_query(**query, from, gossip_.egress(), gossip_.encoder(), now, effects);
     }
     case wire::Kind::rules_page: {
@@ -159,7 +162,9 @@ Result<void> Engine::dispatch(const Endpoint& from, wire::Kind kind, std::size_t
     case wire::Kind::names: {
       const auto names = decoder_.names();
       if (!names) return tl::unexpected(names.error());
-      return top_.exchange().on_names(**names, from, now);
+      if (const auto& page = (*names)->clues)
+        return clue_exchange_.on_page(**names, *page, from.address, now, effects);
+      return top_.exchange().on_names(**names, from, now, wall);
     }
   }
   return fail(ErrorCode::unknown_kind);
@@ -184,6 +189,8 @@ Result<void> Engine::on_heartbeat(const Endpoint& from, std::size_t bytes_count,
     answer_aside(from, *heard, bytes_max, now, wall, effects);
   else if (heard->reply_wanted)
     send_heartbeat(from, bytes_max, now, wall, effects);
+  // After the reply, which a new peer needs before it takes a question.
+  if (heard->peer != nullptr) clue_exchange_.on_heartbeat(*heard->peer, now, effects);
   update_state(now, wall, effects);
   return {};
 }
@@ -216,6 +223,7 @@ void Engine::send_composed(const Endpoint& to, std::size_t bytes_max, Effects& e
   gossip_.compose(heartbeat_.recipient, heartbeat_);
   override_sync_.compose(heartbeat_);
   correction_sync_.compose(heartbeat_);
+  clue_exchange_.compose(heartbeat_);
   const std::span<const std::byte> datagram = gossip_.encoder().encode(heartbeat_);
   if (datagram.size() > bytes_max) return;
   gossip_.egress().on_sent(Purpose::heartbeat, datagram);
@@ -287,6 +295,7 @@ CountedDecision Engine::decide(const Request& request, Instant now, WallTime wal
   if (limiter_.leases().is_busy()) [[unlikely]]
     publish_calls(now);
   top_.on_decision(request, decision);
+  secrets_.on_decision(request, decision, wall);
   ++(decision.allowed ? counts_.allowed : decision.exceeded ? counts_.exceeded : counts_.denied);
   if (decision.learned) ++counts_.learned;
   if (decision.truncated) ++counts_.truncated;
@@ -311,6 +320,7 @@ void Engine::on_tick(Instant now, WallTime wall, Effects& effects) {
     gossip_.egress().on_sent(Purpose::heartbeat, datagram);
     effects.send(Port::heartbeat, to, datagram);
   }
+  if (clue_exchange_.next_deadline() <= now) clue_exchange_.push(now, effects);
   gossip_.on_tick(now, effects);
   override_sync_.on_tick(now, effects);
   correction_sync_.on_tick(now, effects);
@@ -358,9 +368,9 @@ void Engine::expire(WallTime ended_by, Instant now) {
 }
 
 Instant Engine::next_deadline() const {
-  Instant next =
-      std::min({membership_.next_deadline(), gossip_.next_deadline(), override_sync_.next_deadline(),
-                correction_sync_.next_deadline(), next_expiry_check_, top_.next_deadline()});
+  Instant next = std::min({membership_.next_deadline(), gossip_.next_deadline(),
+                           override_sync_.next_deadline(), correction_sync_.next_deadline(),
+                           next_expiry_check_, top_.next_deadline(), clue_exchange_.next_deadline()});
   if (state_ == EngineState::joining) next = std::min(next, join_deadline_);
   if (state_ == EngineState::leaving) next = std::min(next, leave_deadline_);
   return next;
@@ -395,6 +405,7 @@ void Engine::begin_leave(Instant now, Effects& effects) {
 }
 
 void Engine::say_goodbye(Instant now, WallTime wall, Effects& effects) {
+  clue_exchange_.push(now, effects);
   state_ = EngineState::left;
   for (int i = 0; i < goodbyes_count; ++i)
     for (const auto& [origin, peer] : membership_.peers())
@@ -405,6 +416,7 @@ PreparedRules Engine::replace_rules(PreparedRules rules) {
   membership_.set_window_s_smallest(rules.window_s_smallest);
   membership_.set_rules_digest(rules.digest);
   rules.indexed = limiter_.replace_rules(std::move(rules.indexed));
+  secrets_.on_rules();
   return rules;
 }
 

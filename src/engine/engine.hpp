@@ -14,6 +14,7 @@
 /// - `Membership` knows which nodes are live.
 /// - `OverrideTable` and `OverrideSync` keep and exchange runtime overrides (`engine_overrides.cpp`).
 /// - `TopBoard` finds the callers with the most hits.
+/// - `SecretCallers` finds callers by their fingerprints, with the clues that `ClueExchange` shares.
 /// - `VitalsExchange` asks peers how they are doing, `RulesExchange` for the rules of an xDS server.
 #pragma once
 
@@ -31,10 +32,12 @@
 #include "base/random.hpp"
 #include "base/result.hpp"
 #include "counter/counter_table.hpp"
+#include "engine/clue_exchange.hpp"
 #include "engine/counter_store.hpp"
 #include "engine/expiry_clock.hpp"
 #include "engine/prepared_rules.hpp"
 #include "engine/rules_exchange.hpp"
+#include "engine/secret_callers.hpp"
 #include "engine/top_board.hpp"
 #include "engine/top_view.hpp"
 #include "engine/view.hpp"
@@ -69,6 +72,7 @@ struct EngineOptions {
   std::uint32_t components_max = 4'000'000;  ///< pairs of a counter and an origin with hits in it
   std::uint64_t egress_bytes_per_s = egress_bytes_per_s_default;  ///< above this, less important packets wait
   std::size_t runtime_overrides_max = starling::runtime_overrides_max;  ///< tombstones included
+  SecretKeys secret_keys = {};
 };
 
 class Engine {
@@ -138,13 +142,24 @@ class Engine {
   /// Who has set which counts, until their windows end: `limits` are the counts that were set.
   std::vector<OverrideView> corrections(WallTime wall) const;
 
+  const SecretCallers& secrets() const { return secrets_; }
+  /// As `SecretCallers::resolve`. For all entries that come from an operator, and for no others.
+  SecretCallers::Resolved resolve(std::string_view domain, std::span<const Entry> given,
+                                  std::string_view only_rule, Instant now, WallTime wall) {
+    if (overrides_applied_.stale || overrides_are_stale(now, wall)) apply_overrides(now, wall);
+    return secrets_.resolve(domain, given, only_rule);
+  }
+  /// A live peer whose version knows no fingerprints, or null. While there is one, runtime overrides are sent
+  /// as they are given, so that they apply there too.
+  const Peer* peer_without_secrets() const;
+
   /// The whole table, with expired overrides and tombstones; for inspection.
   const OverrideTable& override_table() const { return overrides_; }
 
-  /// Writes what a later run of this node needs if all nodes stop: counts of windows of an hour and more, and
-  /// runtime overrides. Each call of `write` gets a datagram, as this node would send it unsealed. Only what
-  /// is new since the last call is written, and no count that was not sent to the peers. Looks at about
-  /// `entries_max` counts, and returns false if there are more: call it again soon.
+  /// Writes what a later run of this node needs if all nodes stop: counts of windows of an hour and more,
+  /// clues and runtime overrides. Each call of `write` gets a datagram, as this node would send it unsealed.
+  /// Only what is new since the last call is written, and no count that was not sent to the peers. Looks at
+  /// about `entries_max` counts, and returns false if there are more: call it again soon.
   bool save(std::size_t entries_max, const Gossip::Write& write);
   /// The next calls write everything again, for a new file.
   void save_anew();
@@ -186,6 +201,7 @@ class Engine {
   Hits look(const CounterId& id, std::vector<CounterView::Share>& shares) const;
   /// The callers with the most hits. Asks peers for missing names, so a later call may know more of them.
   TopView top(const TopQuery& query, Instant now, WallTime wall, Effects& effects) {
+    clue_exchange_.push(now, effects);
     return top_.top(query, now, wall, effects);
   }
   EngineSizes sizes() const;
@@ -219,6 +235,9 @@ class Engine {
   bool overrides_are_stale(Instant now, WallTime wall) const;
   void apply_overrides(Instant now, WallTime wall);
   void tend_overrides(Instant now, WallTime wall, WallTime ended_by, Effects& effects);
+  /// Deletes the override with exactly this subject. Returns its tombstone; null if none is in force.
+  const OverrideEntry* clear_form(const RuntimeOverride& subject, std::string_view by, Instant now,
+                                  WallTime wall, Effects& effects);
   void notify_expired(WallTime wall, Effects& effects);
   void notify_changed(const OverrideEntry& entry, OriginId told_by, Effects& effects);
   ClusterState cluster_state(Instant now, WallTime wall) const;
@@ -242,6 +261,8 @@ class Engine {
   OverrideSync override_sync_;
   OverrideTable corrections_;
   OverrideSync correction_sync_;
+  SecretCallers secrets_;
+  ClueExchange clue_exchange_;
   TopBoard top_;
   VitalsExchange vitals_;
   RulesExchange rules_exchange_;

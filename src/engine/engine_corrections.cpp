@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "engine/engine.hpp"
-#include "engine/override_view.hpp"
+#include "engine/secret_overrides.hpp"
 
 namespace starling {
 
@@ -19,7 +19,10 @@ Result<std::size_t> Engine::correct(const Request& request, std::string_view rul
                       .set_on = options_.node_name};
   for (const Descriptor& descriptor : request.descriptors)
     for (const Entry& each : descriptor.entries)
-      entry.what.match.push_back(Matcher{.key = std::string(each.key), .text = std::string(each.value)});
+      entry.what.match.push_back(Matcher{.key = std::string(each.key),
+                                         .text = secrets_.keys().hides(each)
+                                                     ? Fingerprint::of_value(each).text()
+                                                     : std::string(each.value)});
   std::sort(entry.what.match.begin(), entry.what.match.end(),
             [](const Matcher& a, const Matcher& b) { return a.key < b.key; });
   const CountedDecision found = limiter_.look(request, cluster_state(now, wall), counters_);
@@ -38,15 +41,15 @@ Result<std::size_t> Engine::correct(const Request& request, std::string_view rul
   publish(limiter_.set_used(request, rule, used, cluster_state(now, wall), counters_, corrected), now);
   if (std::any_of(corrected.begin(), corrected.end(), [&](const auto& each) { return each.after != used; }))
     return fail(ErrorCode::table_full);
+  for (const Descriptor& descriptor : request.descriptors)
+    secrets_.note(request.domain, descriptor, ms_since_epoch(*entry.expires_at) / 1000);
   // A full table of corrections does not keep the counts from being set.
   if (corrections_.set(std::move(entry), wall)) correction_sync_.push(place, now, effects);
   return corrected.size();
 }
 
 std::vector<OverrideView> Engine::corrections(WallTime wall) const {
-  std::vector<OverrideView> views;
-  for (const OverrideEntry* entry : corrections_.holding(wall).entries) views.push_back(view_of(*entry));
-  return views;
+  return shown_forms(corrections_, wall, secrets_);
 }
 
 }  // namespace starling

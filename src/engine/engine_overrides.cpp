@@ -1,9 +1,10 @@
 // The part of Engine that handles runtime overrides: from clients and peers into the table, and from there to
 // the limiter and to the notices for operators.
 #include <algorithm>
+#include <utility>
 
 #include "engine/engine.hpp"
-#include "engine/override_view.hpp"
+#include "engine/secret_overrides.hpp"
 
 namespace starling {
 namespace {
@@ -30,36 +31,58 @@ Result<OverrideView> Engine::set_override(const RuntimeOverride& what, std::opti
                                           std::string_view set_by, Instant now, WallTime wall,
                                           Effects& effects) {
   wall_ = wall;
-  OverrideEntry entry{.what = what,
+  const RuntimeOverride stored =
+      peer_without_secrets() != nullptr && !names_fingerprint(what) ? what : stored_form(what, secrets_);
+  OverrideEntry entry{.what = stored,
                       .stamp = {},
                       .deleted = false,
                       .expires_at = expires_at,
                       .set_by = std::string(set_by),
                       .set_on = options_.node_name};
-  const auto set = overrides_.set(std::move(entry), wall);
+  auto set = overrides_.set(entry, wall);
+  if (!set) return tl::unexpected(set.error());
+  bool had_twins = false;
+  for (const RuntimeOverride& twin : twins_of(what, overrides_, secrets_))
+    if (!same_subject(twin, stored) && clear_form(twin, set_by, now, wall, effects) != nullptr)
+      had_twins = true;
+  // Twins are one entry in a saved file, so this one needs a later stamp than their tombstones.
+  if (had_twins) set = overrides_.set(std::move(entry), wall);
   if (!set) return tl::unexpected(set.error());
   overrides_applied_.stale = overrides_applied_.at_once = true;
-  OverrideView view = view_of(**set);
+  OverrideView view = shown_form(**set, secrets_);
   notify_changed(**set, options_.origin, effects);
-  override_sync_.push(overrides_.place(what), now, effects);
+  override_sync_.push(overrides_.place(stored), now, effects);
   return view;
 }
 
 bool Engine::clear_override(const RuntimeOverride& subject, std::string_view by, Instant now, WallTime wall,
                             Effects& effects) {
   wall_ = wall;
+  bool any = false;
+  for (const RuntimeOverride& twin : twins_of(subject, overrides_, secrets_)) {
+    const OverrideEntry* cleared = clear_form(twin, by, now, wall, effects);
+    if (cleared != nullptr && !std::exchange(any, true)) notify_changed(*cleared, options_.origin, effects);
+  }
+  return any;
+}
+
+const OverrideEntry* Engine::clear_form(const RuntimeOverride& subject, std::string_view by, Instant now,
+                                        WallTime wall, Effects& effects) {
   const OverrideEntry* cleared = overrides_.clear(subject, by, options_.node_name, wall);
-  if (cleared == nullptr) return false;
+  if (cleared == nullptr) return nullptr;
   overrides_applied_.stale = overrides_applied_.at_once = true;
-  notify_changed(*cleared, options_.origin, effects);
   override_sync_.push(overrides_.place(subject), now, effects);
-  return true;
+  return cleared;
+}
+
+const Peer* Engine::peer_without_secrets() const {
+  for (const auto& [origin, peer] : membership_.peers())
+    if (peer.live() && !peer.knows_secrets()) return &peer;
+  return nullptr;
 }
 
 std::vector<OverrideView> Engine::runtime_overrides(WallTime wall) const {
-  std::vector<OverrideView> views;
-  for (const OverrideEntry* entry : overrides_.holding(wall).entries) views.push_back(view_of(*entry));
-  return views;
+  return shown_forms(overrides_, wall, secrets_);
 }
 
 Result<void> Engine::on_overrides(const Endpoint& from, Instant now, WallTime wall, Effects& effects) {
@@ -73,6 +96,8 @@ Result<void> Engine::on_overrides(const Endpoint& from, Instant now, WallTime wa
   const auto taken = override_sync_.on_overrides(**overrides, from.address, now, wall, effects);
   if (!taken) return tl::unexpected(taken.error());
   if (!taken->changed.empty()) overrides_applied_.stale = true;
+  for (const OverrideTable::Place place : taken->changed)
+    if (const OverrideEntry* entry = overrides_.find(place)) change_twin(*entry, overrides_, wall, secrets_);
   if (taken->was_asked_for) {
     override_news_.taken_in += taken->changed.size();
     override_news_.taken_from = sender;
@@ -104,8 +129,9 @@ void Engine::apply_overrides(Instant now, WallTime wall) {
   const OverrideTable::Holding holding = overrides_.holding(wall);
   std::vector<RuntimeOverride> overrides;
   overrides.reserve(holding.entries.size());
-  for (const OverrideEntry* entry : holding.entries) overrides.push_back(entry->what);
+  for (const OverrideEntry* entry : holding.entries) overrides.push_back(applied_form(entry->what));
   limiter_.set_runtime_overrides(std::move(overrides));
+  secrets_.on_overrides();
   if (holding.next_expiry && (!next_expiry_unreported_ || *holding.next_expiry < *next_expiry_unreported_))
     next_expiry_unreported_ = holding.next_expiry;
   overrides_applied_ = OverridesApplied{.stale = false,
@@ -151,14 +177,14 @@ void Engine::notify_expired(WallTime wall, Effects& effects) {
         next_expiry_unreported_ = entry.expires_at;
       return true;
     }
-    const OverrideView view = view_of(entry);
+    const OverrideView view = shown_form(entry, secrets_);
     effects.notify(Notice{.kind = Notice::Kind::override_expired, .peer = options_.origin, .changed = &view});
     return true;
   });
 }
 
 void Engine::notify_changed(const OverrideEntry& entry, OriginId told_by, Effects& effects) {
-  const OverrideView view = view_of(entry);
+  const OverrideView view = shown_form(entry, secrets_);
   effects.notify(Notice{.kind = entry.deleted ? Notice::Kind::override_cleared : Notice::Kind::override_set,
                         .peer = told_by,
                         .changed = &view});

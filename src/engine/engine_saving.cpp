@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "engine/engine.hpp"
+#include "engine/secret_overrides.hpp"
 
 namespace starling {
 
@@ -15,7 +16,11 @@ void Engine::save(const OverrideTable& table, bool is_corrections, const Gossip:
     bytes = wire::overrides_fixed_bytes;
   };
   table.visit_after(0, [&](OverrideTable::Place place, const OverrideEntry& entry) {
-    wire::OverrideEntry next = to_wire(entry);
+    // It may have a secret in full, for the sake of an older node.
+    OverrideEntry hidden = entry;
+    if (!names_fingerprint(entry.what)) hidden.what = stored_form(std::move(hidden.what), secrets_);
+    const bool differs = !same_subject(hidden.what, entry.what);
+    wire::OverrideEntry next = to_wire(differs && flaw_of(hidden) == OverrideFlaw::none ? hidden : entry);
     const std::size_t more = wire::override_bytes(next);
     if (bytes + more > wire::datagram_bytes_max || part.entries.size() == wire::overrides_per_packet_max)
       flush();
@@ -32,11 +37,13 @@ bool Engine::save(std::size_t entries_max, const Gossip::Write& write) {
     save(overrides_, false, write);
   if (std::exchange(corrections_saved_, corrections_.digest()) != corrections_.digest())
     save(corrections_, true, write);
-  return gossip_.save(plain_encoder_, entries_max, write);
+  const bool has_all_clues = clue_exchange_.save(plain_encoder_, entries_max, wall_, write);
+  return gossip_.save(plain_encoder_, entries_max, write) && has_all_clues;
 }
 
 void Engine::save_anew() {
   overrides_saved_ = corrections_saved_ = OverrideTable::empty_digest;
+  clue_exchange_.save_anew();
   gossip_.save_anew();
 }
 
@@ -91,6 +98,12 @@ Result<void> Engine::restore(std::span<const std::byte> saved, Instant now, Wall
           outcome = tl::unexpected(joined.error());
       overrides_applied_.stale = true;
       return outcome;
+    }
+    case wire::Kind::names: {
+      const auto names = plain_decoder_.names();
+      if (!names) return tl::unexpected(names.error());
+      if (const auto& page = (*names)->clues) clue_exchange_.take(*page);
+      return {};
     }
     default:
       return {};  // of a later version

@@ -77,7 +77,7 @@ Result<void> NameExchange::on_query(const wire::NamesQuery& query, const Endpoin
                            .limit = name->limit,
                            .window_s = name->window_s,
                            .rule = std::string(name->rule),
-                           .principal = std::string(name->principal),
+                           .principal = secrets_.shown(*name),
                            .ends_s = name->ends_s};
     if (!size.add(told)) {
       if (!flush()) return {};  // the peer asks again
@@ -89,9 +89,10 @@ Result<void> NameExchange::on_query(const wire::NamesQuery& query, const Endpoin
   return {};
 }
 
-Result<void> NameExchange::on_names(const wire::Names& names, const Endpoint& from, Instant now) {
-  if (membership_.live_sender(names.sender, names.recipient, from.address) == nullptr)
-    return fail(ErrorCode::unknown_sender);
+Result<void> NameExchange::on_names(const wire::Names& names, const Endpoint& from, Instant now,
+                                    WallTime wall) {
+  const Peer* peer = membership_.live_sender(names.sender, names.recipient, from.address);
+  if (peer == nullptr) return fail(ErrorCode::unknown_sender);
   for (const wire::CounterName& name : names.names) {
     const auto asked = asked_.find(name.key);
     const bool wanted = asked != asked_.end() && asked->second.of == names.sender &&
@@ -101,11 +102,14 @@ Result<void> NameExchange::on_names(const wire::Names& names, const Endpoint& fr
       continue;
     }
     asked_.erase(asked);
-    names_.put(name.key, CounterName{.rule = name.rule,
-                                     .principal = name.principal,
-                                     .window_s = name.window_s,
-                                     .limit = name.limit,
-                                     .ends_s = name.ends_s});
+    CounterName told{.rule = name.rule,
+                     .principal = name.principal,
+                     .window_s = name.window_s,
+                     .limit = name.limit,
+                     .ends_s = name.ends_s};
+    const std::string principal = secrets_.on_name(told, !peer->knows_secrets(), wall);
+    told.principal = principal;
+    names_.put(name.key, told);
   }
   return {};
 }

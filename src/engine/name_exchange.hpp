@@ -23,6 +23,7 @@
 
 #include "base/effects.hpp"
 #include "base/result.hpp"
+#include "engine/secret_callers.hpp"
 #include "gossip/egress.hpp"
 #include "limiter/name_book.hpp"
 #include "membership/membership.hpp"
@@ -39,8 +40,8 @@ class NameExchange {
   static constexpr Duration answer_taken_for = std::chrono::seconds(2);
   static constexpr Duration rest_after_vain = std::chrono::seconds(5);
 
-  NameExchange(OriginId self, const Membership& membership, NameBook& names)
-      : self_(self), membership_(membership), names_(names) {}
+  NameExchange(OriginId self, const Membership& membership, NameBook& names, SecretCallers& secrets)
+      : self_(self), membership_(membership), names_(names), secrets_(secrets) {}
 
   /// Requests the name behind `key`. `holders` are the origins that have counted in it, those with the most
   /// hits first. Returns true if a peer has been asked, or will be asked by `send`: the name may be known
@@ -54,7 +55,7 @@ class NameExchange {
   Result<void> on_query(const wire::NamesQuery& query, const Endpoint& from, Egress& egress,
                         wire::Encoder& encoder, Instant now, Effects& effects);
   /// Errors (state unchanged): as above. A name that was not requested is counted and ignored.
-  Result<void> on_names(const wire::Names& names, const Endpoint& from, Instant now);
+  Result<void> on_names(const wire::Names& names, const Endpoint& from, Instant now, WallTime wall);
 
   std::size_t asked_count() const { return asked_.size(); }
   std::uint64_t refused_count() const { return refused_count_; }  ///< names that were not requested
@@ -72,6 +73,7 @@ class NameExchange {
   OriginId self_;
   const Membership& membership_;
   NameBook& names_;
+  SecretCallers& secrets_;
   absl::flat_hash_map<CounterKey, Asked> asked_;
   std::map<OriginId, std::vector<CounterKey>> outgoing_;  // collected by `want`; empty after `send`
   std::uint64_t refused_count_ = 0;

@@ -14,19 +14,20 @@ constexpr Duration forget_interval = std::chrono::milliseconds(250);
 }  // namespace
 
 TopBoard::TopBoard(Options options, const CounterTable& counters, const Limiter& limiter,
-                   const Membership& membership, Gossip& gossip)
+                   const Membership& membership, Gossip& gossip, SecretCallers& secrets)
     : counters_(counters),
       limiter_(limiter),
       gossip_(gossip),
+      secrets_(secrets),
       names_(options.names_max),
-      exchange_(options.self, membership, names_) {}
+      exchange_(options.self, membership, names_, secrets) {}
 
 void TopBoard::note(const Request& request, const LimitStatus& status, const CounterId& id) {
   if (names_.touch(id.key, status.limit)) return;
   const auto index = static_cast<std::size_t>(std::countr_zero(status.descriptors));
   if (index >= request.descriptors.size()) return;
   const Rule* rule = status.rule_index == no_rule ? nullptr : &limiter_.rules().rules[status.rule_index];
-  write_principal(rule, request.descriptors[index], text_);
+  write_principal(rule, request.descriptors[index], text_, secrets_.keys());
   names_.put(id.key,
              CounterName{.rule = status.rule,
                          .principal = text_,
@@ -139,7 +140,7 @@ TopRow TopBoard::row_of(const CounterId& id, bool with_shares, WallTime wall) {
   TopRow row{.key = id.key,
              .named = name.has_value(),
              .rule = std::string(name ? name->rule : ""),
-             .principal = std::string(name ? name->principal : ""),
+             .principal = name ? secrets_.shown(*name) : "",
              .limit = name ? name->limit : 0,
              .window_s = name && is_about_calls(id, *name) ? 0 : id.window.length_s,
              .window_id = id.window.id.value,

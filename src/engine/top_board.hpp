@@ -45,7 +45,7 @@ class TopBoard {
 
   /// All referenced objects must outlive this one.
   TopBoard(Options options, const CounterTable& counters, const Limiter& limiter,
-           const Membership& membership, Gossip& gossip);
+           const Membership& membership, Gossip& gossip, SecretCallers& secrets);
 
   /// Prefetches the memory that `on_decision` will access, for a key in which this node probably counts for
   /// the first time.
@@ -87,6 +87,7 @@ class TopBoard {
   const CounterTable& counters_;
   const Limiter& limiter_;
   Gossip& gossip_;
+  SecretCallers& secrets_;
   NameBook names_;
   DeniedSketch denied_;
   NameExchange exchange_;

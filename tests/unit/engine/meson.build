@@ -14,4 +14,5 @@ unit_sources = files(
   'second_addresses_test.cpp',
   'sync_mode_test.cpp',
   'top_test.cpp',
+  'secret_callers_test.cpp',
 ) + [other_schemas]
