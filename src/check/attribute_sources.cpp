@@ -35,6 +35,7 @@ tl::expected<void, std::string> AttributeSources::find(const Attribute& attribut
       if (!value) return tl::unexpected(value.error());
       entry.value = *value;
     }
+    entry.is_secret = source.is_secret;
     if (!entry.value.empty()) break;
   }
   return {};
@@ -42,7 +43,9 @@ tl::expected<void, std::string> AttributeSources::find(const Attribute& attribut
 
 OriginalRequest::Found AttributeSources::value_of(const AttributeSource& source, const Question& question) {
   const std::string_view header = source.header;
-  if (!source.fact) return only_value(question.request.headers, std::span(&header, 1));
+  if (!source.fact)
+    return only_value(question.request.headers, std::span(&header, 1),
+                      source.is_secret && !map_.shows_secrets());
   switch (*source.fact) {
     case RequestFact::client_ip:
       return client_of(question.request).address;

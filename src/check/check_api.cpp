@@ -3,10 +3,13 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <exception>
+#include <forward_list>
 #include <optional>
 #include <span>
 
+#include "base/secret_keys.hpp"
 #include "check/denial_body.hpp"
 #include "check/explanation.hpp"
 #include "frontend/call_report.hpp"
@@ -82,7 +85,8 @@ void CheckApi::check(const http::RequestView& request, const Asker& asker, http:
                                      report_path));
     return;
   }
-  if (asker.is_operator || gather(request, below, *query, response)) answer(request, *query, asker, response);
+  if (asker.is_operator ? resolve(request, *query, response) : gather(request, below, *query, response))
+    answer(request, *query, asker, response);
 }
 
 void CheckApi::report(const http::RequestView& request, http::Response& response) {
@@ -137,8 +141,27 @@ void CheckApi::end_call(std::span<const Entry> parameters, http::Response& respo
                                    lease_name, lease_header.text(), report.lease.substr(0, shown_bytes_max)));
 }
 
+void CheckApi::mark(const http::RequestView& request, const http::CheckQuery& query) {
+  // All lines, so that one from a client does not hide that of the gateway.
+  for (const http::Header& header : request.headers)
+    if (http::equals_ignoring_case(header.name, "starling-secret"))
+      mark_secrets(header.value, std::span(scratch_.entries).first(query.entries.size()));
+}
+
+bool CheckApi::resolve(const http::RequestView& request, http::CheckQuery& query, http::Response& response) {
+  mark(request, query);
+  const auto entries = service_.resolve(query.domain, query.entries, {});
+  if (!entries) {
+    response.set_message(404, entries.error());
+    return false;
+  }
+  query.entries = *entries;
+  return true;
+}
+
 bool CheckApi::gather(const http::RequestView& request, std::string_view below, http::CheckQuery& query,
                       http::Response& response) {
+  mark(request, query);
   if (is_from_module(request)) {
     addresses_.assign_listed(request, std::span(scratch_.entries).first(query.entries.size()));
     return true;
@@ -177,9 +200,16 @@ Decision CheckApi::decide(const http::CheckQuery& query, const Asker& asker, boo
 void CheckApi::explain(const http::CheckQuery& query, const Asker& asker, const Decision& decision,
                        bool failed, http::Response& response) {
   response.add_header("Content-Type", "application/json");
+  std::array<Entry, check_entries_max> entries;
+  std::forward_list<std::string> fingerprints;
+  for (std::size_t i = 0; i < query.entries.size(); ++i) {
+    const Entry& entry = entries[i] = query.entries[i];
+    if (!service_.hides(entry)) continue;
+    entries[i] = {.key = entry.key, .value = fingerprints.emplace_front(Fingerprint::of_value(entry).text())};
+  }
   append_explanation(response.body(), decision,
                      {.domain = query.domain,
-                      .entries = query.entries,
+                      .entries = std::span(entries).first(query.entries.size()),
                       .node_name = service_.node_name(),
                       .failed = failed,
                       .not_counted = asker.not_counted});

@@ -15,6 +15,8 @@
 /// that applied. A denial allocates no more memory than an allowed request, because under a flood denials are
 /// the usual case.
 ///
+/// The header `Starling-Secret` lists the keys of the query whose values are secrets.
+///
 /// If deciding itself fails, the request passes as in learning mode: an internal error blocks no traffic.
 ///
 /// `POST /v1/report` takes the same query and headers. It counts `hits` in every limit that matches, also
@@ -91,6 +93,10 @@ class CheckApi final : public http::Handler {
   /// response and returns false. `below`: the part of the path after /v1/check.
   bool gather(const http::RequestView& request, std::string_view below, http::CheckQuery& query,
               http::Response& response);
+  /// The same for an operator, whose entries may have fingerprints.
+  bool resolve(const http::RequestView& request, http::CheckQuery& query, http::Response& response);
+  /// Follows the header `Starling-Secret`. The entries of `query` are still those in `scratch_`.
+  void mark(const http::RequestView& request, const http::CheckQuery& query);
   /// If deciding throws, allows the request and sets `failed`.
   Decision decide(const http::CheckQuery& query, const Asker& asker, bool is_report, bool& failed);
   void explain(const http::CheckQuery& query, const Asker& asker, const Decision& decision, bool failed,

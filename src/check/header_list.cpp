@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "base/fingerprint.hpp"
 #include "base/shown_text.hpp"
 
 namespace starling::check {
@@ -34,13 +35,18 @@ std::string_view from_the_right(std::span<const http::Header> headers, std::stri
 }
 
 tl::expected<std::string_view, std::string> only_value(std::span<const http::Header> headers,
-                                                       std::span<const std::string_view> names) {
+                                                       std::span<const std::string_view> names,
+                                                       bool are_hidden) {
   const http::Header* found = nullptr;
   for (const http::Header& header : headers) {
     const auto is_it = [&](std::string_view name) { return http::equals_ignoring_case(header.name, name); };
     if (header.value.empty() || !std::any_of(names.begin(), names.end(), is_it)) continue;
-    if (found != nullptr && found->value != header.value)
-      return tl::unexpected(contradiction(*found, header));
+    if (found != nullptr && found->value != header.value) {
+      if (!are_hidden) return tl::unexpected(contradiction(*found, header));
+      return tl::unexpected(
+          contradiction({.name = found->name, .value = Fingerprint::of(found->value).text()},
+                        {.name = header.name, .value = Fingerprint::of(header.value).text()}));
+    }
     found = &header;
   }
   return found == nullptr ? std::string_view() : found->value;

@@ -24,9 +24,10 @@ std::string_view from_the_right(std::span<const http::Header> headers, std::stri
                                 std::size_t number);
 
 /// The only value of all headers with these names; empty if none has a value. Different values are an error,
-/// with a message for the client.
+/// with a message for the client, which has their fingerprints if they `are_hidden`.
 tl::expected<std::string_view, std::string> only_value(std::span<const http::Header> headers,
-                                                       std::span<const std::string_view> names);
+                                                       std::span<const std::string_view> names,
+                                                       bool are_hidden = false);
 
 /// The error message for two headers that contradict each other.
 std::string contradiction(const http::Header& one, const http::Header& other);

@@ -73,7 +73,8 @@ tl::expected<AttributeSource, std::string> parse_source(std::string_view key, st
         fmt::format("expected a source of {} other than {}, because clients can forge this header; use "
                     "@client_ip and set --trusted-hops to the number of your proxies",
                     shown(key), shown(word)));
-  return AttributeSource{.fact = std::nullopt, .header = std::string(word)};
+  return AttributeSource{
+      .fact = std::nullopt, .header = std::string(word), .is_secret = is_credential_header(word)};
 }
 
 tl::expected<Attribute, std::string> parse_attribute(std::string_view text) {
@@ -142,6 +143,15 @@ tl::expected<AttributeMap, std::string> AttributeMap::parse(std::string_view tex
     map.attributes_.push_back(std::move(*attribute));
   }
   return map;
+}
+
+void AttributeMap::share_secrets(SecretKeys& keys) {
+  shows_secrets_ = keys.are_shown();
+  for (Attribute& attribute : attributes_)
+    for (AttributeSource& source : attribute.sources) {
+      if (source.is_secret) keys.add_partly(attribute.key);
+      source.is_secret = source.is_secret || keys.has(attribute.key);
+    }
 }
 
 bool AttributeMap::asks(RequestFact fact) const {

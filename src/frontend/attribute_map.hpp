@@ -18,6 +18,8 @@
 #include <tl/expected.hpp>
 #include <vector>
 
+#include "base/secret_keys.hpp"
+
 namespace starling {
 
 inline constexpr std::size_t attributes_max = 16;
@@ -48,6 +50,7 @@ struct ClientPrefixes {
 struct AttributeSource {
   std::optional<RequestFact> fact;
   std::string header;  ///< its name; empty if the source is a fact
+  bool is_secret = false;
 
   friend bool operator==(const AttributeSource&, const AttributeSource&) = default;
 };
@@ -74,11 +77,16 @@ class AttributeMap {
   const ClientPrefixes& client_prefixes() const { return client_prefixes_; }
   void set_client_prefixes(const ClientPrefixes& prefixes) { client_prefixes_ = prefixes; }
 
+  /// Makes all sources of secret keys secret, and tells `keys` which others have a secret source.
+  void share_secrets(SecretKeys& keys);
+  bool shows_secrets() const { return shows_secrets_; }
+
   friend bool operator==(const AttributeMap&, const AttributeMap&) = default;
 
  private:
   std::vector<Attribute> attributes_;
   ClientPrefixes client_prefixes_;
+  bool shows_secrets_ = false;
 };
 
 }  // namespace starling

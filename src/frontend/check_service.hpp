@@ -2,7 +2,10 @@
 /// else about limits.
 #pragma once
 
+#include <span>
+#include <string>
 #include <string_view>
+#include <tl/expected.hpp>
 
 #include "base/time.hpp"
 #include "starling/request.hpp"
@@ -19,6 +22,16 @@ class CheckService {
     if (!counts) request.hits = 0;
     return decide(request);
   }
+  /// The entries for `decide_by_hand`, of those that an operator gives, who may name a secret by its
+  /// fingerprint. They are valid until the next call. `only_rule`: empty, or the only rule that matters.
+  /// Error: one line for the operator.
+  virtual tl::expected<std::span<const Entry>, std::string> resolve(std::string_view /*domain*/,
+                                                                    std::span<const Entry> given,
+                                                                    std::string_view /*only_rule*/) {
+    return given;
+  }
+  /// True if the fingerprint of the value is shown instead of it.
+  virtual bool hides(const Entry& entry) const { return entry.is_secret; }
   /// Wall clock time of the last decision; its `reset_ms` counts from then.
   virtual WallTime decided_at() const = 0;
   virtual std::string_view node_name() const = 0;

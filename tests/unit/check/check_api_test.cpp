@@ -322,7 +322,7 @@ TEST_SUITE("check.check_api") {
     CHECK(api.service.entries == "client_ip=127.0.0.1;");
     const auto explained = nlohmann::json::parse(api.send("GET /v1/check?explain=1&tier=%22" + headers).body);
     CHECK(explained.at("entries") ==
-          nlohmann::json::parse(R"({"tier":"\"","principal":"k1","client_ip":"10.0.0.1",
+          nlohmann::json::parse(R"({"tier":"\"","principal":"fp~f1d628bd455a2939","client_ip":"10.0.0.1",
                                                                "path":"/a"})"));
   }
 
@@ -360,7 +360,8 @@ TEST_SUITE("check.check_api") {
       CHECK(nlohmann::json::parse(answer.body)
                 .at("message")
                 .get<std::string>()
-                .starts_with("expected headers that agree, found X-Api-Key: \"a\" and X-Api-Key: \"b\""));
+                .starts_with("expected headers that agree, found X-Api-Key: \"fp~28f6ae5295987992\" and "
+                             "X-Api-Key: \"fp~320377724fbac0c0\""));
       CHECK(!answer.has("Connection: close"));
     }
     CHECK(api.service.asked_count == 0);
