@@ -16,7 +16,8 @@ constexpr std::string_view rule_of_requests = "(request)";  // as in the metrics
 
 }  // namespace
 
-DenialLog::DenialLog(Log log) : log_(std::move(log)) {
+DenialLog::DenialLog(Log log, SecretKeys secret_keys)
+    : log_(std::move(log)), secret_keys_(std::move(secret_keys)) {
   rows_.reserve(rows_max);
 }
 
@@ -61,7 +62,8 @@ void DenialLog::say(const Request& request, const LimitStatus& status, const Rul
   text_.clear();
   const Rule* rule = status.rule_index < rules.rules.size() ? &rules.rules[status.rule_index] : nullptr;
   const auto index = static_cast<std::size_t>(std::countr_zero(status.descriptors));
-  if (index < request.descriptors.size()) write_principal(rule, request.descriptors[index], text_);
+  if (index < request.descriptors.size())
+    write_principal(rule, request.descriptors[index], text_, secret_keys_);
   const std::string per = status.window_s == 0 ? "at once"
                           : status.period != Period::none
                               ? std::string(name(status.period))

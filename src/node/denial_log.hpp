@@ -24,6 +24,7 @@
 #include <span>
 #include <string>
 
+#include "base/secret_keys.hpp"
 #include "base/time.hpp"
 #include "counter/counter_table.hpp"
 #include "limiter/limiter.hpp"
@@ -39,7 +40,7 @@ class DenialLog {
   static constexpr Duration summed_every = std::chrono::seconds(10);
   static constexpr Duration forget_interval_min = std::chrono::milliseconds(100);
 
-  explicit DenialLog(Log log);
+  explicit DenialLog(Log log, SecretKeys secret_keys = {});
 
   /// Call it after each decision.
   /// Cost: nothing if no limit denies; else one lookup for each denying limit, and a log line if the denial
@@ -66,6 +67,7 @@ class DenialLog {
   void forget(Instant now, WallTime wall);
 
   Log log_;
+  SecretKeys secret_keys_;
   absl::flat_hash_map<CounterId, std::uint8_t> rows_;  ///< bit set: the kinds of line that were logged
   Instant forget_again_{};
   Instant second_ends_{};

@@ -139,7 +139,7 @@ tl::expected<void, std::string> EngineDriver::start() {
               {"from", options_.rules_from}},
              "node");
   if (settings.log_denials && log_->should_log(LogLevel::info))
-    denial_log_ = std::make_unique<DenialLog>(log_);
+    denial_log_ = std::make_unique<DenialLog>(log_, settings.secret_keys);
   compare_keys();
   start_watch();
   const bool beyond_loopback = !settings.bind || !settings.bind->is_loopback();
@@ -358,6 +358,7 @@ tl::expected<OverrideView, std::string> EngineDriver::set_override(
         "expires: expected a time between 1ms and 100 years from now, found one outside this range");
   std::optional<WallTime> expires_at;
   if (expires_in) expires_at = wall + *expires_in;
+  if (auto admitted = admit_secrets(what); !admitted) return tl::unexpected(std::move(admitted.error()));
   auto set = engine_->set_override(what, expires_at, set_by, Loop::now(), wall, *this);
   if (!set) return tl::unexpected(explain(set.error(), what, engine_->counts().overrides.max));
   const auto& rules = engine_->rules().rules;

@@ -141,6 +141,15 @@ class EngineDriver final : private Effects,
                                                  std::string_view by);
   std::vector<OverrideView> corrections() const { return engine_->corrections(Loop::wall()); }
 
+  /// As `SecretCallers::resolve`. Error: one line for the operator.
+  tl::expected<std::span<const Entry>, std::string> resolve(std::string_view domain,
+                                                            std::span<const Entry> given,
+                                                            std::string_view only_rule);
+  /// True if a fingerprint is shown instead of the value.
+  bool hides(const Entry& entry) const { return engine_->secrets().keys().hides(entry); }
+  /// The same for a value in the rules. Without a key it is in a list of `rule`.
+  bool hides(std::string_view rule, std::string_view key, std::string_view value) const;
+
   void resolve_now();
   /// Returns the old rules: deleting many takes time, which another thread can spend.
   PreparedRules replace_rules(PreparedRules rules, std::string from);
@@ -205,6 +214,8 @@ class EngineDriver final : private Effects,
   void catch_up(WallTime wall) noexcept;
   void log_resolution(const Resolution& resolution);
   void log_override(const Notice& notice);
+  /// Refuses fingerprints that would not apply on all nodes, and warns if a secret is sent in full.
+  tl::expected<void, std::string> admit_secrets(const RuntimeOverride& what);
   void watch();
   void observe_totals(const EngineCounts& counts, Instant now);
   void update_figures(const EngineCounts& counts, Instant now);

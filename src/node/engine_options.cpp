@@ -10,6 +10,7 @@ EngineOptions engine_options(const Settings& settings, EngineIdentity identity) 
   options.origin = identity.origin;
   options.seed = identity.seed;
   options.cluster = settings.cluster;
+  options.secret_keys = settings.secret_keys;
   options.node_name = std::move(identity.node_name);
   options.sync_port = identity.sync_port;
   options.has_neighborhood = identity.has_neighborhood;

@@ -213,6 +213,25 @@ Expected read_log_denials(std::string_view text, Settings& settings) {
   return {};
 }
 
+Expected read_secret_keys(std::string_view text, Settings& settings) {
+  if (text.empty() || text == "none") return {};
+  constexpr std::size_t key_bytes_most = 256;
+  for (std::size_t begin = 0; begin <= text.size();) {
+    const std::string_view word = text.substr(begin, text.find(',', begin) - begin);
+    const std::string_view key = trimmed(word);
+    if (!is_name(key, key_bytes_most)) return "keys with commas between them, such as principal,session";
+    settings.secret_keys.add(key);
+    begin += word.size() + 1;
+  }
+  return {};
+}
+
+Expected read_show_secrets(std::string_view text, Settings& settings) {
+  if (text != "on" && text != "off") return "on or off";
+  settings.secret_keys.set_shown(text == "on");
+  return {};
+}
+
 constexpr std::int64_t day_ms = 86'400'000;
 
 constexpr std::array specs{
@@ -368,6 +387,12 @@ constexpr std::array specs{
     SettingSpec{"log-denials", "", "STARLING_LOG_DENIALS", "on|off", "off",
                 "Log a line at level info when a limit first denies a principal in a window",
                 read_log_denials},
+    SettingSpec{"secret-keys", "", "STARLING_SECRET_KEYS", "KEY,...", "",
+                "Keys whose values are kept and shown only as fingerprints, in addition to api_key, "
+                "authorization, cookie and the like",
+                read_secret_keys},
+    SettingSpec{"show-secrets", "", "STARLING_SHOW_SECRETS", "on|off", "off",
+                "Keep and show API keys and other secrets in full", read_show_secrets},
 };
 
 std::string place_of(const ConfigSetting& setting, const std::string& file_name) {
@@ -437,7 +462,7 @@ Given given(const SettingSpec& spec, const std::map<std::string, std::string>& f
 /// The names that an unknown key may mean. All of them are too many for a line, so families are told as one.
 std::string names_for(std::string_view key) {
   const auto family_of = [](std::string_view name) {
-    for (const std::string_view family : {"tls", "xds", "client"})
+    for (const std::string_view family : {"tls", "xds", "client", "log", "state", "report"})
       if (name.starts_with(family)) return family;
     return std::string_view();
   };
@@ -537,6 +562,7 @@ tl::expected<LoadedSettings, SettingError> load_settings(const std::map<std::str
   if (const std::string_view wrong = half_a_tls_setting(settings); !wrong.empty())
     return tl::unexpected(SettingError{std::string(wrong), true});
   settings.attributes.set_client_prefixes(settings.client_prefixes);
+  settings.attributes.share_secrets(settings.secret_keys);
   // Peers need a real port: 0 ("any free port") is replaced by the default.
   auto neighbors = parse_neighborhood(settings.neighborhood_host,
                                       settings.heartbeat_port == 0 ? 4291 : settings.heartbeat_port);

@@ -17,6 +17,7 @@
 #include <vector>
 
 #include "base/endpoint.hpp"
+#include "base/secret_keys.hpp"
 #include "base/time.hpp"
 #include "frontend/attribute_map.hpp"
 #include "frontend/header_families.hpp"
@@ -79,6 +80,7 @@ struct Settings {
   LogLevel log_level = LogLevel::info;
   LogFormat log_format = LogFormat::text;
   bool log_denials = false;
+  SecretKeys secret_keys;
 };
 
 struct SettingSpec {

@@ -1,0 +1,53 @@
+// The part of EngineDriver that takes fingerprints from operators, and says why one cannot be used.
+#include <fmt/format.h>
+
+#include "base/shown_text.hpp"
+#include "engine/secret_overrides.hpp"
+#include "node/engine_driver.hpp"
+
+namespace starling {
+
+tl::expected<std::span<const Entry>, std::string> EngineDriver::resolve(std::string_view domain,
+                                                                        std::span<const Entry> given,
+                                                                        std::string_view only_rule) {
+  for (const Entry& entry : given)
+    if (const std::string fault = fingerprint_fault(entry.value); !fault.empty())
+      return tl::unexpected(fmt::format("{}: {}", shown(entry.key), fault));
+  const auto resolved = engine_->resolve(domain, given, only_rule, Loop::now(), Loop::wall());
+  if (resolved.unknown == nullptr) return resolved.entries;
+  return tl::unexpected(fmt::format(
+      "{}: expected the fingerprint of a caller that the cluster has counted under {}, found {}; give the "
+      "key "
+      "itself, or try again after the caller's next request",
+      shown(resolved.unknown->key),
+      resolved.rule.empty() ? "the present patterns for this key" : "rule " + in_quotes(resolved.rule),
+      resolved.unknown->value));
+}
+
+bool EngineDriver::hides(std::string_view rule, std::string_view key, std::string_view value) const {
+  const SecretCallers& secrets = engine_->secrets();
+  if (secrets.keys().are_shown()) return false;
+  return key.empty() ? secrets.is_secret_principal(rule, value) : secrets.is_secret(key, value);
+}
+
+tl::expected<void, std::string> EngineDriver::admit_secrets(const RuntimeOverride& what) {
+  std::string fault = fingerprint_fault(what.principal);
+  for (const Matcher& matcher : what.match)
+    if (fault.empty()) fault = fingerprint_fault(matcher.to_string());
+  if (!fault.empty()) return tl::unexpected(std::move(fault));
+  const Peer* older = engine_->peer_without_secrets();
+  if (older == nullptr) return {};
+  if (names_fingerprint(what))
+    return tl::unexpected(fmt::format(
+        "expected the key itself, found a fingerprint, which the older version on node {} cannot apply; give "
+        "the key, or upgrade that node first",
+        shown(older->name)));
+  if (names_fingerprint(stored_form(what, engine_->secrets())))
+    log_->warn(
+        {{"peer", older->name}},
+        "an override is sent with its secret in full, because an older node knows no fingerprints; such "
+        "nodes show and save the secret");
+  return {};
+}
+
+}  // namespace starling
