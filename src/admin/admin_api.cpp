@@ -19,6 +19,12 @@ bool only_reads(std::string_view method) {
   return method == "GET" || method == "HEAD";
 }
 
+ShownValues values_of(const AdminService& service) {
+  return {.hides = [&service](std::string_view rule, std::string_view key, std::string_view value) {
+    return service.hides(rule, key, value);
+  }};
+}
+
 }  // namespace
 
 AdminApi::AdminApi(AdminService& service, check::CheckApi& check, WriteAccess access, PageApi::Clock clock)
@@ -117,9 +123,14 @@ void AdminApi::keep(ShortRules rules) {
 }
 
 const std::string& AdminApi::rules_text(const NodeStatus& status) {
-  if (rules_.rules != status.rules)
-    rules_ = {
-        .rules = status.rules, .in_short = ShortRules(*status.rules), .overrides = {}, .with_overrides = {}};
+  const ShownValues values = values_of(service_);
+  const std::size_t hidden_count = ShortRules::hidden_count(*status.rules, values);
+  if (rules_.rules != status.rules || rules_.hidden_count != hidden_count)
+    rules_ = {.rules = status.rules,
+              .in_short = ShortRules(*status.rules, values),
+              .overrides = {},
+              .with_overrides = {},
+              .hidden_count = hidden_count};
   const KeptRules::Overrides overrides{.digest = status.counts.overrides.digest,
                                        .count = status.counts.overrides.used};
   if (overrides.count == 0) return rules_.in_short.text();
@@ -150,7 +161,8 @@ void AdminApi::answer_rules(const http::RequestView& request, http::Response& re
     response.set_message(404, fmt::format("this node has no rule named {}", in_quotes(only)));
     return;
   }
-  set_document(response, rules_document(*status.rules, service_.runtime_overrides(), only));
+  set_document(response,
+               rules_document(*status.rules, service_.runtime_overrides(), only, values_of(service_)));
 }
 
 void AdminApi::answer_top(const http::RequestView& request, http::Response& response) {

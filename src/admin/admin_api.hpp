@@ -84,7 +84,8 @@ class AdminApi final : public http::Handler {
       std::size_t count = 0;  ///< overrides in force; an expiry changes the count but not the digest
       friend bool operator==(const Overrides&, const Overrides&) = default;
     } overrides;
-    std::string with_overrides;  ///< empty if there are no overrides
+    std::string with_overrides;    ///< empty if there are no overrides
+    std::size_t hidden_count = 0;  ///< of `in_short`
   } rules_;
 };
 

@@ -36,6 +36,16 @@ class AdminService {
   virtual std::vector<FrontEndStatus> front_ends() const = 0;
   /// All metrics in the text format of Prometheus (version 0.0.4).
   virtual std::string metrics() = 0;
+  /// As `CheckService::resolve`, for `counters` and `correct`.
+  virtual tl::expected<std::span<const Entry>, std::string> resolve(std::string_view /*domain*/,
+                                                                    std::span<const Entry> given,
+                                                                    std::string_view /*only_rule*/) {
+    return given;
+  }
+  /// True if this value in the rules is shown as its fingerprint. Without a key it is in a list of the rule.
+  virtual bool hides(std::string_view /*rule*/, std::string_view /*key*/, std::string_view /*value*/) const {
+    return false;
+  }
   /// The counters that apply to a request. The request itself is not counted.
   virtual std::vector<CounterView> counters(const Request& request) = 0;
   /// Sets what a caller has used of the limits of `rule`, on all nodes. Returns the number of limits. Error:

@@ -128,7 +128,12 @@ void CountersApi::show(const http::RequestView& request, http::Response& respons
     response.set_message(400, query.error());
     return;
   }
-  const Descriptor descriptor{.entries = query->entries};
+  const auto resolved = service_.resolve(query->domain, query->entries, {});
+  if (!resolved) {
+    response.set_message(404, resolved.error());
+    return;
+  }
+  const Descriptor descriptor{.entries = *resolved};
   tell({.domain = query->domain, .descriptors = std::span(&descriptor, 1), .hits = 0}, response);
 }
 
@@ -145,8 +150,13 @@ void CountersApi::set(const http::RequestView& request, http::Response& response
   }
   std::vector<Entry> entries;
   for (const auto& [key, value] : change->match) entries.push_back({.key = key, .value = value});
-  const Descriptor descriptor{.entries = entries};
   const Rule& rule = *find_rule(*rules, change->rule);
+  const auto resolved = service_.resolve(rule.domain, entries, rule.name);
+  if (!resolved) {
+    response.set_message(404, resolved.error());
+    return;
+  }
+  const Descriptor descriptor{.entries = *resolved};
   const Request about{.domain = rule.domain, .descriptors = std::span(&descriptor, 1), .hits = 0};
   const auto corrected = service_.correct(about, change->rule, change->used, change->set_by);
   if (!corrected) {

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "base/secret_keys.hpp"
 #include "base/shown_text.hpp"
 
 namespace starling::admin {
@@ -32,6 +33,13 @@ bool has_open_key(const Rule& rule) {
   return std::any_of(rule.match.begin(), rule.match.end(), is_open);
 }
 
+/// The value of a rule for a message about an override that does not fit it. It may be a secret.
+std::string told_beside(const Matcher& own, const Matcher& other) {
+  const bool may_be_secret =
+      other.names_fingerprint() || (!own.text.starts_with('/') && looks_like_credential(own.text));
+  return !is_open(own) && may_be_secret ? Fingerprint::of(own.text).text() : own.to_string();
+}
+
 /// Why no descriptor can match both `match` and `rule`; empty if one can.
 std::string misfit(const std::vector<Matcher>& match, const Rule& rule) {
   for (const Matcher& matcher : match) {
@@ -42,7 +50,8 @@ std::string misfit(const std::vector<Matcher>& match, const Rule& rule) {
                          in_quotes(rule.name), in_quotes(matcher.key));
     if (own != rule.match.end() && !own->overlaps(matcher))
       return fmt::format("rule {} matches only {} for key {}, never {}", in_quotes(rule.name),
-                         in_quotes(own->to_string()), in_quotes(matcher.key), in_quotes(matcher.to_string()));
+                         in_quotes(told_beside(*own, matcher)), in_quotes(matcher.key),
+                         in_quotes(matcher.to_string()));
   }
   return {};
 }

@@ -80,7 +80,8 @@ Json learning_of_rule(const RuleSet& set, const Rule& rule, const OverrideIndex&
 
 /// Runtime overrides first: if one of them and one of the file match a caller equally well, the runtime
 /// override wins.
-void put_overrides(Json& document, const Rule& rule, std::span<const OverrideView* const> overrides) {
+void put_overrides(Json& document, const Rule& rule, std::span<const OverrideView* const> overrides,
+                   const ShownValues& values) {
   CutList list;
   for (const OverrideView* view : overrides) {
     if (view->what.kind != Kind::limits || view->what.match.empty()) continue;
@@ -92,7 +93,7 @@ void put_overrides(Json& document, const Rule& rule, std::span<const OverrideVie
   }
   for (const Override& each : rule.overrides)
     list.add([&] {
-      Json item = {{"match", match_document(each.match)}};
+      Json item = {{"match", match_document(values.of(each.match))}};
       if (each.unlimited || !each.limits.empty())
         item["limits"] = limits_or_unlimited(each.limits, each.unlimited, rule.unit);
       if (each.at_once) item["at_once"] = *each.at_once;
@@ -105,8 +106,8 @@ void put_overrides(Json& document, const Rule& rule, std::span<const OverrideVie
 
 /// Runtime entries first: they take precedence over the lists in the file.
 void put_callers(Json& document, std::string_view key, Kind kind,
-                 std::span<const OverrideView* const> overrides, const std::vector<Caller>& callers,
-                 const std::string& place) {
+                 std::span<const OverrideView* const> overrides, const Rule& rule,
+                 const ShownValues& values) {
   CutList list;
   for (const OverrideView* view : overrides) {
     if (view->what.kind == kind)
@@ -114,15 +115,19 @@ void put_callers(Json& document, std::string_view key, Kind kind,
         return {{"who", who(view->what.principal, view->what.match)}, {"from", story_of(*view)}};
       });
   }
-  for (const Caller& caller : callers)
-    list.add([&]() -> Json { return {{"who", who(caller.principal, caller.match)}, {"from", place}}; });
+  for (const Caller& caller : kind == Kind::enforcing ? rule.enforcing : rule.ignoring)
+    list.add([&]() -> Json {
+      return {{"who", who(values.of(rule, caller.principal), values.of(caller.match))},
+              {"from", place_of(rule)}};
+    });
   std::move(list).put(document, std::string(key));
 }
 
-Json rule_document(const RuleSet& set, const Rule& rule, const OverrideIndex& index) {
+Json rule_document(const RuleSet& set, const Rule& rule, const OverrideIndex& index,
+                   const ShownValues& values) {
   const auto overrides = index.about(rule.name);
   Json document = {{"name", rule.name},      {"domain", rule.domain.empty() ? set.domain : rule.domain},
-                   {"from", place_of(rule)}, {"match", match_document(rule.match)},
+                   {"from", place_of(rule)}, {"match", match_document(values.of(rule.match))},
                    {"exact", rule.exact},    {"quota_mode", rule.quota_mode}};
   document["limits"] = limits_of(rule, overrides);
   if (rule.at_once) document["at_once"] = *rule.at_once;
@@ -135,9 +140,9 @@ Json rule_document(const RuleSet& set, const Rule& rule, const OverrideIndex& in
   document["admission"] = choice_of(rule.admission, Admission::optimistic, rule);
   document["when_isolated"] = choice_of(rule.when_isolated, WhenIsolated::local, rule);
   document["when_full"] = choice_of(rule.when_full, WhenFull::learning, rule);
-  put_overrides(document, rule, overrides);
-  put_callers(document, "enforcing", Kind::enforcing, overrides, rule.enforcing, place_of(rule));
-  put_callers(document, "ignoring", Kind::ignoring, overrides, rule.ignoring, place_of(rule));
+  put_overrides(document, rule, overrides, values);
+  put_callers(document, "enforcing", Kind::enforcing, overrides, rule, values);
+  put_callers(document, "ignoring", Kind::ignoring, overrides, rule, values);
   CutList replaces;
   for (const std::string& replaced : rule.replaces) replaces.add([&] { return Json(replaced); });
   std::move(replaces).put(document, "replaces");
@@ -173,13 +178,14 @@ void put_orphans(Json& document, const RuleSet& set, const std::vector<OverrideV
 
 }  // namespace
 
-Json rules_document(const RuleSet& set, const std::vector<OverrideView>& overrides, std::string_view only) {
+Json rules_document(const RuleSet& set, const std::vector<OverrideView>& overrides, std::string_view only,
+                    const ShownValues& values) {
   const OverrideIndex index(overrides);
   Json document = common_document(set, index);
   CutList rules;
   for (const Rule& rule : set.rules) {
     if (!only.empty() && rule.name != only) continue;
-    rules.add([&] { return rule_document(set, rule, index); });
+    rules.add([&] { return rule_document(set, rule, index, values); });
   }
   std::move(rules).put(document, "rules");
   put_orphans(document, set, overrides, only);

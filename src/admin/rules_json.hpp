@@ -9,6 +9,7 @@
 #include <string_view>
 #include <vector>
 
+#include "admin/shown_values.hpp"
 #include "engine/view.hpp"
 
 namespace starling::admin {
@@ -18,7 +19,8 @@ using Json = nlohmann::ordered_json;
 inline constexpr std::size_t rules_list_max = 100;
 
 /// With `only`, just the rule of that name, which must exist (see `has_rule`).
-Json rules_document(const RuleSet& set, const std::vector<OverrideView>& overrides, std::string_view only);
+Json rules_document(const RuleSet& set, const std::vector<OverrideView>& overrides, std::string_view only,
+                    const ShownValues& values = {});
 bool has_rule(const RuleSet& set, std::string_view name);
 
 }  // namespace starling::admin

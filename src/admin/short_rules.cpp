@@ -78,23 +78,30 @@ void append_runtime(std::string& out, std::span<const OverrideView* const> overr
 
 }  // namespace
 
-ShortRules::ShortRules(const RuleSet& set) : text_("[") {
+ShortRules::ShortRules(const RuleSet& set, const ShownValues& values) : text_("[") {
   places_.reserve(std::min(set.rules.size(), rules_max));
   for (const Rule& rule : set.rules) {
     if (places_.size() == rules_max) break;
     if (!places_.empty()) text_ += ',';
-    append(set, rule);
+    append(set, rule, values);
   }
   text_ += ']';
   text_.shrink_to_fit();
 }
 
-void ShortRules::append(const RuleSet& set, const Rule& rule) {
+std::size_t ShortRules::hidden_count(const RuleSet& set, const ShownValues& values) {
+  std::size_t count = 0;
+  for (const Rule& rule : std::span(set.rules).first(std::min(set.rules.size(), rules_max)))
+    for (const Matcher& matcher : rule.match) count += values.is_hidden(matcher) ? 1 : 0;
+  return count;
+}
+
+void ShortRules::append(const RuleSet& set, const Rule& rule, const ShownValues& values) {
   Places places;
   text_ += "{\"name\":";
   append_json_string(text_, rule.name);
   append_key(text_, "match");
-  append_match(text_, rule.match);
+  append_match(text_, values.of(rule.match));
   append_key(text_, "exact");
   text_ += text_of(rule.exact);
   append_key(text_, "limits");

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "admin/override_index.hpp"
+#include "admin/shown_values.hpp"
 #include "engine/view.hpp"
 #include "limiter/rules.hpp"
 
@@ -24,7 +25,10 @@ class ShortRules {
   /// An empty list.
   ShortRules() : text_("[]") {}
   /// Reads only `set`, so it can run on any thread.
-  explicit ShortRules(const RuleSet& set);
+  explicit ShortRules(const RuleSet& set, const ShownValues& values = {});
+  /// How many values such a text hides. A node learns from requests which keys are secret, so this can
+  /// change.
+  static std::size_t hidden_count(const RuleSet& set, const ShownValues& values);
 
   /// The list without runtime overrides.
   const std::string& text() const { return text_; }
@@ -40,7 +44,7 @@ class ShortRules {
     std::size_t runtime_end = 0;
   };
 
-  void append(const RuleSet& set, const Rule& rule);
+  void append(const RuleSet& set, const Rule& rule, const ShownValues& values);
 
   std::string text_;
   std::vector<Places> places_;  ///< in the order of the rules

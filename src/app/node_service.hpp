@@ -39,6 +39,15 @@ class NodeService final : public CheckService, public admin::AdminService {
   Decision decide_by_hand(Request request, bool counts) override {
     return counts ? node_.decide_by_hand(request) : node_.peek(request);
   }
+  tl::expected<std::span<const Entry>, std::string> resolve(std::string_view domain,
+                                                            std::span<const Entry> given,
+                                                            std::string_view only_rule) override {
+    return node_.resolve(domain, given, only_rule);
+  }
+  bool hides(const Entry& entry) const override { return node_.hides(entry); }
+  bool hides(std::string_view rule, std::string_view key, std::string_view value) const override {
+    return node_.hides(rule, key, value);
+  }
   bool ready() const override { return node_.state() == EngineState::ready; }
   WallTime decided_at() const override { return node_.decided_at(); }
   void on_failure(std::string_view what) override { node_.report(Incident::decisions_failed, 1, what); }
