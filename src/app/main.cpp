@@ -15,6 +15,7 @@
 #include "cli/completion.hpp"
 #include "cli/config.hpp"
 #include "cli/counters.hpp"
+#include "cli/fingerprint.hpp"
 #include "cli/import.hpp"
 #include "cli/keygen.hpp"
 #include "cli/manual.hpp"
@@ -73,6 +74,7 @@ int main(int argc, char** argv) {
   starling::cli::add_runtime(app, exit_code);
   starling::cli::add_import(*starling::cli::add_config(app, exit_code), exit_code);
   starling::cli::add_keygen(app, exit_code);
+  starling::cli::add_fingerprint(app, exit_code);
   starling::cli::add_simulate(app, exit_code);
   starling::cli::add_completion(app, exit_code);
   starling::cli::add_manual(app, exit_code);

@@ -28,7 +28,7 @@ const std::vector<Group>& groups() {
       {"Inspect a node", {"peers", "status", "nodes", "doctor", "top", "counters", "rules"}},
       {"Test a request", {"check"}},
       {"Change all nodes at runtime", {"override", "learning", "enforce", "ignore"}},
-      {"Without a node", {"config", "keygen", "simulate", "completion", "version", "help"}},
+      {"Without a node", {"config", "keygen", "fingerprint", "simulate", "completion", "version", "help"}},
   };
   return all;
 }
