@@ -12,6 +12,7 @@ foreach theme : [
   'restart',
   'saved_counts',
   'counters',
+  'secrets',
   'late_join',
   'leave',
   'drain',

@@ -50,8 +50,8 @@ class Attributes(ClusterCase):
     def test_headers_are_attributes_and_the_first_that_is_there_wins(self):
         node = self.node_with("principal=X-User|X-Api-Key|@client_ip,tier=X-Tier")
         self.assertEqual(self.entries(node, X_User="u", X_Api_Key="k", X_Tier="gold"), {"principal": "u", "tier": "gold"})
-        self.assertEqual(self.entries(node, x_api_key="k"), {"principal": "k"})
-        self.assertEqual(self.entries(node, X_User="", X_Api_Key="  k  "), {"principal": "k"})
+        self.assertEqual(self.entries(node, x_api_key="k"), {"principal": self.fingerprint("k")})
+        self.assertEqual(self.entries(node, X_User="", X_Api_Key="  k  "), {"principal": self.fingerprint("k")})
         peer = self.entries(node)["principal"]
         self.assertTrue(peer.startswith("127."), peer)
         self.assertEqual(self.entries(node, "/v1/check?principal=alice", X_User="u"), {"principal": "alice"})
@@ -162,7 +162,7 @@ class Attributes(ClusterCase):
         node = self.node_with("principal=X-Api-Key", requests=2)
         key = "k" * 15000
         self.assertEqual([self.ask(node, X_Api_Key=key)[0] for _ in range(3)], [200, 200, 429])
-        self.assertEqual(self.entries(node, X_Api_Key=key), {"principal": key})
+        self.assertEqual(self.entries(node, X_Api_Key=key), {"principal": self.fingerprint(key)})
         # One that differs in its last byte is another caller.
         self.assertEqual(self.ask(node, X_Api_Key=key[:-1] + "l")[0], 200)
         self.assertEqual(self.ask(node, X_Api_Key="k" * 17000)[0], 431)
@@ -202,7 +202,7 @@ class Attributes(ClusterCase):
         node = self.node(1, {"STARLING_TRUSTED_HOPS": "2"}, config=file).wait_ready()
         self.assertEqual(node.setting("attributes"), ("path, principal=X-User|X-Api-Key", "file"))
         self.assertEqual(node.setting("trusted-hops"), ("2", "environment"))
-        self.assertEqual(self.entries(node, X_Api_Key="k", X_Original_URI="/a"), {"path": "/a", "principal": "k"})
+        self.assertEqual(self.entries(node, X_Api_Key="k", X_Original_URI="/a"), {"path": "/a", "principal": self.fingerprint("k")})
 
 
 if __name__ == "__main__":

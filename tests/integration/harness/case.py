@@ -117,6 +117,9 @@ class ClusterCase(unittest.TestCase):
 
     # --- waiting
 
+    def fingerprint(self, secret):
+        return self.starling("fingerprint", secret).stdout.strip()
+
     def wait_together(self, nodes):
         for node in nodes:
             others = sorted(each.name for each in nodes if each is not node)

@@ -1,0 +1,163 @@
+#!/usr/bin/env python3
+"""API keys are kept and shown as fingerprints, and operators name a caller by either."""
+
+import json
+from urllib.parse import urlencode
+
+from harness import ClusterCase, main, wait_equal, wait_until
+from harness.case import long_window
+from harness.web import request
+
+MARK = "MADEUP"  # in every key
+KEY, PRO, OTHER, SESSION = f"sk-{MARK}-0123", f"sk-pro-{MARK}-4567", f"sk-{MARK}-89ab", f"s={MARK}, t=1"
+IN_FILE = f"sk-{MARK}-in-the-file"
+RULES = """
+settings: {secret-keys: session}
+rules:
+  - name: plan
+    match: {principal: "*"}
+    limits: [{requests: 3, per: WINDOW}]
+    overrides:
+      - {match: {principal: "sk-pro-*"}, limits: [{requests: 50, per: WINDOW}]}
+      - {match: {principal: IN_FILE}, limits: [{requests: 70, per: WINDOW}]}
+    ignoring: [IN_FILE-2, {session: IN_FILE-3}, anonymous]
+  - {name: family, match: {principal: "sk-*"}, limits: [{requests: 100, per: WINDOW}]}
+  - {name: pair, match: {principal: "*", session: "*"}, limits: [{requests: 200, per: WINDOW}]}
+  - {name: one, match: {principal: IN_FILE-4}, limits: [{requests: 1, per: WINDOW}]}
+  - {name: named, match: {api_key: "*"}, limits: [{requests: 1, per: WINDOW}]}
+""".replace("WINDOW", long_window()[0]).replace("IN_FILE", IN_FILE)
+ROUTES = ("/", "/metrics", "/v1/page", "/v1/status", "/v1/nodes", "/v1/peers", "/v1/rules", "/v1/overrides", "/v1/corrections",
+          "/v1/top", "/v1/top?by=denied", "/v1/top?by=usage")
+
+
+def ask(node, principal, **more):
+    """As a gateway that marks the principal."""
+    return request(node.address, 8080, "/v1/check?" + urlencode({"principal": principal, **more}), headers={"Starling-Secret": "principal"})
+
+
+def names(node):
+    return {row["principal"] for row in json.loads(node.get("/v1/top").body)["rows"]}
+
+
+def used(node, **entries):
+    """rule -> (used, limit)"""
+    answer = json.loads(node.get("/v1/counters?" + urlencode(entries)).body)
+    return {each["rule"]: (each["used"], each["limit"]) for each in answer.get("counters", [])}
+
+
+class Secrets(ClusterCase):
+    def begin(self, count=3, rules=RULES, **settings):
+        self.state = self.directory / "state"
+        self.state.mkdir()
+        return self.cluster(count, config=self.rules(rules), sync_interval="20ms", log_denials="on", state_dir=str(self.state), **settings)
+
+    def command(self, node, *arguments, code=0):
+        done = self.starling(*arguments, "--server", node.address)
+        self.assertEqual(done.returncode, code, done.stderr + done.stdout)
+        return done.stdout + done.stderr
+
+    def test_no_route_log_or_saved_file_has_a_key(self):
+        first, second, third = nodes = self.begin()
+        texts = [ask(first, KEY, session=SESSION, explain=1).body for _ in range(4)]
+        request(first.address, 8080, f"/v1/report?principal={PRO}&hits=60", "POST", headers={"Starling-Secret": "x, principal"})
+        message = json.dumps({"domain": "default", "descriptors": [{"entries": [{"key": "api_key", "value": OTHER}]}]})
+        request(first.address, 8080, "/json", "POST", message)
+        ask(first, KEY, domain="unmatched")
+        key, pro, other, session = map(self.fingerprint, (KEY, PRO, OTHER, SESSION))
+        for node in nodes:
+            wait_equal("the names", lambda at=node: names(at),
+                       {f"principal={key}", f"principal={pro}", f"api_key={other}", f"principal={key},session={session}"})
+        texts += [self.command(second, "counters", "reset", "--rule", "plan", f"principal={KEY}"),
+                  self.command(second, "check", f"principal={OTHER}", "-o", "json"),
+                  self.command(third, "override", "set", "--rule", "one", "--match", f"principal={KEY}", "--limit", "9/1h"),
+                  self.command(third, "ignore", "add", PRO)]
+        for node in nodes:
+            wait_until("the changes", lambda at=node: key in str(at.get("/v1/corrections").body) and pro in str(at.get("/v1/overrides").body))
+            texts += [node.get(route).body for route in ROUTES]
+        self.assertIn("anonymous", self.command(first, "rules"))
+        self.assertEqual([node.terminate() for node in nodes], [0, 0, 0])
+        self.assertRegex(first.log(), f"denied.*{key}")
+        saved = [path.read_bytes() for path in self.state.glob("*.counts")]
+        self.assertIn(key.encode(), b"".join(saved))
+        for text in texts + saved + [node.log() for node in nodes]:
+            self.assertNotIn(MARK, str(text))
+
+    def test_names_of_top_are_taken_at_any_node_and_after_all_have_restarted(self):
+        first, second, third = nodes = self.begin()
+        ask(first, PRO, session=SESSION, hits=2)
+        ask(first, IN_FILE)
+        name = max(names(first), key=len).split(",")
+        caller = dict(entry.split("=") for entry in name)
+        self.assertNotIn(MARK, str(caller))
+        wait_equal("the counts", lambda: used(second, **caller), {"plan": (2, 50), "family": (2, 100), "pair": (2, 200)})
+        wait_equal("the file's override", lambda: used(third, principal=self.fingerprint(IN_FILE)), {"plan": (1, 70), "family": (1, 100)})
+        for node in nodes:
+            node.terminate()
+        for node in nodes:
+            node.start()
+        self.wait_together(nodes)
+        self.command(third, "counters", "set", "--rule", "pair", "--used", "150", *name)
+        self.command(third, "check", *name)
+        for principal in (PRO, caller["principal"]):
+            wait_equal("the counts", lambda who=principal: used(first, principal=who, session=SESSION),
+                       {"plan": (3, 50), "family": (3, 100), "pair": (151, 200)})
+
+    def test_an_override_by_fingerprint_is_for_the_key_and_not_for_a_client_that_sends_the_fingerprint(self):
+        first, second, third = self.begin()
+        key = self.fingerprint(KEY)
+        ask(first, KEY, hits=3)
+        self.assertEqual(first.check(principal=key, hits=3).status, 200)
+        self.assertIn(f"principal={self.fingerprint(key)}", names(first))
+        for give, take in ((("override", "set", "--rule", "plan", "--unlimited", "--match", f"principal={key}"),
+                            ("override", "delete", "--rule", "plan", "--match", f"principal={KEY}")),
+                           (("ignore", "add", KEY), ("ignore", "remove", key))):
+            self.command(second, *give)
+            wait_equal("the override", lambda: ask(first, KEY, hits=0).status, 200)
+            self.assertEqual([ask(first, key).status, first.check(principal=key).status], [429, 429])
+            wait_until("the override", lambda: key in str(third.get("/v1/overrides").body))
+            self.command(third, *take)
+            wait_equal("its end", lambda: ask(first, KEY, hits=0).status, 429)
+
+    def test_a_rules_file_takes_fingerprints_in_overrides_but_not_in_the_match_of_a_rule(self):
+        key = self.fingerprint(KEY)
+        (node,) = self.begin(1, RULES.replace(IN_FILE + "}", key + "}"))
+        self.assertEqual([ask(node, who, hits=70).status for who in (KEY, key)], [200, 429])
+        wrong = self.rules(RULES.replace(IN_FILE + "-4", key).replace("anonymous", IN_FILE + "-2"), "wrong.yaml")
+        errors = self.starling("config", "validate", wrong).stderr
+        self.assertIn("name the fingerprint under `overrides`", errors)
+        self.assertIn(self.fingerprint(IN_FILE + "-2"), errors)
+
+    def test_an_unknown_or_incomplete_fingerprint_is_an_error(self):
+        (node,) = self.begin(1)
+        key = self.fingerprint(KEY)
+        for words in (("check",), ("counters", "show"), ("counters", "reset", "--rule", "named")):
+            self.assertIn("give the key itself", self.command(node, *words, f"api_key={key}", code=1))
+            self.assertIn("16 hex digits", self.command(node, *words, f"api_key={key[:-1]}", code=1))
+        self.assertIn("16 hex digits", self.command(node, "ignore", "add", key[:-1], code=1))
+
+    def test_a_header_is_secret_and_its_fallback_is_not(self):
+        (node,) = self.begin(1, attributes="principal=Authorization|X-User")
+        for headers in ({"Authorization": KEY}, {"X-User": "a-long-name-of-a-user"}):
+            request(node.address, 8080, "/v1/check", headers=headers)
+        self.assertEqual(names(node), {f"principal={self.fingerprint(KEY)}", "principal=a-long-name-of-a-user"})
+        refused = request(node.address, 8080, "/v1/check", headers={"Authorization": KEY, "authorization": PRO})
+        self.assertEqual(refused.status, 400)
+        self.assertNotIn(MARK, str(refused.body))
+
+    def test_a_name_from_before_the_first_mark_is_hidden_from_then_on(self):
+        (node,) = self.begin(1)
+        self.command(node, "check", f"principal={KEY}")
+        ask(node, KEY)
+        self.assertEqual(names(node), {f"principal={self.fingerprint(KEY)}"})
+
+    def test_a_setting_shows_secrets_in_full(self):
+        (node,) = self.begin(1, show_secrets="on")
+        ask(node, KEY)
+        self.assertEqual(names(node), {f"principal={KEY}"})
+        self.assertIn(IN_FILE, self.command(node, "rules"))
+        self.assertIn(KEY, self.command(node, "ignore", "add", KEY))
+        self.assertEqual(used(node, principal=self.fingerprint(KEY))["plan"], (1, 3))
+
+
+if __name__ == "__main__":
+    main()
