@@ -72,7 +72,8 @@ class Secrets(ClusterCase):
                   self.command(third, "override", "set", "--rule", "one", "--match", f"principal={KEY}", "--limit", "9/1h"),
                   self.command(third, "ignore", "add", PRO)]
         for node in nodes:
-            wait_until("the changes", lambda at=node: key in str(at.get("/v1/corrections").body) and pro in str(at.get("/v1/overrides").body))
+            wait_until("the changes",
+                       lambda at=node: key in str(at.get("/v1/corrections").body) and pro in str(at.get("/v1/overrides").body))
             texts += [node.get(route).body for route in ROUTES]
         self.assertIn("anonymous", self.command(first, "rules"))
         self.assertEqual([node.terminate() for node in nodes], [0, 0, 0])
