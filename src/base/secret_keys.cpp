@@ -4,6 +4,8 @@
 
 #include "base/endpoint.hpp"
 
+#include "base/listed_entries.hpp"
+
 namespace starling {
 namespace {
 
@@ -58,14 +60,7 @@ bool looks_like_credential(std::string_view value) {
 }
 
 void mark_secrets(std::string_view list, std::span<Entry> entries) {
-  while (!list.empty()) {
-    std::string_view key = list.substr(0, list.find(','));
-    list.remove_prefix(std::min(list.size(), key.size() + 1));
-    while (key.starts_with(' ') || key.starts_with('\t')) key.remove_prefix(1);
-    while (key.ends_with(' ') || key.ends_with('\t')) key.remove_suffix(1);
-    for (Entry& entry : entries)
-      if (entry.key == key) entry.is_secret = true;
-  }
+  for_each_listed(list, entries, [](Entry& entry) { entry.is_secret = true; });
 }
 
 }  // namespace starling

@@ -1,22 +1,8 @@
 #include "check/given_addresses.hpp"
 
-#include <algorithm>
-
-#include "frontend/trimmed.hpp"
+#include "base/listed_entries.hpp"
 
 namespace starling::check {
-namespace {
-
-bool lists_address(std::string_view keys, std::string_view key) {
-  while (!keys.empty()) {
-    const std::string_view first = keys.substr(0, keys.find(','));
-    if (trimmed(first) == key) return true;
-    keys.remove_prefix(std::min(first.size() + 1, keys.size()));
-  }
-  return false;
-}
-
-}  // namespace
 
 void GivenAddresses::assign(Entry& entry, const Address& address) {
   if (used_count_ == texts_.size()) texts_.emplace_back(0, prefixes_);
@@ -29,9 +15,10 @@ void GivenAddresses::assign_listed(const http::RequestView& request, std::span<E
   clear();
   const http::Header* listed = request.find("starling-address");
   if (listed == nullptr) return;
-  for (Entry& entry : entries)
-    if (lists_address(listed->value, entry.key))
-      if (const auto address = Address::parse(entry.value)) assign(entry, *address);
+  for_each_listed(listed->value, entries, [&](Entry& entry) {
+    if (used_count_ == entries.size()) return;  // the list repeats keys
+    if (const auto address = Address::parse(entry.value)) assign(entry, *address);
+  });
 }
 
 }  // namespace starling::check
