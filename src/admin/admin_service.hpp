@@ -46,6 +46,8 @@ class AdminService {
   virtual bool hides(std::string_view /*rule*/, std::string_view /*key*/, std::string_view /*value*/) const {
     return false;
   }
+  /// What the operator should know about an override that is accepted; mostly empty.
+  virtual std::string warning_about(const RuntimeOverride& /*what*/) const { return {}; }
   /// The counters that apply to a request. The request itself is not counted.
   virtual std::vector<CounterView> counters(const Request& request) = 0;
   /// Sets what a caller has used of the limits of `rule`, on all nodes. Returns the number of limits. Error:

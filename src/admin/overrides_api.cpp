@@ -110,7 +110,12 @@ void OverridesApi::set(const http::RequestView& request, http::Response& respons
   std::vector<OverrideView> others;
   if (OverrideReach::depends_on_others(view->what)) others = service_.runtime_overrides();
   const auto rules = service_.rules();
-  set_document(response, override_entry_document(*view, OverrideReach(*rules, others)));
+  Json document = override_entry_document(*view, OverrideReach(*rules, others));
+  if (const std::string warning = service_.warning_about(change->what); !warning.empty()) {
+    auto& note = document["note"].get_ref<std::string&>();
+    note.append(note.empty() ? "" : "; ").append(warning);
+  }
+  set_document(response, document);
 }
 
 void OverridesApi::clear(const http::RequestView& request, http::Response& response) {

@@ -48,6 +48,7 @@ class NodeService final : public CheckService, public admin::AdminService {
   bool hides(std::string_view rule, std::string_view key, std::string_view value) const override {
     return node_.hides(rule, key, value);
   }
+  std::string warning_about(const RuntimeOverride& what) const override { return node_.warning_about(what); }
   bool ready() const override { return node_.state() == EngineState::ready; }
   WallTime decided_at() const override { return node_.decided_at(); }
   void on_failure(std::string_view what) override { node_.report(Incident::decisions_failed, 1, what); }

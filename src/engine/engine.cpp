@@ -66,7 +66,7 @@ Engine::Engine(EngineOptions options, RuleSet rules, Instant now)
       correction_sync_(options_.origin, corrections_, membership_, gossip_.egress(), gossip_.encoder(),
                        OverrideSync::Topic::corrections),
       secrets_(options_.secret_keys, hash_, limiter_),
-      clue_exchange_(options_.origin, limiter_.clues(), membership_, gossip_),
+      clue_exchange_(options_.origin, limiter_.callers().clues(), membership_, gossip_),
       top_(TopBoard::Options{.self = options_.origin,
                              .names_max = std::min<std::size_t>(names_max_default, options_.counters_max)},
            counters_, limiter_, membership_, gossip_, secrets_),

@@ -24,9 +24,10 @@ void SecretCallers::leave(std::uint64_t asked, std::uint64_t ends_s, const Answe
   // In whole steps, so that all nodes make the same clue, and a caller of short windows rarely renews it.
   const auto until_s = static_cast<std::uint32_t>(std::min<std::uint64_t>(
       (ends_s / kept_longer_s + 2) * kept_longer_s, std::numeric_limits<std::uint32_t>::max()));
-  const Clue* known = limiter_.clues().find(asked);
+  const Clue* known = limiter_.callers().clues().find(asked);
   if (known != nullptr && known->until_s >= until_s) return;
-  limiter_.clues().add({.question = asked, .answer = answer(), .until_s = until_s}, ClueBook::Source::here);
+  limiter_.callers().clues().add({.question = asked, .answer = answer(), .until_s = until_s},
+                                 ClueBook::Source::here);
 }
 
 /// The keys of the counters identify the caller, and are hashes already. The time is a part, so that a clue
@@ -75,13 +76,14 @@ void SecretCallers::on_secret(const Request& request, const CountedDecision& dec
 }
 
 void SecretCallers::note(std::string_view domain, const Descriptor& descriptor, std::uint64_t ends_s) {
-  limiter_.find_fitting(domain, descriptor, fitting_);
+  limiter_.callers().find_fitting(domain, descriptor, fitting_);
   const bool stands_in = std::any_of(descriptor.entries.begin(), descriptor.entries.end(),
                                      [](const Entry& entry) { return entry.is_stand_in; });
   for (const std::uint32_t rule : fitting_) {
-    if (!names_secret(rule, descriptor) || (stands_in && !limiter_.caller_state(rule, descriptor))) continue;
-    leave(limiter_.question_of(rule, descriptor), ends_s,
-          [&] { return limiter_.caller_state(rule, descriptor).value_or(0); });
+    if (!names_secret(rule, descriptor) || (stands_in && !limiter_.callers().caller_state(rule, descriptor)))
+      continue;
+    leave(limiter_.callers().question_of(rule, descriptor), ends_s,
+          [&] { return limiter_.callers().caller_state(rule, descriptor).value_or(0); });
   }
   for (const Entry& entry : descriptor.entries) {
     if (!keys_.is_secret(entry)) continue;
@@ -99,7 +101,8 @@ std::string SecretCallers::on_name(const CounterName& name, bool is_older, WallT
   std::vector<Entry> entries = read_principal(rule, name.principal);
   // A newer peer sends fingerprints, unless it shows secrets. Then it has left a clue.
   const bool may_be_marked =
-      is_older || (index && limiter_.clues().find(limiter_.question_of(*index, {entries})) != nullptr);
+      is_older || (index && limiter_.callers().clues().find(
+                                limiter_.callers().question_of(*index, {entries})) != nullptr);
   bool has_secret = false;
   std::string text;
   for (Entry& entry : entries) {
@@ -125,7 +128,8 @@ std::string SecretCallers::on_name(const CounterName& name, bool is_older, WallT
 std::optional<std::string> SecretCallers::stand_in(std::string_view key, Fingerprint fingerprint) {
   const KeyPatterns& patterns = written_.patterns(key);
   if (patterns.empty()) return patterns.stand_in(0);
-  const Clue* clue = limiter_.clues().find(question(Topic::patterns, fingerprint.value ^ patterns.digest()));
+  const Clue* clue =
+      limiter_.callers().clues().find(question(Topic::patterns, fingerprint.value ^ patterns.digest()));
   auto text = clue == nullptr ? std::nullopt : patterns.stand_in(clue->answer);
   if (text && written_.value_of(Fingerprint::of(*text))) return std::nullopt;  // another caller's address
   return text;
@@ -152,10 +156,11 @@ SecretCallers::Resolved SecretCallers::resolve(std::string_view domain, std::spa
     }
   }
   const Descriptor descriptor{.entries = resolved_};
-  limiter_.find_fitting(domain, descriptor, fitting_);
+  limiter_.callers().find_fitting(domain, descriptor, fitting_);
   for (const std::uint32_t index : fitting_) {
     const Rule& rule = limiter_.rules().rules[index];
-    if ((!only_rule.empty() && rule.name != only_rule) || limiter_.caller_state(index, descriptor)) continue;
+    if ((!only_rule.empty() && rule.name != only_rule) || limiter_.callers().caller_state(index, descriptor))
+      continue;
     Resolved failed{.rule = rule.name};
     any_caller_entry(rule, descriptor, [&](const Entry& entry) {
       failed.unknown = &given[static_cast<std::size_t>(&entry - resolved_.data())];
@@ -169,7 +174,7 @@ SecretCallers::Resolved SecretCallers::resolve(std::string_view domain, std::spa
 bool SecretCallers::is_secret(std::string_view key, std::string_view value) const {
   if (value.empty() || is_fingerprint(value)) return false;
   if (keys_.has(key)) return true;
-  const ClueBook& clues = limiter_.clues();
+  const ClueBook& clues = limiter_.callers().clues();
   if (!keys_.has_partly(key) && (clues.end() == 0 || clues.find(question(Topic::key, 0, key)) == nullptr))
     return false;
   return is_credential(value);
@@ -177,7 +182,7 @@ bool SecretCallers::is_secret(std::string_view key, std::string_view value) cons
 
 bool SecretCallers::is_credential(std::string_view value) const {
   return looks_like_credential(value) ||
-         limiter_.clues().find(question(Topic::value, Fingerprint::of(value).value)) != nullptr;
+         limiter_.callers().clues().find(question(Topic::value, Fingerprint::of(value).value)) != nullptr;
 }
 
 bool SecretCallers::is_secret_principal(std::string_view rule, std::string_view value) const {

@@ -94,7 +94,7 @@ Limiter::Limiter(RuleSet rules, KeyedHash hash, std::size_t counters_max, Origin
       rules_(std::move(rules), hash_),
       guard_(counters_max),
       leases_(hash_, self),
-      clues_(static_cast<std::uint32_t>(std::clamp(counters_max, clues_min, clues_max))) {
+      callers_(rules_, hash_, static_cast<std::uint32_t>(std::clamp(counters_max, clues_min, clues_max))) {
   principal_.reserve(match_keys_max);
   on_new_rules();
 }
@@ -255,7 +255,7 @@ bool Limiter::add_call_limits(const Rule& rule, std::uint32_t rule_index, const 
   for (const std::string_view value : principal_) {
     // It may be of a stand-in. `caller_state` tells that from the text of a client.
     if (is_fingerprint(value)) [[unlikely]] {
-      const auto state = caller_state(rule_index, asked.descriptor);
+      const auto state = callers_.caller_state(rule_index, asked.descriptor);
       if (!state) return true;
       hasher.set_state(*state);
       break;

@@ -46,8 +46,8 @@
 #include "base/keyed_hash.hpp"
 #include "base/time.hpp"
 #include "counter/counter_table.hpp"
+#include "limiter/caller_states.hpp"
 #include "limiter/charge.hpp"
-#include "limiter/clue_book.hpp"
 #include "limiter/cluster_state.hpp"
 #include "limiter/guard.hpp"
 #include "limiter/indexed_rules.hpp"
@@ -129,16 +129,8 @@ class Limiter {
   /// the counters to publish, valid until the next decision. `Calls::charges` has more of them.
   std::span<const Charge> settle_calls(const ClusterState& around, CounterTable& counters);
 
-  // Callers that are named by fingerprints (limiter_secrets.cpp). `rule` is a position in `rules()`.
-  ClueBook& clues() { return clues_; }
+  CallerStates& callers() { return callers_; }
   std::optional<std::uint32_t> find_rule(std::string_view name) const { return rules_.index.find_rule(name); }
-  /// Replaces `fitting` by the rules that match, also those that others replace.
-  void find_fitting(std::string_view domain, const Descriptor& descriptor,
-                    std::vector<std::uint32_t>& fitting);
-  /// The question of the clue whose answer is `caller_state`. The same for a secret and for its stand-in.
-  std::uint64_t question_of(std::uint32_t rule, const Descriptor& descriptor) const;
-  /// `PrincipalHasher::state` of the caller. Nothing for a stand-in without a clue: decisions skip that rule.
-  std::optional<std::uint64_t> caller_state(std::uint32_t rule, const Descriptor& descriptor) const;
 
   /// Verdicts per rule since the start, without those of `look`.
   const RuleTallies& tallies() const { return tallies_; }
@@ -165,7 +157,6 @@ class Limiter {
   };
 
   void on_new_rules();
-  std::uint64_t answer_of(std::uint32_t rule, const Descriptor& descriptor) const;
 
   /// Checks all limits in `limits_`.
   CountedDecision judge_all(const ClusterState& around, const CounterTable& counters);
@@ -256,7 +247,7 @@ class Limiter {
   bool truncated_ = false;           // more limits or descriptors than the maximum
   std::uint32_t domain_number_ = 0;  // of the last request whose domain has rules
   std::size_t charges_count_ = 0;
-  ClueBook clues_;
+  CallerStates callers_;
 };
 
 }  // namespace starling

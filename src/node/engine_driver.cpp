@@ -358,7 +358,9 @@ tl::expected<OverrideView, std::string> EngineDriver::set_override(
         "expires: expected a time between 1ms and 100 years from now, found one outside this range");
   std::optional<WallTime> expires_at;
   if (expires_in) expires_at = wall + *expires_in;
-  if (auto admitted = admit_secrets(what); !admitted) return tl::unexpected(std::move(admitted.error()));
+  const auto warning = admit_secrets(*engine_, what);
+  if (!warning) return tl::unexpected(warning.error());
+  if (!warning->empty()) log_->warn("{}", *warning);
   auto set = engine_->set_override(what, expires_at, set_by, Loop::now(), wall, *this);
   if (!set) return tl::unexpected(explain(set.error(), what, engine_->counts().overrides.max));
   const auto& rules = engine_->rules().rules;
@@ -446,6 +448,12 @@ void EngineDriver::set_listeners(std::optional<Endpoint> http, std::optional<End
   http_ = http;
   grpc_ = grpc;
   admin_ = admin;
+}
+
+bool EngineDriver::hides(std::string_view rule, std::string_view key, std::string_view value) const {
+  const SecretCallers& secrets = engine_->secrets();
+  if (secrets.keys().are_shown()) return false;
+  return key.empty() ? secrets.is_secret_principal(rule, value) : secrets.is_secret(key, value);
 }
 
 }  // namespace starling

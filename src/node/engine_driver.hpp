@@ -22,6 +22,7 @@
 #include "node/advice_log.hpp"
 #include "node/denial_log.hpp"
 #include "node/differing_rules.hpp"
+#include "node/given_secrets.hpp"
 #include "node/incidents.hpp"
 #include "node/key_standing.hpp"
 #include "node/missing_keys.hpp"
@@ -144,7 +145,12 @@ class EngineDriver final : private Effects,
   /// As `SecretCallers::resolve`. Error: one line for the operator.
   tl::expected<std::span<const Entry>, std::string> resolve(std::string_view domain,
                                                             std::span<const Entry> given,
-                                                            std::string_view only_rule);
+                                                            std::string_view only_rule) {
+    return resolve_given(*engine_, domain, given, only_rule);
+  }
+  std::string warning_about(const RuntimeOverride& what) const {
+    return admit_secrets(*engine_, what).value_or("");
+  }
   /// True if a fingerprint is shown instead of the value.
   bool hides(const Entry& entry) const { return engine_->secrets().keys().hides(entry); }
   /// The same for a value in the rules. Without a key it is in a list of `rule`.
@@ -214,8 +220,6 @@ class EngineDriver final : private Effects,
   void catch_up(WallTime wall) noexcept;
   void log_resolution(const Resolution& resolution);
   void log_override(const Notice& notice);
-  /// Refuses fingerprints that would not apply on all nodes, and warns if a secret is sent in full.
-  tl::expected<void, std::string> admit_secrets(const RuntimeOverride& what);
   void watch();
   void observe_totals(const EngineCounts& counts, Instant now);
   void update_figures(const EngineCounts& counts, Instant now);

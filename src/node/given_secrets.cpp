@@ -1,0 +1,47 @@
+#include "node/given_secrets.hpp"
+
+#include <fmt/format.h>
+
+#include "base/shown_text.hpp"
+#include "engine/secret_overrides.hpp"
+#include "io/loop.hpp"
+
+namespace starling {
+
+tl::expected<std::span<const Entry>, std::string> resolve_given(Engine& engine, std::string_view domain,
+                                                                std::span<const Entry> given,
+                                                                std::string_view only_rule) {
+  for (const Entry& entry : given)
+    if (const std::string fault = fingerprint_fault(entry.value); !fault.empty())
+      return tl::unexpected(fmt::format("{}: {}", shown(entry.key), fault));
+  const auto resolved = engine.resolve(domain, given, only_rule, Loop::now(), Loop::wall());
+  if (resolved.unknown == nullptr) return resolved.entries;
+  return tl::unexpected(fmt::format(
+      "{}: expected the fingerprint of a caller that the cluster has counted under {}, found {}; give the "
+      "key itself, or try again after the caller's next request",
+      shown(resolved.unknown->key),
+      resolved.rule.empty() ? "the present patterns for this key" : "rule " + in_quotes(resolved.rule),
+      resolved.unknown->value));
+}
+
+tl::expected<std::string, std::string> admit_secrets(const Engine& engine, const RuntimeOverride& what) {
+  std::string fault = fingerprint_fault(what.principal);
+  for (const Matcher& matcher : what.match)
+    if (fault.empty()) fault = fingerprint_fault(matcher.to_string());
+  if (!fault.empty()) return tl::unexpected(std::move(fault));
+  const Peer* older = engine.peer_without_secrets();
+  if (older == nullptr) return {};
+  if (names_fingerprint(what))
+    return tl::unexpected(fmt::format(
+        "expected the key itself, found a fingerprint, which the older version on node {} cannot apply; give "
+        "the key, or upgrade that node first",
+        shown(older->name)));
+  if (names_fingerprint(stored_form(what, engine.secrets())))
+    return fmt::format(
+        "the override is sent with its secret in full, because the older version on node {} knows no "
+        "fingerprints; that node shows and saves the secret",
+        shown(older->name));
+  return {};
+}
+
+}  // namespace starling

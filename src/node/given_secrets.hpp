@@ -1,0 +1,22 @@
+/// Takes keys and fingerprints from operators, and says why one cannot be used. Each text is one line.
+#pragma once
+
+#include <span>
+#include <string>
+#include <string_view>
+#include <tl/expected.hpp>
+
+#include "engine/engine.hpp"
+
+namespace starling {
+
+/// As `SecretCallers::resolve`.
+tl::expected<std::span<const Entry>, std::string> resolve_given(Engine& engine, std::string_view domain,
+                                                                std::span<const Entry> given,
+                                                                std::string_view only_rule);
+
+/// Refuses fingerprints that would not apply on all nodes. The result is a warning if a secret would be sent
+/// in full, else empty.
+tl::expected<std::string, std::string> admit_secrets(const Engine& engine, const RuntimeOverride& what);
+
+}  // namespace starling
