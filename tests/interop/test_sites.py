@@ -106,8 +106,9 @@ class HaProxySpoe(HaProxyWay, GatewayCase):
 
     def lines(self, site, node, scratch):
         text = replaced(shipped("haproxy/spoe.cfg"), "/etc/haproxy", f"{gateways}/haproxy")
-        return {"frontend": between(text, ":8000", "default_backend"),
-                "sections": replaced(text[text.index("\nbackend starling"):], "127.0.0.1", node.address)}
+        filters = "filter cache pages\n filter compression" if "compression" in site.frontend else ""  # as the file says
+        return {"frontend": between(text, ":8000", "default_backend") + filters,
+                "sections": replaced(text[text.index("\ndefaults starling"):], "127.0.0.1", node.address)}
 
 
 @unittest.skipUnless(program("caddy"), "no Caddy; scripts/interop --install brings one")

@@ -86,7 +86,7 @@ class Ways:
 
     def of_haproxy(self, program: str) -> list[Way]:
         spoe = (self._today / "haproxy/spoe.cfg").read_text(encoding="utf-8")
-        plain = re.sub(r".*starling.*", "", spoe.partition("\nbackend starling")[0])
+        plain = re.sub(r".*starling.*", "", spoe.partition("defaults starling")[0])
         table = ("stick-table type string size 1k expire 1m store http_req_rate(1m)\n http-request track-sc0 req.fhdr(x-api-key)\n"
                  " http-request deny if { sc_http_req_rate(0) gt 1000000000 }\n default_backend")
         sites = {no_limit: plain, own_limiter: plain.replace("default_backend", table), "SPOE": spoe,

@@ -227,6 +227,7 @@ class Contract:
         node.kill()
         self.assertEqual([self._status("alice") for _ in range(3)], [200] * 3)
         wait_equal("the lines in the log", lambda: process.log().count(self.unchecked_mark), 3)
+        self.assertNotIn("alice", process.log())
 
     def test_a_node_that_hangs_is_not_asked_about_every_request(self):
         """When it wakes up, it counts the checks that were sent to it."""

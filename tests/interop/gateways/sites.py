@@ -92,6 +92,8 @@ sites = [
     Site("cache", [Visit(200), Visit(200, body=b"form")],
          Nginx("proxy_cache_path SCRATCH/cache keys_zone=pages:1m;", "proxy_cache pages; proxy_cache_valid any 1m;"),
          HaProxy("cache pages\n total-max-size 1", backend="http-request cache-use pages\n http-response cache-store pages")),
+    Site("compression", [Visit(200)], haproxy=HaProxy("cache pages\n total-max-size 1", "compression algo gzip\n"
+                                                      " http-request cache-use pages\n http-response cache-store pages")),
     Site("uploads", [Visit(200, body=b"small"), Visit(200, body=upload), Visit(200, body=[upload, b"end"])],
          Nginx(server="client_max_body_size 1;", location=proxy + "client_max_body_size 100m;"), HaProxy(), Caddy(), Envoy()),
     Site("try_files", [Visit(200, "/page.html"), Visit(200), Visit(200, "/app.html")],
