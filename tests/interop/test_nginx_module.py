@@ -227,6 +227,21 @@ class Faults(ModuleCase):
         node.start().wait_ready()
         self.assertEqual(self.get().status, 429)
 
+    def test_a_full_nginx_that_cannot_connect_to_the_node_refuses(self):
+        self.lines += "location /pixel { empty_gif; }"
+        process = self.gateway(self.beside(0), variant="cramped")
+        clients = []
+
+        def is_full():
+            clients.append(self.enterContext(socket.create_connection((self.subnet.host(first_gateway_host + 1), gateway_port), 20)))
+            clients[-1].sendall(b"GET /pixel HTTP/1.0\r\n")  # nginx takes a connection without a request for a new one
+            return "worker_connections are not enough\n" in process.log()
+
+        wait_until("nginx to be full", is_full)
+        clients[0].sendall(b"\r\n")
+        self.assertEqual(clients[0].recv(12), b"HTTP/1.1 503")
+        self.assertIn("raise worker_connections", process.log())
+
     def test_a_late_answer_goes_to_no_other_request_and_its_call_is_ended(self):
         node = self.with_rules(one_call)
         self.gateway(node)
