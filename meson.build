@@ -102,7 +102,7 @@ if has_binary
 endif
 
 include_dir = include_directories('include')
-src_dir = include_directories('src')
+src_dir = include_directories('src', 'src/limits', 'src/cluster', 'src/host', 'src/api')
 starling_conf = configuration_data({'VERSION': meson.project_version()})
 
 subdir('include')

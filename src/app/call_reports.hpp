@@ -13,12 +13,12 @@
 #include <tl/expected.hpp>
 #include <vector>
 
+#include "config/settings.hpp"
 #include "frontend/check_service.hpp"
 #include "io/udp_socket.hpp"
 #include "io/unix_datagrams.hpp"
 #include "log/log.hpp"
 #include "node/engine_driver.hpp"
-#include "node/settings.hpp"
 
 namespace starling {
 

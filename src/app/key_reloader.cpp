@@ -2,8 +2,8 @@
 
 #include <utility>
 
-#include "limiter/duration_text.hpp"
-#include "node/key_file.hpp"
+#include "config/key_file.hpp"
+#include "rules/duration_text.hpp"
 
 namespace starling {
 

@@ -8,9 +8,9 @@
 #include <functional>
 #include <string>
 
+#include "config/key_watcher.hpp"
 #include "log/log.hpp"
 #include "node/engine_driver.hpp"
-#include "node/key_watcher.hpp"
 
 namespace starling {
 

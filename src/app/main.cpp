@@ -24,7 +24,7 @@
 #include "cli/simulate.hpp"
 #include "cli/top.hpp"
 #include "cli/version.hpp"
-#include "node/settings.hpp"
+#include "config/settings.hpp"
 
 namespace {
 

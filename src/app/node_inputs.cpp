@@ -9,8 +9,8 @@
 
 #include "admin/token_file.hpp"
 #include "app/xds_rules.hpp"
-#include "node/config_permissions.hpp"
-#include "node/key_file.hpp"
+#include "config/config_permissions.hpp"
+#include "config/key_file.hpp"
 
 namespace starling {
 namespace {

@@ -9,9 +9,9 @@
 #include <vector>
 
 #include "app/reference_environment.hpp"
+#include "config/config_watcher.hpp"
+#include "config/settings.hpp"
 #include "log/log.hpp"
-#include "node/config_watcher.hpp"
-#include "node/settings.hpp"
 #include "wire/key_ring.hpp"
 #include "xds/client.hpp"
 

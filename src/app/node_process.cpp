@@ -22,10 +22,10 @@
 #include "app/service_reports.hpp"
 #include "app/xds_rules.hpp"
 #include "base/check.hpp"
+#include "config/config_source.hpp"
 #include "io/descriptors.hpp"
 #include "io/loop_meter.hpp"
 #include "log/log.hpp"
-#include "node/config_source.hpp"
 #include "node/engine_driver.hpp"
 #include "node/open_log.hpp"
 

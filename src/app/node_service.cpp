@@ -5,8 +5,8 @@
 #include <cstdint>
 
 #include "admin/override_reach.hpp"
+#include "health/override_texts.hpp"
 #include "metrics/page.hpp"
-#include "node/override_texts.hpp"
 
 namespace starling {
 

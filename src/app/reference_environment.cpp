@@ -11,7 +11,7 @@
 #include <utility>
 
 #include "base/shown_text.hpp"
-#include "limiter/duration_text.hpp"
+#include "rules/duration_text.hpp"
 
 namespace starling {
 namespace {

@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "app/memory.hpp"
-#include "limiter/duration_text.hpp"
+#include "rules/duration_text.hpp"
 
 namespace starling {
 

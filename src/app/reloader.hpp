@@ -11,10 +11,10 @@
 #include <string>
 #include <vector>
 
+#include "config/config_watcher.hpp"
+#include "config/settings.hpp"
 #include "log/log.hpp"
-#include "node/config_watcher.hpp"
 #include "node/engine_driver.hpp"
-#include "node/settings.hpp"
 
 namespace starling {
 

@@ -1,7 +1,7 @@
 /// The interface through which the engine acts on the outside world: it sends datagrams and reports events.
 ///
-/// The shell (`src/node`, or the simulator) implements it. Calls come only from within calls of the engine's
-/// own functions; the implementation must not call back into the engine.
+/// The shell (`src/host/node`, or the simulator) implements it. Calls come only from within calls of the
+/// engine's own functions; the implementation must not call back into the engine.
 #pragma once
 
 #include <cstddef>

@@ -49,4 +49,11 @@ constexpr Hits saturating_sub(Hits a, Hits b) {
   return a > b ? a - b : 0;
 }
 
+inline constexpr Hits hits_per_request_max = 0xFFFF'FFFF;
+
+struct OriginHits {
+  OriginId origin;
+  Hits hits = 0;
+};
+
 }  // namespace starling

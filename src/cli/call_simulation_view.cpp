@@ -5,7 +5,7 @@
 #include <chrono>
 #include <cmath>
 
-#include "limiter/duration_text.hpp"
+#include "rules/duration_text.hpp"
 
 namespace starling::cli {
 namespace {

@@ -6,7 +6,7 @@
 #include <optional>
 #include <vector>
 
-#include "limiter/duration_text.hpp"
+#include "rules/duration_text.hpp"
 
 namespace starling::cli {
 namespace {

@@ -13,8 +13,8 @@
 
 #include "cli/asking.hpp"
 #include "cli/output.hpp"
-#include "node/config_source.hpp"
-#include "node/settings.hpp"
+#include "config/config_source.hpp"
+#include "config/settings.hpp"
 
 namespace starling::cli {
 namespace {

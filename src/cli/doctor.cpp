@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include "node/advice_texts.hpp"
+#include "health/advice_texts.hpp"
 
 namespace starling::cli {
 namespace {

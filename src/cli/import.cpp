@@ -17,8 +17,8 @@
 
 #include "base/shown_text.hpp"
 #include "cli/asking.hpp"
+#include "config/config_source.hpp"
 #include "import/import.hpp"
-#include "node/config_source.hpp"
 
 namespace starling::cli {
 namespace {

@@ -10,7 +10,7 @@
 
 #include "cli/asking.hpp"
 #include "cli/standard_output.hpp"
-#include "node/key_file.hpp"
+#include "config/key_file.hpp"
 
 namespace starling::cli {
 namespace {

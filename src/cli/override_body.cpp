@@ -6,8 +6,8 @@
 #include <chrono>
 
 #include "counter/window.hpp"
-#include "limiter/duration_text.hpp"
-#include "limiter/rules.hpp"
+#include "rules/duration_text.hpp"
+#include "rules/rules.hpp"
 
 namespace starling::cli {
 namespace {

@@ -12,7 +12,7 @@
 #include "cli/rules.hpp"
 #include "cli/rules_view.hpp"
 #include "cli/whoami.hpp"
-#include "limiter/runtime_override.hpp"
+#include "rules/runtime_override.hpp"
 
 namespace starling::cli {
 namespace {

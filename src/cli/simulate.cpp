@@ -22,7 +22,7 @@
 #include "cli/output.hpp"
 #include "cli/progress_bar.hpp"
 #include "cli/simulation_view.hpp"
-#include "limiter/duration_text.hpp"
+#include "rules/duration_text.hpp"
 #include "sim/experiment.hpp"
 
 namespace starling::cli {

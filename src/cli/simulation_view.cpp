@@ -5,7 +5,7 @@
 #include <cmath>
 #include <optional>
 
-#include "limiter/duration_text.hpp"
+#include "rules/duration_text.hpp"
 
 namespace starling::cli {
 namespace {

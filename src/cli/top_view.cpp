@@ -5,7 +5,7 @@
 #include <charconv>
 #include <cmath>
 
-#include "limiter/duration_text.hpp"
+#include "rules/duration_text.hpp"
 
 namespace starling::cli {
 namespace {

@@ -14,7 +14,7 @@
 #include "base/check.hpp"
 #include "core_world.hpp"
 #include "counter/counter_table.hpp"
-#include "limiter/principal_hash.hpp"
+#include "rules/principal_hash.hpp"
 
 namespace starling::bench {
 namespace {

@@ -24,7 +24,7 @@ if benchmark_dep.found()
     'core_memory.cpp',
     'core_rules.cpp',
     'core_world.cpp',
-    dependencies: [engine_dep, wire_dep, benchmark_dep], override_options: one_by_one,
+    dependencies: [engine_dep, rules_file_dep, wire_dep, benchmark_dep], override_options: one_by_one,
     build_by_default: false)
   executable('gossip_bench',
     'cluster_bench.cpp',
@@ -33,6 +33,6 @@ if benchmark_dep.found()
     'peers_bench.cpp',
     'wire_bench.cpp',
     starling_fbs,
-    dependencies: [engine_dep, flatbuffers_dep, sodium_dep, benchmark_dep], override_options: one_by_one,
+    dependencies: [engine_dep, rules_file_dep, flatbuffers_dep, sodium_dep, benchmark_dep], override_options: one_by_one,
     build_by_default: false)
 endif

@@ -4,8 +4,8 @@
 
 #include <string>
 
-#include "limiter/lease.hpp"
 #include "target.hpp"
+#include "usage/lease.hpp"
 
 using namespace starling;
 

@@ -14,10 +14,10 @@
 #include <string>
 #include <vector>
 
+#include "discovery/resolver.hpp"
 #include "dns_server.hpp"
 #include "input.hpp"
 #include "io/sigpipe.hpp"
-#include "node/resolver.hpp"
 #include "target.hpp"
 
 using namespace starling;

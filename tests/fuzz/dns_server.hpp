@@ -10,9 +10,9 @@
 #include <span>
 #include <vector>
 
+#include "discovery/resolver.hpp"
 #include "input.hpp"
 #include "io/loop.hpp"
-#include "node/resolver.hpp"
 #include "target.hpp"
 
 namespace starling::fuzz {

@@ -4,7 +4,7 @@
 #include <array>
 
 #include "engine_world.hpp"
-#include "limiter/config_file.hpp"
+#include "rules_file/config_file.hpp"
 
 using namespace starling;
 using namespace starling::fuzz;

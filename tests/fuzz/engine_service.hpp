@@ -7,7 +7,7 @@
 
 #include "engine/engine.hpp"
 #include "frontend/check_service.hpp"
-#include "limiter/config_file.hpp"
+#include "rules_file/config_file.hpp"
 #include "target.hpp"
 
 namespace starling::fuzz {

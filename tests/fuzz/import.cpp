@@ -3,7 +3,7 @@
 #include <string>
 
 #include "import/import.hpp"
-#include "limiter/config_file.hpp"
+#include "rules_file/config_file.hpp"
 #include "target.hpp"
 
 using namespace starling;

@@ -1,6 +1,6 @@
 // A key file: what is accepted is a ring of different keys that is the same when it is written and read
 // again; what is refused is refused in one line that tells nothing of the file.
-#include "node/key_file.hpp"
+#include "config/key_file.hpp"
 
 #include <sodium.h>
 

@@ -9,8 +9,8 @@
 #include "admin/override_json.hpp"
 #include "engine/engine.hpp"
 #include "engine_service.hpp"
-#include "limiter/config_file.hpp"
-#include "node/override_texts.hpp"
+#include "health/override_texts.hpp"
+#include "rules_file/config_file.hpp"
 #include "target.hpp"
 
 using namespace starling;

@@ -5,9 +5,9 @@
 #include <string>
 #include <vector>
 
+#include "config/settings.hpp"
 #include "engine/engine.hpp"
-#include "limiter/config_file.hpp"
-#include "node/settings.hpp"
+#include "rules_file/config_file.hpp"
 #include "target.hpp"
 
 using namespace starling;

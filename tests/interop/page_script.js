@@ -7,7 +7,7 @@ const path = require("node:path");
 const test = require("node:test");
 const vm = require("node:vm");
 
-const folder = path.join(__dirname, "../../src/admin/page");
+const folder = path.join(__dirname, "../../src/api/admin/page");
 const wanted = ["perSecond", "bytes", "duration", "share", "percent", "shown", "addressWithPort", "commonStart", "Series", "niceCeiling"];
 const source = ["format.js", "series.js"].map((name) => fs.readFileSync(path.join(folder, name), "utf8")).join("\n");
 const page = vm.runInThisContext(`(() => { "use strict";\n${source}\nreturn { ${wanted.join(", ")} }; })()`);

@@ -26,12 +26,15 @@ IO_HEADERS = re.compile(
 def check(source_dir):
     allowed, pure = layers.read(source_dir)
     problems = []
-    folders = {path.name for path in source_dir.iterdir() if path.is_dir()}
-    for missing in sorted(folders ^ set(allowed)):
+    folders = set(allowed)
+    by_path = {source_dir / layer.path: layer for layer in allowed.values()}
+    groups = {path.parent for path in by_path}
+    present = {path for group in groups for path in group.iterdir() if path.is_dir() or path.suffix in (".cpp", ".hpp")} - groups
+    for missing in sorted(present ^ set(by_path)):
         problems.append(f"src/README.md and the folders of src/ disagree about `{missing}`")
     files = 0
     for path in sorted(source_dir.rglob("*.[ch]pp")):
-        layer = allowed.get(path.relative_to(source_dir).parts[0])
+        layer = next((by_path[folder] for folder in path.parents if folder in by_path), None)
         if layer is None:
             continue
         files += 1

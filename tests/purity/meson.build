@@ -7,7 +7,7 @@ source_dir = meson.project_source_root() / 'src'
 test('purity_includes', purity_python, args: [files('includes.py'), source_dir], env: purity_env, suite: 'purity')
 test('purity_symbols', purity_python,
   args: [files('symbols.py'), source_dir,
-         base_lib, counter_lib, yaml_lib, limiter_lib, import_lib, wire_lib, membership_lib, gossip_lib, overrides_lib, engine_lib,
+         base_lib, counter_lib, yaml_lib, limiter_lib, rules_file_lib, import_lib, wire_lib, gossip_lib, engine_lib,
          sim_lib, frontend_lib],
   env: purity_env, suite: 'purity')
 test('purity_self_test', purity_python, args: [files('self_test.py'), '-v'], env: purity_env, suite: 'purity')

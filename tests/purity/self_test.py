@@ -21,18 +21,21 @@ class Includes(unittest.TestCase):
             return subprocess.run([sys.executable, HERE / "includes.py", copy], capture_output=True, text=True)
 
     def test_a_layer_above_is_found(self):
-        result = self.check_with("counter/counter_table.cpp", '#include "gossip/gossip.hpp"')
+        result = self.check_with("limits/counter/counter_table.cpp", '#include "gossip/gossip.hpp"')
         self.assertEqual(result.returncode, 1)
         self.assertIn("`counter` may not use `gossip`", result.stdout)
 
+    def test_yaml_in_the_engine_is_found(self):
+        self.assertIn("`engine` may not use", self.check_with("cluster/engine/engine.cpp", '#include "rules_file/config_file.hpp"').stdout)
+
     def test_libuv_in_the_core_is_found(self):
-        self.assertIn("the library uv", self.check_with("engine/engine.hpp", "#include <uv.h>").stdout)
+        self.assertIn("the library uv", self.check_with("cluster/engine/engine.hpp", "#include <uv.h>").stdout)
 
     def test_a_system_header_for_io_in_the_core_is_found(self):
-        self.assertIn("sans-IO", self.check_with("gossip/gossip.cpp", "#include <sys/socket.h>").stdout)
+        self.assertIn("sans-IO", self.check_with("cluster/gossip/gossip.cpp", "#include <sys/socket.h>").stdout)
 
     def test_the_tree_as_it_is_passes(self):
-        result = self.check_with("engine/engine.cpp", "// nothing")
+        result = self.check_with("cluster/engine/engine.cpp", "// nothing")
         self.assertEqual(result.returncode, 0, result.stdout)
 
 
@@ -80,9 +83,9 @@ class Links(unittest.TestCase):
             ("README.md", "[defined below]: docs/gone.png"),
             ("README.md", "`limiter/gone`"),
             ("docs/rules.md", f"{self.gone} is a page that nobody has"),
-            ("src/gossip/egress.hpp", f"/// Source: `{self.gone}` section 4."),
-            ("src/gossip/egress.hpp", "int a;  // as limiter/egress.hpp does"),
-            ("src/gossip/egress.hpp", "// gone.cpp"),
+            ("src/cluster/gossip/egress.hpp", f"/// Source: `{self.gone}` section 4."),
+            ("src/cluster/gossip/egress.hpp", "int a;  // as limiter/egress.hpp does"),
+            ("src/cluster/gossip/egress.hpp", "// gone.cpp"),
             ("scripts/build", "# as scripts/gone does"),
             ("scripts/build", f"echo 'see docs/{self.gone}'"),
             ("tests/purity/layers.py", '"""tests/gone has more."""'),
@@ -91,8 +94,8 @@ class Links(unittest.TestCase):
         sound = {
             ("README.md", "## `a_b --c`: what's (new)?\n## Twice\n## Twice\n```\n## Fenced\n[code](gone)\n```"),
             ("README.md", "[1](#a_b---c-whats-new) [2](#twice-1) [3](docs) [4](https://example.org/gone#gone) `[5](gone)`"),
-            ("src/gossip/egress.hpp", "// gossip/egress.hpp, `gossip/egress`, tests/unit/<layer>, scripts/NAME, test_*.py, HTTP/2"),
-            ("src/gossip/egress.hpp", 'auto b = "scripts/gone";'),
+            ("src/cluster/gossip/egress.hpp", "// gossip/egress.hpp, `gossip/egress`, tests/unit/<layer>, scripts/NAME, test_*.py, HTTP/2"),
+            ("src/cluster/gossip/egress.hpp", 'auto b = "scripts/gone";'),
         }
         found = self.offences_of(offences | sound)
         self.assertEqual(offences - found, set())

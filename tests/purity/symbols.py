@@ -22,6 +22,8 @@ FORBIDDEN = re.compile(
     r"uv_\w+|ares_\w+)$")
 FORBIDDEN_CPP = re.compile(
     r"std::chrono::.*::now\(|std::random_device|std::thread|std::(__cxx11::)?basic_[io]?fstream|std::basic_filebuf|std::filesystem")
+# Folders that are compiled into the library of another one.
+PART_OF = {"rules": "limiter", "usage": "limiter", "membership": "gossip", "overrides": "engine", "names": "engine", "top": "engine"}
 
 
 def undefined(archive):
@@ -36,6 +38,7 @@ def main():
     if len(sys.argv) < 3:
         sys.exit(__doc__)
     _, pure = layers.read(sys.argv[1])
+    pure = sorted({PART_OF.get(folder, folder) for folder in pure})
     archives = {pathlib.Path(path).name: path for path in sys.argv[2:]}
     problems = []
     looked_at = 0

@@ -1,7 +1,7 @@
 #include <algorithm>
 
-#include "limiter/sliding_window.hpp"
 #include "support.hpp"
+#include "usage/sliding_window.hpp"
 
 namespace starling::sim {
 namespace {

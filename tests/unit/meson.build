@@ -6,38 +6,47 @@ endif
 
 unit_layers = {
   'base': base_dep,
-  'counter': counter_dep,
-  'calendar': calendar_dep,
-  'yaml': yaml_dep,
-  'limiter': limiter_dep,
-  'import': import_dep,
-  'wire': wire_dep,
-  'membership': membership_dep,
-  'gossip': gossip_dep,
-  'overrides': overrides_dep,
-  'engine': engine_dep,
-  'frontend': frontend_dep,
-  'io': io_dep,
-  'log': log_dep,
-  'http': http_dep,
-  'grpc': grpc_dep,
-  'node': node_dep,
-  'embed': embed_dep,
-  'check': check_dep,
-  'spoe': spoe_dep,
-  'admin': admin_dep,
-  'metrics': metrics_dep,
-  'rls': [check_dep, grpc_dep],  # one protocol in two encodings, JSON and protobuf; only this test needs both
+  'limits/counter': counter_dep,
+  'limits/calendar': calendar_dep,
+  'limits/yaml': yaml_dep,
+  'limits/rules': rules_file_dep,
+  'limits/rules_file': rules_file_dep,
+  'limits/import': import_dep,
+  'limits/usage': rules_file_dep,
+  'limits/limiter': rules_file_dep,
+  'limits/frontend': frontend_dep,
+  'cluster/wire': wire_dep,
+  'cluster/membership': gossip_dep,
+  'cluster/gossip': gossip_dep,
+  'cluster/overrides': [engine_dep, rules_file_dep],
+  'cluster/names': [engine_dep, rules_file_dep],
+  'cluster/top': [engine_dep, rules_file_dep],
+  'cluster/engine': [engine_dep, rules_file_dep],
+  'host/io': io_dep,
+  'host/log': log_dep,
+  'host/discovery': node_dep,
+  'host/config': node_dep,
+  'host/health': node_dep,
+  'host/node': node_dep,
+  'host/embed': embed_dep,
+  'api/http': http_dep,
+  'api/grpc': grpc_dep,
+  'api/check': [check_dep, rules_file_dep],
+  'api/spoe': spoe_dep,
+  'api/admin': admin_dep,
+  'api/metrics': metrics_dep,
+  'api/rls': [check_dep, grpc_dep, rules_file_dep],  # one protocol in two encodings, JSON and protobuf
   'cli': cli_dep,
 }
 
 # doctest's own code is compiled only once. Test code is not optimised, because compiling takes longer than running.
 doctest_main = static_library('doctest_main', 'main.cpp', override_options: ['optimization=0'])
 
-foreach layer, layer_dep : unit_layers
+foreach folder, layer_dep : unit_layers
+  layer = fs.name(folder)
   unit_sources = []
   unit_args = []
-  subdir(layer)
+  subdir(folder)
   if unit_sources.length() > 0
     test('unit_' + layer,
       executable('unit_' + layer, unit_sources, dependencies: [layer_dep], link_whole: doctest_main,

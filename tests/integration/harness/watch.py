@@ -1,4 +1,4 @@
-"""Watches one counter while a test disturbs the cluster, as the ledger does in the simulator (`src/sim/ledger.hpp`):
+"""Watches one counter while a test disturbs the cluster, as the ledger does in the simulator (`src/cluster/sim/ledger.hpp`):
 
 growth: no count that a node once showed is ever shown lower, or gone, by the same life of that node;
 truth:  no node shows more for an origin than that origin admitted (needs `ceiling`: origin -> at most so many by now).

@@ -1,0 +1,34 @@
+/// Builds the JSON documents of the admin API. Scripts and the command line read them, so their structure is
+/// a contract.
+#pragma once
+
+#include <nlohmann/json.hpp>
+#include <string>
+#include <vector>
+
+#include "engine/view.hpp"
+#include "frontend/front_end_status.hpp"
+#include "health/advice.hpp"
+#include "health/status.hpp"
+#include "http/response.hpp"
+
+namespace starling::admin {
+
+using Json = nlohmann::ordered_json;
+
+/// Converts to text. The result is valid JSON even if names from other nodes or files are not valid UTF-8.
+std::string text_of(const Json& document);
+void set_document(http::Response& response, const Json& document);
+
+/// The digest of a node's rules; 0 (null) for older nodes, which do not send one.
+Json digest_or_null(std::uint64_t digest);
+
+/// Origins are 16 hexadecimal digits. Times are in milliseconds unless the name has another unit.
+Json peers_document(const NodeStatus& status);
+/// Everything in `/v1/status` except the rules, which `short_rules.hpp` adds.
+Json status_document(const NodeStatus& status, const std::vector<FrontEndStatus>& front_ends);
+/// The advice for the operator: a code, `to_do` or `note`, and a text for each.
+Json advice_document(const std::vector<Advice>& advices);
+Json counters_document(const NodeStatus& status, const std::vector<CounterView>& counters);
+
+}  // namespace starling::admin

@@ -1,0 +1,75 @@
+/// The interface through which the admin API reads the state of a node and changes its overrides.
+#pragma once
+
+#include <starling/request.hpp>
+
+#include <chrono>
+#include <memory>
+#include <optional>
+#include <string>
+#include <tl/expected.hpp>
+#include <vector>
+
+#include "engine/view.hpp"
+#include "frontend/front_end_status.hpp"
+#include "health/status.hpp"
+#include "rules/runtime_override.hpp"
+#include "top/top_view.hpp"
+
+namespace starling::admin {
+
+/// A runtime override as a client requests it.
+struct OverrideChange {
+  RuntimeOverride what;
+  std::optional<std::chrono::milliseconds> expires_in;
+  std::string set_by;  ///< the operator who sets it, for display
+};
+
+class AdminService {
+ public:
+  virtual NodeStatus status() const = 0;
+  /// Asks the peers how they are doing, if that is due. A later `status` has their answers.
+  virtual void ask_peers() {}
+  /// The rules in force; never null.
+  virtual std::shared_ptr<const RuleSet> rules() const = 0;
+  /// The front ends (HTTP, gRPC, admin) with their listeners and counters.
+  virtual std::vector<FrontEndStatus> front_ends() const = 0;
+  /// All metrics in the text format of Prometheus (version 0.0.4).
+  virtual std::string metrics() = 0;
+  /// As `CheckService::resolve`, for `counters` and `correct`.
+  virtual tl::expected<std::span<const Entry>, std::string> resolve(std::string_view /*domain*/,
+                                                                    std::span<const Entry> given,
+                                                                    std::string_view /*only_rule*/) {
+    return given;
+  }
+  /// True if this value in the rules is shown as its fingerprint. Without a key it is in a list of the rule.
+  virtual bool hides(std::string_view /*rule*/, std::string_view /*key*/, std::string_view /*value*/) const {
+    return false;
+  }
+  /// What the operator should know about an override that is accepted; mostly empty.
+  virtual std::string warning_about(const RuntimeOverride& /*what*/) const { return {}; }
+  /// The counters that apply to a request. The request itself is not counted.
+  virtual std::vector<CounterView> counters(const Request& request) = 0;
+  /// Sets what a caller has used of the limits of `rule`, on all nodes. Returns the number of limits. Error:
+  /// one line for the client; nothing has changed.
+  virtual tl::expected<std::size_t, std::string> correct(const Request& request, std::string_view rule,
+                                                         Hits used, std::string_view by) = 0;
+  /// What was set so, until the windows end.
+  virtual std::vector<OverrideView> corrections() const = 0;
+  /// The callers with the highest usage, as far as this node knows them now. Missing names are requested from
+  /// peers in the meantime.
+  virtual TopView top(const TopQuery& query) = 0;
+
+  /// All runtime overrides, sorted by kind, rule and caller.
+  virtual std::vector<OverrideView> runtime_overrides() const = 0;
+  /// Sets or replaces an override, here and by gossip on all nodes. Error: one line for the client; nothing
+  /// has changed.
+  virtual tl::expected<OverrideView, std::string> set_override(const OverrideChange& change) = 0;
+  /// Deletes the override with the same subject. False: there is none.
+  virtual bool clear_override(const RuntimeOverride& subject, const std::string& by) = 0;
+
+ protected:
+  ~AdminService() = default;
+};
+
+}  // namespace starling::admin

@@ -1,0 +1,176 @@
+#include "admin/counters_api.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <optional>
+#include <vector>
+
+#include "admin/json_body.hpp"
+#include "admin/override_document.hpp"
+#include "base/amount_text.hpp"
+#include "base/shown_text.hpp"
+#include "rules/duration_text.hpp"
+
+namespace starling::admin {
+namespace {
+
+constexpr std::size_t body_bytes_most = 16'384;
+
+const Rule* find_rule(const RuleSet& rules, std::string_view name) {
+  const auto found = std::find_if(rules.rules.begin(), rules.rules.end(),
+                                  [&](const Rule& rule) { return rule.name == name; });
+  return found == rules.rules.end() ? nullptr : &*found;
+}
+
+/// What the body of a PUT says.
+struct Change {
+  std::string rule;
+  std::vector<std::pair<std::string, std::string>> match;
+  Hits used = 0;
+  std::string set_by;
+};
+
+using ReadChange = tl::expected<Change, std::string>;
+
+std::optional<Hits> read_used(const JsonBody& value, LimitUnit unit) {
+  if (value.is_number_unsigned()) return value.get<Hits>();
+  return value.is_string() ? parse_amount(value.get_ref<const std::string&>(), unit) : std::nullopt;
+}
+
+ReadChange read_change(std::string_view body, const RuleSet& rules) {
+  const auto document = parse_object(body);
+  if (!document) return tl::unexpected(document.error());
+  const auto expected = [](std::string_view what, std::string_view wanted, const JsonBody& value) {
+    return tl::unexpected(fmt::format("{}: expected {}, found {}", what, wanted, found(value)));
+  };
+  for (const auto& [key, value] : document->items())
+    if (key != "rule" && key != "match" && key != "used" && key != "set_by")
+      return tl::unexpected(
+          fmt::format("unknown key {}; expected rule, match, used and set_by", in_quotes(key)));
+  Change change;
+  const JsonBody name = document->value("rule", JsonBody());
+  const Rule* const rule = name.is_string() ? find_rule(rules, name.get_ref<const std::string&>()) : nullptr;
+  if (rule == nullptr) return expected("rule", "the name of a rule that this node has", name);
+  change.rule = rule->name;
+  const JsonBody match = document->value("match", JsonBody());
+  if (!match.is_object() || match.empty())
+    return expected("match", R"(the caller, such as {"user":"alice"})", match);
+  for (const auto& [key, value] : match.items()) {
+    if (!value.is_string()) return expected("match: " + shown(key), "a text", value);
+    change.match.emplace_back(key, value.get<std::string>());
+  }
+  const JsonBody used = document->value("used", JsonBody());
+  const auto hits = read_used(used, rule->unit);
+  if (!hits || *hits > limit_requests_max)
+    return expected("used", fmt::format("an amount in {}, such as 0", starling::name(rule->unit)), used);
+  change.used = *hits;
+  const JsonBody set_by = document->value("set_by", JsonBody(""));
+  if (!set_by.is_string()) return expected("set_by", "a text", set_by);
+  change.set_by = set_by.get<std::string>();
+  return change;
+}
+
+}  // namespace
+
+Json corrections_document(const std::vector<OverrideView>& corrections, const RuleSet& rules) {
+  std::vector<const OverrideView*> latest;
+  latest.reserve(corrections.size());
+  for (const OverrideView& each : corrections) latest.push_back(&each);
+  std::stable_sort(latest.begin(), latest.end(),
+                   [](const auto* a, const auto* b) { return a->set_at > b->set_at; });
+  Json list = Json::array();
+  for (const OverrideView* each : latest) {
+    const Rule* const rule = find_rule(rules, each->what.rule);
+    const LimitUnit unit = rule == nullptr ? LimitUnit::requests : rule->unit;
+    Json windows = Json::array();
+    for (const Limit& limit : each->what.limits) windows.push_back(format_limit_window(limit.window_s));
+    const Hits used = each->what.limits.empty() ? 0 : each->what.limits.front().requests;
+    list.push_back({{"rule", each->what.rule},
+                    {"match", match_document(each->what.match)},
+                    {"used", used},
+                    {"amount", format_amount(used, unit)},
+                    {"unit", name(unit)},
+                    {"per", std::move(windows)},
+                    {"set_by", each->set_by},
+                    {"set_on", each->set_on},
+                    {"set_at", time_text(each->set_at)}});
+  }
+  return list;
+}
+
+std::size_t CountersApi::body_bytes_max(const http::RequestView& request) const {
+  return request.method == "PUT" && !access_.refusal(request) ? body_bytes_most : 0;
+}
+
+void CountersApi::on_request(const http::RequestView& request, http::Response& response) {
+  if (request.method == "GET" || request.method == "HEAD") {
+    if (request.path == "/v1/counters") return show(request, response);
+    return set_document(response,
+                        {{"corrections", corrections_document(service_.corrections(), *service_.rules())}});
+  }
+  if (request.method != "PUT" || request.path != "/v1/counters") {
+    const bool writes = request.path == "/v1/counters";
+    response.set_message(405, writes ? "expected GET, HEAD or PUT" : "expected GET or HEAD")
+        .add_header("Allow", writes ? "GET, HEAD, PUT" : "GET, HEAD");
+    return;
+  }
+  if (const auto refusal = access_.refusal(request)) {
+    response.set_message(403, *refusal);
+    return;
+  }
+  set(request, response);
+}
+
+void CountersApi::show(const http::RequestView& request, http::Response& response) {
+  const auto query = http::parse_check_query(request.query, scratch_);
+  if (!query) {
+    response.set_message(400, query.error());
+    return;
+  }
+  const auto resolved = service_.resolve(query->domain, query->entries, {});
+  if (!resolved) {
+    response.set_message(404, resolved.error());
+    return;
+  }
+  const Descriptor descriptor{.entries = *resolved};
+  tell({.domain = query->domain, .descriptors = std::span(&descriptor, 1), .hits = 0}, response);
+}
+
+void CountersApi::tell(const Request& about, http::Response& response) {
+  set_document(response, counters_document(service_.status(), service_.counters(about)));
+}
+
+void CountersApi::set(const http::RequestView& request, http::Response& response) {
+  const auto rules = service_.rules();
+  const auto change = read_change(request.body, *rules);
+  if (!change) {
+    response.set_message(400, change.error());
+    return;
+  }
+  std::vector<Entry> entries;
+  for (const auto& [key, value] : change->match) entries.push_back({.key = key, .value = value});
+  const Rule& rule = *find_rule(*rules, change->rule);
+  const auto resolved = service_.resolve(rule.domain, entries, rule.name);
+  if (!resolved) {
+    response.set_message(404, resolved.error());
+    return;
+  }
+  const Descriptor descriptor{.entries = *resolved};
+  const Request about{.domain = rule.domain, .descriptors = std::span(&descriptor, 1), .hits = 0};
+  const auto corrected = service_.correct(about, change->rule, change->used, change->set_by);
+  if (!corrected) {
+    response.set_message(400, corrected.error());
+    return;
+  }
+  if (*corrected == 0) {
+    response.set_message(404,
+                         fmt::format("rule {} has no limit per time for this caller; `match` must have what "
+                                     "its requests have",
+                                     in_quotes(change->rule)));
+    return;
+  }
+  tell(about, response);
+}
+
+}  // namespace starling::admin

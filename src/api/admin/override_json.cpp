@@ -1,0 +1,217 @@
+#include "admin/override_json.hpp"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <array>
+#include <nlohmann/json.hpp>
+#include <optional>
+#include <set>
+#include <utility>
+#include <vector>
+
+#include "admin/json_body.hpp"
+#include "base/shown_text.hpp"
+#include "counter/window.hpp"
+#include "health/override_texts.hpp"
+#include "rules/duration_text.hpp"
+#include "rules_file/address_advice.hpp"
+
+namespace starling::admin {
+namespace {
+
+using Kind = RuntimeOverride::Kind;
+
+constexpr std::chrono::milliseconds expires_min{1000};
+constexpr std::chrono::milliseconds expires_max{std::int64_t{window_s_max} * 1000};
+
+bool has_control(std::string_view text) {
+  return std::any_of(text.begin(), text.end(), [](char c) { return (c >= 0 && c < ' ') || c == '\x7f'; });
+}
+
+/// Reads one document. Only the first error is reported.
+class Reader {
+ public:
+  tl::expected<OverrideChange, std::string> read(const JsonBody& document, bool with_value);
+
+ private:
+  void fail(std::string message) {
+    if (error_.empty()) error_ = std::move(message);
+  }
+  void expected(std::string_view what, std::string_view wanted, const JsonBody& value) {
+    fail(fmt::format("{}: expected {}, found {}", what, wanted, found(value)));
+  }
+
+  void read_member(const std::string& key, const JsonBody& value);
+  void read_kind(const JsonBody& value);
+  std::string read_text(std::string_view what, const JsonBody& value);
+  bool read_flag(std::string_view what, const JsonBody& value);
+  void read_match(const JsonBody& value);
+  void read_limits(const JsonBody& value);
+  Limit read_limit(const JsonBody& value);
+  void read_expires(const JsonBody& value);
+
+  OverrideChange change_;
+  bool with_value_ = false;
+  bool has_kind_ = false;
+  bool has_learning_ = false;
+  std::string error_;
+};
+
+tl::expected<OverrideChange, std::string> Reader::read(const JsonBody& document, bool with_value) {
+  with_value_ = with_value;
+  for (const auto& [key, value] : document.items()) read_member(key, value);
+  if (!has_kind_)
+    fail(fmt::format("kind: expected one of {}, found none", fmt::join(override_kind_names, ", ")));
+  if (with_value && change_.what.kind == Kind::learning && !has_learning_)
+    fail("learning: expected true or false, found none");
+  if (with_value && change_.what.kind != Kind::learning && change_.what.learning)
+    fail(fmt::format("learning: expected none with kind {}; leave it out", name(change_.what.kind)));
+  if (error_.empty()) error_ = with_value ? flaw_text(change_.what) : subject_flaw_text(change_.what);
+  if (!error_.empty()) return tl::unexpected(std::move(error_));
+  return std::move(change_);
+}
+
+void Reader::read_member(const std::string& key, const JsonBody& value) {
+  RuntimeOverride& what = change_.what;
+  if (key == "kind") {
+    read_kind(value);
+  } else if (key == "rule") {
+    what.rule = read_text(key, value);
+  } else if (key == "match") {
+    read_match(value);
+  } else if (key == "principal") {
+    what.principal = read_text(key, value);
+  } else if (key == "limits") {
+    read_limits(value);
+  } else if (key == "unlimited") {
+    what.unlimited = read_flag(key, value);
+  } else if (key == "learning") {
+    has_learning_ = true;
+    what.learning = read_flag(key, value);
+  } else if (key == "expires") {
+    read_expires(value);
+  } else if (key == "set_by") {
+    change_.set_by = read_text(key, value);
+  } else {
+    fail(fmt::format(
+        "unknown key {}; expected one of: kind, rule, match, principal, limits, unlimited, learning, "
+        "expires, set_by",
+        in_quotes(key)));
+  }
+}
+
+void Reader::read_kind(const JsonBody& value) {
+  has_kind_ = true;
+  const auto& names = override_kind_names;
+  const auto name = std::find_if(names.begin(), names.end(),
+                                 [&](std::string_view each) { return value == JsonBody(std::string(each)); });
+  if (name == names.end()) return expected("kind", fmt::format("one of {}", fmt::join(names, ", ")), value);
+  change_.what.kind = static_cast<Kind>(name - names.begin());
+}
+
+std::string Reader::read_text(std::string_view what, const JsonBody& value) {
+  const std::string wanted = fmt::format("a text of at most {} bytes", override_text_bytes_max);
+  if (!value.is_string()) {
+    expected(what, wanted, value);
+    return {};
+  }
+  const auto& text = value.get_ref<const std::string&>();
+  if (text.size() > override_text_bytes_max)
+    fail(fmt::format("{}: expected {}, found {} bytes", what, wanted, text.size()));
+  else if (has_control(text))
+    fail(fmt::format("{}: expected a text without control characters, found {}", what, found(value)));
+  return text;
+}
+
+bool Reader::read_flag(std::string_view what, const JsonBody& value) {
+  if (!value.is_boolean()) expected(what, "true or false", value);
+  return value == JsonBody(true);
+}
+
+void Reader::read_match(const JsonBody& value) {
+  if (!value.is_object()) return expected("match", R"(an object such as {"principal":"alice"})", value);
+  std::vector<Matcher>& match = change_.what.match;
+  for (const auto& [key, text] : value.items()) {
+    if (key.empty() || key.size() > override_text_bytes_max || has_control(key))
+      return fail(
+          fmt::format("match: a key: expected a text of 1 to {} bytes without control characters, found {}",
+                      override_text_bytes_max, in_quotes(key)));
+    const std::string what = fmt::format("match: {}", shown(key));
+    match.push_back(Matcher::read(key, read_text(what, text)));  // as in the rules file
+    // Deleting accepts every text, so that any existing override can be deleted.
+    const std::string advice = with_value_ ? network_advice(match.back()) : "";
+    if (!advice.empty()) fail(fmt::format("{}: {}", what, advice));
+  }
+  std::sort(match.begin(), match.end(), [](const Matcher& a, const Matcher& b) { return a.key < b.key; });
+}
+
+void Reader::read_limits(const JsonBody& value) {
+  if (!value.is_array())
+    return expected("limits", R"(an array such as [{"requests":100,"per":"10s"}])", value);
+  std::vector<Limit>& limits = change_.what.limits;
+  for (const JsonBody& item : value) {
+    const Limit limit = read_limit(item);
+    limits.push_back(limit);
+  }
+}
+
+Limit Reader::read_limit(const JsonBody& value) {
+  Limit limit;
+  bool has_requests = false;
+  bool has_per = false;
+  if (!value.is_object()) {
+    expected("limits: a limit", R"(an object such as {"requests":100,"per":"10s"})", value);
+    return limit;
+  }
+  for (const auto& [key, member] : value.items()) {
+    if (key == "requests") {
+      has_requests = true;
+      if (!member.is_number_unsigned() || member.get<Hits>() > limit_requests_max)
+        expected("limits: requests", fmt::format("a whole number from 0 to {}", limit_requests_max), member);
+      else
+        limit.requests = member.get<Hits>();
+    } else if (key == "per") {
+      has_per = true;
+      const auto window_s =
+          member.is_string() ? parse_limit_window_s(member.get_ref<const std::string&>()) : std::nullopt;
+      if (!window_s)
+        expected("limits: per",
+                 "whole seconds from 1s to 366d, such as 1s, 10s, 1m, 1h, 1d, or day, week, month or year",
+                 member);
+      limit.window_s = window_s.value_or(window_s_min);
+    } else {
+      fail(fmt::format("limits: unknown key {}; expected requests and per", in_quotes(key)));
+    }
+  }
+  if (!has_requests) fail("limits: a limit: expected `requests`, found none");
+  if (!has_per) fail(R"(limits: a limit: expected `per`, found none; for example "per":"10s")");
+  return limit;
+}
+
+void Reader::read_expires(const JsonBody& value) {
+  const auto duration =
+      value.is_string() ? parse_duration(value.get_ref<const std::string&>()) : std::nullopt;
+  if (!duration || *duration < expires_min || *duration > expires_max)
+    return expected("expires", "a duration from 1s to 366d, such as 30m, 1h or 7d", value);
+  change_.expires_in = *duration;
+}
+
+tl::expected<OverrideChange, std::string> parse(std::string_view body, bool with_value) {
+  const auto document = parse_object(body);
+  if (!document) return tl::unexpected(document.error());
+  return Reader().read(*document, with_value);
+}
+
+}  // namespace
+
+tl::expected<OverrideChange, std::string> parse_override_change(std::string_view body) {
+  return parse(body, true);
+}
+
+tl::expected<OverrideChange, std::string> parse_override_subject(std::string_view body) {
+  return parse(body, false);
+}
+
+}  // namespace starling::admin

@@ -1,0 +1,199 @@
+#include "admin/rules_json.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <string>
+#include <unordered_set>
+
+#include "admin/override_document.hpp"
+#include "admin/override_index.hpp"
+#include "base/amount_text.hpp"
+#include "rules/duration_text.hpp"
+
+namespace starling::admin {
+namespace {
+
+using Kind = RuntimeOverride::Kind;
+
+/// A JSON list that holds at most `rules_list_max` items and counts the rest.
+class CutList {
+ public:
+  /// `make` is called only if the item is stored.
+  template <class Make>
+  void add(const Make& make) {
+    if (list_.size() < rules_list_max)
+      list_.push_back(make());
+    else
+      ++more_;
+  }
+
+  /// Moves the list into `document`, and the number of omitted items into its `more`.
+  void put(Json& document, const std::string& key) && {
+    document[key] = std::move(list_);
+    if (more_ > 0) document["more"][key] = more_;
+  }
+
+ private:
+  Json list_ = Json::array();
+  std::size_t more_ = 0;
+};
+
+std::string place_of(const Rule& rule) {
+  return rule.from.empty() ? "built-in" : rule.from;
+}
+
+Json limits_or_unlimited(const std::vector<Limit>& limits, bool unlimited, LimitUnit unit) {
+  return unlimited ? Json("unlimited") : limits_document(limits, unit);
+}
+
+template <class Choice>
+Json choice_of(Choice value, Choice usual, const Rule& rule) {
+  return {{"value", name(value)}, {"from", value == usual ? "default" : place_of(rule)}};
+}
+
+std::string who(const std::string& principal, const std::vector<Matcher>& match) {
+  if (!principal.empty()) return principal;
+  std::string text;
+  for (const Matcher& matcher : match)
+    text += (text.empty() ? "" : ", ") + matcher.key + "=" + matcher.to_string();
+  return text;
+}
+
+Json limits_of(const Rule& rule, std::span<const OverrideView* const> overrides) {
+  for (const OverrideView* view : overrides)
+    if (view->what.kind == Kind::limits && view->what.match.empty())
+      return {{"value", limits_or_unlimited(view->what.limits, view->what.unlimited, rule.unit)},
+              {"from", story_of(*view)}};
+  return {{"value", limits_or_unlimited(rule.limits, rule.unlimited, rule.unit)}, {"from", place_of(rule)}};
+}
+
+Json learning_of_rule(const RuleSet& set, const Rule& rule, const OverrideIndex& index) {
+  const OverrideIndex::Learning verdict = index.learning(set, rule);
+  std::string from = set.learning ? "the top of the file" : "default";
+  if (verdict.decided_by != nullptr)
+    from = story_of(*verdict.decided_by) + (verdict.decided_by->what.rule.empty() ? " for all rules" : "");
+  else if (rule.learning)
+    from = place_of(rule);
+  return {{"value", verdict.learning}, {"from", std::move(from)}};
+}
+
+/// Runtime overrides first: if one of them and one of the file match a caller equally well, the runtime
+/// override wins.
+void put_overrides(Json& document, const Rule& rule, std::span<const OverrideView* const> overrides,
+                   const ShownValues& values) {
+  CutList list;
+  for (const OverrideView* view : overrides) {
+    if (view->what.kind != Kind::limits || view->what.match.empty()) continue;
+    list.add([&]() -> Json {
+      return {{"match", match_document(view->what.match)},
+              {"limits", limits_or_unlimited(view->what.limits, view->what.unlimited, rule.unit)},
+              {"from", story_of(*view)}};
+    });
+  }
+  for (const Override& each : rule.overrides)
+    list.add([&] {
+      Json item = {{"match", match_document(values.of(each.match))}};
+      if (each.unlimited || !each.limits.empty())
+        item["limits"] = limits_or_unlimited(each.limits, each.unlimited, rule.unit);
+      if (each.at_once) item["at_once"] = *each.at_once;
+      if (each.learning) item["learning"] = *each.learning;
+      item["from"] = place_of(rule);
+      return item;
+    });
+  std::move(list).put(document, "overrides");
+}
+
+/// Runtime entries first: they take precedence over the lists in the file.
+void put_callers(Json& document, std::string_view key, Kind kind,
+                 std::span<const OverrideView* const> overrides, const Rule& rule,
+                 const ShownValues& values) {
+  CutList list;
+  for (const OverrideView* view : overrides) {
+    if (view->what.kind == kind)
+      list.add([&]() -> Json {
+        return {{"who", who(view->what.principal, view->what.match)}, {"from", story_of(*view)}};
+      });
+  }
+  for (const Caller& caller : kind == Kind::enforcing ? rule.enforcing : rule.ignoring)
+    list.add([&]() -> Json {
+      return {{"who", who(values.of(rule, caller.principal), values.of(caller.match))},
+              {"from", place_of(rule)}};
+    });
+  std::move(list).put(document, std::string(key));
+}
+
+Json rule_document(const RuleSet& set, const Rule& rule, const OverrideIndex& index,
+                   const ShownValues& values) {
+  const auto overrides = index.about(rule.name);
+  Json document = {{"name", rule.name},      {"domain", rule.domain.empty() ? set.domain : rule.domain},
+                   {"from", place_of(rule)}, {"match", match_document(values.of(rule.match))},
+                   {"exact", rule.exact},    {"quota_mode", rule.quota_mode}};
+  document["limits"] = limits_of(rule, overrides);
+  if (rule.at_once) document["at_once"] = *rule.at_once;
+  if (rule.expected_cost > 0)
+    document["expected_cost"] =
+        fmt::format("{} {}", format_amount(rule.expected_cost, rule.unit), name(rule.unit));
+  if (rule.lease_s > 0) document["lease"] = format_duration(std::chrono::seconds(rule.lease_s));
+  document["learning"] = learning_of_rule(set, rule, index);
+  document["algorithm"] = choice_of(rule.algorithm, Algorithm::fixed_window, rule);
+  document["admission"] = choice_of(rule.admission, Admission::optimistic, rule);
+  document["when_isolated"] = choice_of(rule.when_isolated, WhenIsolated::local, rule);
+  document["when_full"] = choice_of(rule.when_full, WhenFull::learning, rule);
+  put_overrides(document, rule, overrides, values);
+  put_callers(document, "enforcing", Kind::enforcing, overrides, rule, values);
+  put_callers(document, "ignoring", Kind::ignoring, overrides, rule, values);
+  CutList replaces;
+  for (const std::string& replaced : rule.replaces) replaces.add([&] { return Json(replaced); });
+  std::move(replaces).put(document, "replaces");
+  return document;
+}
+
+/// The settings for all rules that do not have their own.
+Json common_document(const RuleSet& set, const OverrideIndex& index) {
+  const auto for_all = index.about({});
+  Json learning = {{"value", set.learning}, {"from", set.learning ? "the top of the file" : "default"}};
+  for (const OverrideView* view : for_all)
+    if (view->what.kind == Kind::learning)
+      learning = {{"value", view->what.learning}, {"from", story_of(*view)}};
+  Json document = {{"domain", set.domain}, {"learning", std::move(learning)}};
+  put_callers(document, "enforcing", Kind::enforcing, for_all, {}, {});
+  put_callers(document, "ignoring", Kind::ignoring, for_all, {}, {});
+  return document;
+}
+
+void put_orphans(Json& document, const RuleSet& set, const std::vector<OverrideView>& overrides,
+                 std::string_view only) {
+  std::unordered_set<std::string_view> names;
+  for (const Rule& rule : set.rules) names.insert(rule.name);
+  CutList orphans;
+  const OverrideReach reach(set, overrides);
+  for (const OverrideView& view : overrides) {
+    if (view.what.rule.empty() || names.contains(view.what.rule)) continue;
+    if (!only.empty() && view.what.rule != only) continue;
+    orphans.add([&] { return override_entry_document(view, reach); });
+  }
+  std::move(orphans).put(document, "orphans");
+}
+
+}  // namespace
+
+Json rules_document(const RuleSet& set, const std::vector<OverrideView>& overrides, std::string_view only,
+                    const ShownValues& values) {
+  const OverrideIndex index(overrides);
+  Json document = common_document(set, index);
+  CutList rules;
+  for (const Rule& rule : set.rules) {
+    if (!only.empty() && rule.name != only) continue;
+    rules.add([&] { return rule_document(set, rule, index, values); });
+  }
+  std::move(rules).put(document, "rules");
+  put_orphans(document, set, overrides, only);
+  return document;
+}
+
+bool has_rule(const RuleSet& set, std::string_view name) {
+  return std::any_of(set.rules.begin(), set.rules.end(), [&](const Rule& rule) { return rule.name == name; });
+}
+
+}  // namespace starling::admin

@@ -1,0 +1,31 @@
+/// How the admin API shows the values that a rules file names, some of which are secrets.
+#pragma once
+
+#include <functional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/fingerprint.hpp"
+#include "rules/rules.hpp"
+
+namespace starling::admin {
+
+struct ShownValues {
+  /// As `AdminService::hides`. Null: all values are shown.
+  std::function<bool(std::string_view rule, std::string_view key, std::string_view value)> hides;
+
+  bool is_hidden(const Matcher& matcher) const {
+    return hides && matcher.kind == Matcher::Kind::equal && hides({}, matcher.key, matcher.text);
+  }
+  std::vector<Matcher> of(std::vector<Matcher> match) const {
+    for (Matcher& matcher : match)
+      if (is_hidden(matcher)) matcher.text = Fingerprint::of(matcher.text).text();
+    return match;
+  }
+  std::string of(const Rule& rule, const std::string& principal) const {
+    return hides && hides(rule.name, {}, principal) ? Fingerprint::of(principal).text() : principal;
+  }
+};
+
+}  // namespace starling::admin

@@ -1,0 +1,36 @@
+/// Makes the rules of a running node from files in the format of envoyproxy/ratelimit.
+///
+/// It does what an operator would: it imports them, and reads the result as a rules file.
+#pragma once
+
+#include <span>
+#include <string>
+#include <tl/expected.hpp>
+#include <vector>
+
+#include "import/import.hpp"
+#include "rules_file/config_file.hpp"
+
+namespace starling::xds {
+
+/// What that service's environment says about all limits.
+struct EnvoyModes {
+  bool shadow = false;
+  bool quota = false;
+};
+
+/// Slow. Every rule names its domain. The warnings are what rules cannot express. No files are no rules.
+tl::expected<ConfigFile, std::vector<ConfigError>> read_envoy_config(std::span<const ImportText> files,
+                                                                     EnvoyModes modes);
+
+/// The rules of one response of an xDS server.
+struct ServerRules {
+  std::string version;  ///< printable
+  RuleSet rules;
+  std::string loss;  ///< the first thing that rules cannot express
+};
+struct DiscoveryResponse;
+/// Slow. Error: one line.
+tl::expected<ServerRules, std::string> rules_of(const DiscoveryResponse& response, EnvoyModes modes);
+
+}  // namespace starling::xds

@@ -1,0 +1,89 @@
+/// Adapts the counter table to the interface through which gossip uses it.
+#pragma once
+
+#include <array>
+#include <span>
+
+#include "counter/counter_table.hpp"
+#include "gossip/store.hpp"
+#include "limiter/guard.hpp"
+#include "usage/open_calls.hpp"
+#include "usage/refunds.hpp"
+
+namespace starling {
+
+class CounterStore final : public GossipStore {
+ public:
+  CounterStore(CounterTable& counters, Guard& guard, Refunds& refunds, OpenCalls& calls)
+      : counters_(counters), guard_(guard), refunds_(refunds), calls_(calls) {}
+
+  /// Sets the wall clock of the input that is being handled. It decides which windows are accepted.
+  void set_wall(WallTime wall) { wall_ = wall; }
+
+  void read(CounterRow counter, OriginIndex origin, wire::DeltaEntry& entry) const override {
+    const Component component = counters_.component(counter, origin);
+    entry.key = component.counter.key;
+    entry.window_s = component.counter.window.length_s;
+    entry.window_id = component.counter.window.id;
+    entry.count = origin == own_origin ? counters_.own_published(counter) : component.hits;
+  }
+  void prefetch(CounterRow counter) const override { counters_.prefetch(counter); }
+
+  Own own(CounterRow counter) const override {
+    const CounterTable::Own own = counters_.own(counter);
+    return {.hits = own.hits, .published = own.published, .value = own.value};
+  }
+
+  Version publish_own(CounterRow counter, Version version, Instant now) override {
+    guard_.on_published(counter, counters_.own_hits(counter), now);
+    return counters_.publish_own(counter, version);
+  }
+
+  bool is_long(CounterRow counter) const override {
+    return counters_.window_of(counter).length_s >= long_window_s;
+  }
+  Version publish_as(CounterRow counter, OriginIndex heir, Version version) override {
+    return counters_.publish_as(counter, heir, version);
+  }
+
+  bool is_over(const wire::DeltaEntry& entry) const override {
+    const Window window{.length_s = entry.window_s, .id = entry.window_id};
+    return counters_.retention().is_over(window, wall_);
+  }
+
+  void join(OriginIndex origin, std::span<const wire::DeltaEntry> entries,
+            std::span<Result<Joined>> joined) override {
+    std::array<CounterId, joined_max> ids;
+    std::array<CounterRow, joined_max> rows;
+    for (std::size_t i = 0; i < entries.size(); ++i) ids[i] = id_of(entries[i]);
+    counters_.expect(origin, std::span(ids).first(entries.size()), std::span(rows).first(entries.size()));
+    for (std::size_t i = 0; i < entries.size(); ++i) {
+      const auto told = counters_.join(rows[i], origin, ids[i], entries[i].count, entries[i].version, wall_);
+      if (!told) {
+        joined[i] = tl::unexpected(told.error());
+        continue;
+      }
+      // Field by field: reading the struct as a whole right after its fields were written would stall the
+      // CPU.
+      if (Refunds::is_mark(entries[i].key)) refunds_.on_mark();
+      calls_.on_counted(entries[i].key, entries[i].count);
+      joined[i].emplace();
+      joined[i]->counter = told->counter;
+      joined[i]->published_before = told->published_before;
+    }
+  }
+
+ private:
+  static_assert(joined_max <= CounterTable::expected_max);
+  static CounterId id_of(const wire::DeltaEntry& entry) {
+    return {.key = entry.key, .window = Window{.length_s = entry.window_s, .id = entry.window_id}};
+  }
+
+  CounterTable& counters_;
+  Guard& guard_;
+  Refunds& refunds_;
+  OpenCalls& calls_;
+  WallTime wall_;
+};
+
+}  // namespace starling

@@ -1,0 +1,35 @@
+/// The forms of a runtime override or a correction that names a secret.
+///
+/// It is stored and sent with fingerprints. Nodes up to version 0.2.0 cannot apply that form, and send their
+/// own overrides in full. So a table can have *twins*: entries about the same caller in different forms. They
+/// are set and deleted together, and shown as one.
+#pragma once
+
+#include <vector>
+
+#include "engine/view.hpp"
+#include "names/secret_callers.hpp"
+#include "overrides/override_table.hpp"
+
+namespace starling {
+
+bool names_fingerprint(const RuntimeOverride& what);
+
+/// For the table and the saved file.
+RuntimeOverride stored_form(RuntimeOverride what, const SecretCallers& secrets);
+/// For the limiter.
+RuntimeOverride applied_form(RuntimeOverride what);
+/// For operators.
+OverrideView shown_form(const OverrideEntry& entry, const SecretCallers& secrets);
+/// All entries in force, sorted by kind, rule and caller. Of twins only the later one.
+std::vector<OverrideView> shown_forms(const OverrideTable& table, WallTime wall,
+                                      const SecretCallers& secrets);
+
+/// The subjects in the table, in any form, that mean the same as this one.
+std::vector<RuntimeOverride> twins_of(const RuntimeOverride& subject, const OverrideTable& table,
+                                      const SecretCallers& secrets);
+/// If `changed` has a secret in full, makes the same change to its twin, if there is one.
+void change_twin(const OverrideEntry& changed, OverrideTable& table, WallTime wall,
+                 const SecretCallers& secrets);
+
+}  // namespace starling

@@ -1,0 +1,153 @@
+/// The state of an engine for operators: status, metrics and logs. All of these are copies and stay valid.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/endpoint.hpp"
+#include "base/ids.hpp"
+#include "base/result.hpp"
+#include "base/time.hpp"
+#include "gossip/gossip.hpp"
+#include "overrides/override_table.hpp"
+#include "rules/runtime_override.hpp"
+#include "usage/leases.hpp"
+#include "wire/key_ring.hpp"
+
+namespace starling {
+
+enum class EngineState : std::uint8_t { joining, ready, leaving, left };
+
+constexpr std::string_view name(EngineState state) {
+  switch (state) {
+    case EngineState::joining:
+      return "joining";
+    case EngineState::ready:
+      return "ready";
+    case EngineState::leaving:
+      return "leaving";
+    case EngineState::left:
+      return "left";
+  }
+  return "unknown";
+}
+
+struct PeerView {
+  std::string name;  ///< empty for a candidate: no node has answered there yet
+  Endpoint heartbeat;
+  Endpoint sync;            ///< port 0 for a candidate
+  OriginId origin;          ///< 0 for a candidate
+  std::string_view state;   ///< "candidate", "alive", "suspect", "dead", "left"
+  std::int64_t age_ms = 0;  ///< since it became a peer
+  std::int64_t heard_ms_ago = 0;
+  /// Its heartbeats have arrived in the last 10 s, but they do not prove that ours arrive there.
+  bool heard = false;
+  std::optional<std::int64_t> rtt_us;
+  /// How long something that it has published has been missing here; 0: nothing is missing.
+  std::int64_t lag_ms = 0;
+  std::uint64_t missing_versions = 0;
+  std::uint64_t unacked_versions = 0;
+  std::int64_t clock_skew_ms = 0;  ///< its wall clock minus ours
+  std::string software;
+  std::optional<wire::KeyId> key;  ///< that sealed its last heartbeat; nullopt: it was not sealed
+  std::uint64_t rules_digest = 0;  ///< compare it with that in EngineCounts; 0: not reported
+  OriginId counts_as;              ///< the origin under which it counts in long windows, usually its own
+  bool expected = true;   ///< false: a candidate that DNS lists no longer, and that is about to be forgotten
+  bool replaced = false;  ///< it has ended, and a later run of a node is at its address
+  EngineState node_state = EngineState::joining;  ///< as it reports
+  std::uint32_t loss_percent = 0;                 ///< of its last heartbeats
+  std::optional<wire::NodeFigures> figures;
+  std::int64_t figures_ms_ago = 0;
+  /// Questions on the sync port since its last answer; nullopt: it is not asked.
+  std::optional<std::uint32_t> unanswered_count;
+};
+
+/// The keys with which this node seals and unseals packets.
+struct KeysView {
+  std::vector<wire::KeyId> ids;  ///< of the ring, in its order
+  wire::PlainPackets plain = wire::PlainPackets::sent;
+  std::uint64_t opened = 0;   ///< datagrams that were unsealed
+  std::uint64_t derived = 0;  ///< subkeys, one for each pair of sender and key
+};
+
+/// One counter that applies to a request, with the merged counts of this node.
+struct CounterView {
+  using Share = OriginHits;
+  std::string rule;
+  Hits limit = 0;
+  std::uint32_t window_s = 0;
+  std::uint64_t window_id = 0;
+  Hits total = 0;
+  std::vector<Share> shares;  ///< by origin
+  Hits used = 0;              ///< `total` without what was given back
+  LimitUnit unit = LimitUnit::requests;
+  Period period = Period::none;
+  std::uint64_t reset_ms = 0;  ///< time until the window ends; 0: it is over
+};
+
+/// A runtime override, and how it was set: by which client, on which node and when.
+struct OverrideView {
+  RuntimeOverride what;
+  std::string set_by;  ///< as the client stated; may be empty
+  std::string set_on;  ///< name of the node that received it from the client
+  WallTime set_at;
+  std::optional<WallTime> expires_at;
+};
+
+/// How full the bounded tables and queues are. For checks.
+struct EngineSizes {
+  std::size_t counters = 0;
+  std::size_t components = 0;
+  std::size_t origins = 0;
+  std::size_t peers = 0;
+  std::size_t addresses = 0;
+  std::size_t names = 0;            ///< in the name book
+  std::size_t names_asked = 0;      ///< keys for which requests to peers are remembered
+  std::uint64_t names_refused = 0;  ///< names received that were not requested, since the start
+  std::size_t denied = 0;           ///< counters for which denials are counted
+  GossipSizes gossip;
+  /// Entries in the table of runtime overrides, tombstones (deleted ones) included.
+  std::size_t overrides = 0;
+};
+
+struct EngineCounts {
+  std::uint64_t allowed = 0;
+  std::uint64_t denied = 0;
+  /// The descriptors' own hits went above a limit and were counted: reports, not denied requests.
+  std::uint64_t exceeded = 0;
+  /// Of the allowed: passed only because the limit that would deny them is in learning mode.
+  std::uint64_t learned = 0;
+  std::uint64_t truncated = 0;  ///< decided by only some of their limits, because there were too many
+  std::uint64_t uncounted = 0;  ///< limits that were not enforced because the counter table was full
+  std::uint64_t datagrams_received = 0;
+  std::uint64_t datagrams_accepted = 0;  ///< accepted completely
+  /// By reason; includes datagrams that were accepted in part.
+  std::array<std::uint64_t, error_codes_count> dropped{};
+  std::array<Traffic, purposes_count> sent{};  ///< by purpose
+  TrafficByKind sent_by_kind{};
+  /// Of our cluster and protocol, and unsealed if necessary; accepted or not.
+  TrafficByKind received_by_kind{};
+  GossipCounts gossip;
+  std::uint64_t counters_expired = 0;  ///< removed after their window
+  /// Times that the table had no space for a new counter, or for a new origin's share.
+  std::uint64_t counters_refused = 0;
+  std::size_t counters_used = 0;
+  std::size_t counters_max = 0;
+  std::uint32_t nodes_count = 1;  ///< live nodes, this one included
+  std::uint32_t known_count = 1;  ///< nodes of the neighborhood, reachable or not
+  bool isolated = false;          ///< this node or its region is cut off
+  Duration peer_delay{};          ///< D, as agreed in the neighborhood
+  OverrideCounts overrides;       ///< runtime overrides
+  /// Of this node's rules; equal on peers whose rules lead to the same decisions.
+  std::uint64_t rules_digest = 0;
+  std::uint32_t window_s_smallest = 1;  ///< of this node's rules
+  KeysView keys;
+  CallTotals calls;
+  std::size_t calls_open = 0;  ///< leases of this node that hold something and have not come back
+};
+
+}  // namespace starling

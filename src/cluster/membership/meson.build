@@ -1,0 +1,9 @@
+membership_sources = files(
+  'address_book.cpp',
+  'census.cpp',
+  'inquiries.cpp',
+  'membership.cpp',
+  'own_addresses.cpp',
+  'peer.cpp',
+  'peer_delay.cpp',
+  'regions.cpp')

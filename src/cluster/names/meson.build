@@ -1,0 +1,7 @@
+names_sources = files(
+  'clue_exchange.cpp',
+  'key_patterns.cpp',
+  'name_book.cpp',
+  'principal_text.cpp',
+  'secret_callers.cpp',
+  'written_values.cpp')

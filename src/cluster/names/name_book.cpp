@@ -1,0 +1,128 @@
+#include "names/name_book.hpp"
+
+#include <absl/hash/hash.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "base/check.hpp"
+
+namespace starling {
+namespace {
+
+/// Differs in each process, so that no client can choose keys that crowd one part of the index.
+std::uint32_t hash_of(CounterKey key) {
+  return static_cast<std::uint32_t>(absl::Hash<CounterKey>{}(key));
+}
+
+PackedUint<6> packed(Hits limit) {
+  return PackedUint<6>(std::min(limit, PackedUint<6>::max));
+}
+
+}  // namespace
+
+NameBook::NameBook(std::size_t names_max)
+    : names_max_(names_max), index_(static_cast<std::uint32_t>(names_max)) {
+  STARLING_CHECK(names_max > 0 && names_max < GrowingIndex::none / 2);
+  // Reserve address space now, without touching the memory: growing later would move all rows and stall one
+  // request.
+  rows_.reserve(names_max);
+}
+
+CounterName NameBook::name_of(const Row& row) {
+  const auto& [rule, window_s, ends_s] = row.rule->first;
+  return CounterName{.rule = rule,
+                     .principal = {row.principal.get(), row.principal_bytes},
+                     .window_s = window_s,
+                     .limit = row.limit.value(),
+                     .ends_s = ends_s};
+}
+
+std::uint32_t NameBook::find_row(CounterKey key) const {
+  return index_.find(hash_of(key), [&](std::uint32_t row) { return rows_[row].key == key; });
+}
+
+void NameBook::prefetch(CounterKey key) const {
+  index_.prefetch(hash_of(key));
+}
+
+bool NameBook::touch(CounterKey key, Hits limit) {
+  const std::uint32_t at = find_row(key);
+  if (at == GrowingIndex::none) return false;
+  rows_[at].limit = packed(limit);
+  rows_[at].warm = true;
+  return true;
+}
+
+std::uint32_t NameBook::take_row() {
+  if (rows_.size() < names_max_) {
+    rows_.emplace_back();
+    return static_cast<std::uint32_t>(rows_.size() - 1);
+  }
+  // Ends after one round at most, because the hand unmarks each name that it passes.
+  for (;;) {
+    const std::uint32_t at = hand_;
+    hand_ = (hand_ + 1) % static_cast<std::uint32_t>(rows_.size());
+    if (!rows_[at].warm) {
+      index_.erase(hash_of(rows_[at].key), at);
+      leave_rule(rows_[at].rule);
+      prefetch(rows_[hand_].key);  // most likely the next to be replaced
+      return at;
+    }
+    rows_[at].warm = false;
+  }
+}
+
+NameBook::Rules::iterator NameBook::take_rule(const CounterName& name) {
+  const std::string_view rule = name.rule.substr(0, rule_text_bytes_max);
+  auto found = rules_.find(std::tuple(rule, name.window_s, name.ends_s));
+  if (found == rules_.end())
+    found = rules_.emplace(std::tuple(std::string(rule), name.window_s, name.ends_s), 0).first;
+  ++found->second;
+  return found;
+}
+
+void NameBook::leave_rule(Rules::iterator rule) {
+  if (--rule->second == 0) rules_.erase(rule);
+}
+
+void NameBook::put(CounterKey key, const CounterName& name) {
+  // Allocated with its exact length, because there are thousands of them.
+  const std::string_view principal = name.principal.substr(0, principal_text_bytes_max);
+  std::unique_ptr<char[]> text(new char[principal.size()]);
+  principal.copy(text.get(), principal.size());
+  const Rules::iterator rule = take_rule(name);
+
+  std::uint32_t at = find_row(key);
+  const bool is_known = at != GrowingIndex::none;
+  if (is_known) {
+    leave_rule(rows_[at].rule);
+  } else {
+    at = take_row();
+    rows_[at].key = key;
+    index_.insert(
+        hash_of(key), at, [this](std::uint32_t row) { return hash_of(rows_[row].key); },
+        [this](std::uint32_t row) { __builtin_prefetch(&rows_[row]); });
+  }
+  rows_[at] = Row{.key = key,
+                  .rule = rule,
+                  .principal = std::move(text),
+                  .limit = packed(name.limit),
+                  .principal_bytes = static_cast<std::uint16_t>(principal.size() & 0x7FFF),
+                  .warm = is_known};
+}
+
+std::optional<CounterName> NameBook::find(CounterKey key) {
+  const std::uint32_t at = find_row(key);
+  if (at == GrowingIndex::none) return std::nullopt;
+  rows_[at].warm = true;
+  return name_of(rows_[at]);
+}
+
+std::optional<CounterName> NameBook::peek(CounterKey key) const {
+  const std::uint32_t at = find_row(key);
+  if (at == GrowingIndex::none) return std::nullopt;
+  return name_of(rows_[at]);
+}
+
+}  // namespace starling

@@ -1,0 +1,48 @@
+/// What rules and runtime overrides say about the values of keys: the patterns of each key, and the values
+/// that they name in full. Each part is collected when it is first needed, so a node without secrets pays
+/// nothing.
+#pragma once
+
+#include <absl/container/flat_hash_map.h>
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+
+#include "base/fingerprint.hpp"
+#include "limiter/limiter.hpp"
+#include "names/key_patterns.hpp"
+
+namespace starling {
+
+class WrittenValues {
+ public:
+  /// `limiter` must outlive this.
+  explicit WrittenValues(const Limiter& limiter) : limiter_(limiter) {}
+
+  /// Call these when the limiter has got others. Results of the functions below are valid until then.
+  void on_rules();
+  void on_overrides() { patterns_.reset(); }
+
+  const KeyPatterns& patterns(std::string_view key);
+  /// The value with this fingerprint, if a rule or an override has it in full.
+  std::optional<std::string_view> value_of(Fingerprint fingerprint);
+  /// The keys by which any rule distinguishes callers.
+  const std::set<std::string_view>& caller_keys();
+
+ private:
+  using Patterns = std::map<std::string, KeyPatterns, std::less<>>;
+
+  const Limiter& limiter_;
+  std::optional<Patterns> file_patterns_;
+  std::optional<Patterns> patterns_;  // with those of runtime overrides
+  KeyPatterns no_patterns_;
+  std::optional<absl::flat_hash_map<std::uint64_t, std::string_view>> file_values_;
+  std::optional<std::set<std::string_view>> caller_keys_;
+};
+
+}  // namespace starling

@@ -1,0 +1,4 @@
+overrides_sources = files(
+  'override_entry.cpp',
+  'override_sync.cpp',
+  'override_table.cpp')

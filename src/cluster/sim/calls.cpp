@@ -1,0 +1,118 @@
+// Calls with leases, as gateways begin and end them. Nodes count them in counters of their own. What a node
+// has counted there itself is the truth about its share, so the checks compare what others know with that.
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "sim/simulation.hpp"
+#include "usage/call_counters.hpp"
+#include "usage/refunds.hpp"
+
+namespace starling::sim {
+
+std::optional<Simulation::Begun> Simulation::begin_call(NodeIndex index, std::string_view key,
+                                                        std::string_view client, Hits hits) {
+  if (!is_up(index) || is_paused(index)) return std::nullopt;
+  ++requests_count_;
+  const starling::Entry entry{.key = key, .value = client};
+  const Descriptor descriptor{.entries = std::span(&entry, 1)};
+  const CountedDecision decision = nodes_[index].engine->decide(
+      Request{.descriptors = std::span(&descriptor, 1), .hits = hits}, now_, wall(index));
+  trace(decision.allowed ? 10 : 11);
+  std::optional<Begun> begun;
+  if (decision.allowed) begun.emplace().lease = decision.lease;
+  for (std::size_t i = 0; begun && i < decision.limits.size(); ++i) {
+    const LimitStatus& status = decision.limits[i];
+    if (!status.unlimited)
+      (status.window_s == 0 ? begun->slots : begun->charged).push_back(decision.counters[i]);
+    if (status.unlimited || status.window_s == 0) continue;
+    leave_to_nodes(decision.counters[i], client);
+  }
+  arm(index);
+  return begun;
+}
+
+void Simulation::leave_to_nodes(const CounterId& charged, std::string_view client) {
+  for (const CounterId& id : {charged, Refunds::id_of(charged), Refunds::mark_of(charged.window)})
+    ledger_.counter(id, "calls", client, hits_max).counted_by_nodes = true;
+}
+
+LeaseEnd Simulation::end_call(NodeIndex index, std::string_view lease, const CallCost& cost,
+                              std::span<const CounterId> charged) {
+  if (!is_up(index) || is_paused(index)) return LeaseEnd::none;
+  for (const CounterId& id : charged)  // a cost counts in the window in which it is told
+    leave_to_nodes({.key = id.key, .window = Window::at(wall(index), id.window.length_s)}, "");
+  ++requests_count_;
+  const CountedDecision decision =
+      nodes_[index].engine->decide(Request{.lease = lease, .costs = std::span(&cost, 1)}, now_, wall(index));
+  const LeaseEnd end = decision.lease_end;
+  trace(12 + static_cast<std::uint64_t>(end));
+  arm(index);
+  return end;
+}
+
+Hits Simulation::own_calls(NodeIndex index, CounterKey slots, std::uint32_t lease_s) {
+  const CounterId begun{.key = slots, .window = Window::at(wall(index), call_window_s(lease_s))};
+  const OriginId self = nodes_[index].engine->origin();
+  const auto own = [&](const CounterId& id) {
+    std::vector<CounterView::Share> shares;
+    nodes_[index].engine->look(id, shares);
+    for (const CounterView::Share& share : shares)
+      if (share.origin == self) return share.hits;
+    return Hits{0};
+  };
+  Hits running = 0;
+  for (const CounterId& id : {begun, begun.previous()}) running += saturating_sub(own(id), own(ended_of(id)));
+  return running;
+}
+
+Hits Simulation::still_held(NodeIndex index, std::string_view key, std::string_view client) {
+  const starling::Entry entry{.key = key, .value = client};
+  const Descriptor descriptor{.entries = std::span(&entry, 1)};
+  const CountedDecision decision =
+      nodes_[index].engine->peek({.descriptors = std::span(&descriptor, 1), .hits = 0}, now_, wall(index));
+  Hits held = 0;
+  for (const LimitStatus& status : decision.limits) held += status.window_s == 0 ? status.used : status.held;
+  return held;
+}
+
+bool Simulation::counts_all() const {
+  return std::none_of(nodes_.begin(), nodes_.end(), [](const SimulatedNode& node) {
+    return node.engine && node.engine->counts().counters_refused > 0;
+  });
+}
+
+bool Simulation::can_tell(OriginId origin, const Window& window) const {
+  for (NodeIndex index = 0; index < nodes_.size(); ++index)
+    if (nodes_[index].engine && nodes_[index].engine->origin() == origin)
+      return !may_have_forgotten(index, window);
+  return false;
+}
+
+void Simulation::learn_truth(Ledger::Counter& counter) {
+  std::vector<CounterView::Share> shares;
+  for (const SimulatedNode& node : nodes_) {
+    if (!node.engine) continue;
+    node.engine->look(counter.id, shares);
+    for (const CounterView::Share& share : shares) {
+      const Hits known = counter.entry.admitted_by(share.origin);
+      // What a node has told before its death, or has forgotten by a wrong clock, is known only from others.
+      const bool is_true =
+          share.origin == node.engine->origin() || !can_tell(share.origin, counter.id.window);
+      if (is_true && share.hits > known) Ledger::on_admitted(counter, share.origin, share.hits - known, now_);
+    }
+  }
+}
+
+Ledger::Counter* Simulation::adopt(const CounterId& id) {
+  Ledger::Counter* counter = ledger_.find(id);
+  if (counter == nullptr && is_call_window(id.window.length_s)) {
+    counter = &ledger_.counter(id, "about calls", "", hits_max);
+    counter->counted_by_nodes = true;
+  }
+  if (counter == nullptr || !counter->counted_by_nodes) return counter;
+  learn_truth(*counter);
+  return counter;
+}
+
+}  // namespace starling::sim

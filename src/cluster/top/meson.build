@@ -1,0 +1,5 @@
+top_sources = files(
+  'denied_sketch.cpp',
+  'name_exchange.cpp',
+  'top_board.cpp',
+  'top_scan.cpp')

@@ -1,0 +1,105 @@
+/// Lists the hottest callers of the cluster as this node knows them, for `starling top` and the status page.
+///
+/// Most of the data exists anyway: the counter table has the merged counts of all nodes. The additions are
+/// small and cost requests almost nothing. Names are recorded when a counter is new (`name_book.hpp`), and
+/// denials are counted in a sketch of fixed size (`denied_sketch.hpp`). Everything else happens only when an
+/// operator asks. A table of at most one slice is read at once, a larger one slice by slice between requests
+/// (`top_scan.hpp`). Names that only other nodes know are requested from them (`name_exchange.hpp`). The
+/// answer never waits: it contains what is known now, and says whether asking again a moment later may give
+/// more.
+#pragma once
+
+#include <starling/request.hpp>
+
+#include <cstdint>
+#include <deque>
+#include <string>
+#include <vector>
+
+#include "base/effects.hpp"
+#include "counter/counter_table.hpp"
+#include "gossip/gossip.hpp"
+#include "limiter/limiter.hpp"
+#include "membership/membership.hpp"
+#include "names/name_book.hpp"
+#include "top/denied_sketch.hpp"
+#include "top/name_exchange.hpp"
+#include "top/top_scan.hpp"
+#include "top/top_view.hpp"
+
+namespace starling {
+
+class TopBoard {
+ public:
+  /// Scans that are kept at the same time, one for each kind of query.
+  static constexpr std::size_t scans_max = 4;
+  static constexpr Duration slice_interval = std::chrono::milliseconds(1);
+  static constexpr Duration result_age_max = std::chrono::seconds(1);
+  static constexpr Duration scan_kept_for = std::chrono::seconds(10);  ///< after the last query
+  static constexpr std::size_t shares_max = 32;                        ///< per row, the largest
+
+  struct Options {
+    OriginId self;
+    std::size_t names_max = names_max_default;
+  };
+
+  /// All referenced objects must outlive this one.
+  TopBoard(Options options, const CounterTable& counters, const Limiter& limiter,
+           const Membership& membership, Gossip& gossip, SecretCallers& secrets);
+
+  /// Prefetches the memory that `on_decision` will access, for a key in which this node probably counts for
+  /// the first time.
+  void expect(CounterKey key) const { names_.prefetch(key); }
+  /// Call after the limiter has decided. Costs a few loads for a known counter.
+  void on_decision(const Request& request, const CountedDecision& decision);
+
+  TopView top(const TopQuery& query, Instant now, WallTime wall, Effects& effects);
+
+  void on_tick(Instant now, WallTime wall);
+  Instant next_deadline() const { return next_slice_; }
+
+  NameExchange& exchange() { return exchange_; }
+  const NameExchange& exchange() const { return exchange_; }
+  const NameBook& names() const { return names_; }
+  const DeniedSketch& denied() const { return denied_; }
+
+ private:
+  struct Scan {
+    TopScan scan;
+    Instant asked_at;
+  };
+  struct Ranked {
+    double score = 0;
+    CounterId counter;
+  };
+
+  void note(const Request& request, const LimitStatus& status, const CounterId& id);
+  TopScan& scan_for(const TopQuery& query, Instant now);
+  std::vector<CounterId> candidates(const TopQuery& query, Instant now, WallTime wall, TopView& view);
+  Hits used_of(const CounterId& id, const CounterName* name, WallTime wall) const;
+  double score_of(TopQuery::By by, const CounterId& id, const CounterName* name, WallTime wall) const;
+  TopRow row_of(const CounterId& id, bool with_shares, WallTime wall);
+  void ask_for(const CounterId& id, Instant now, TopView& view);
+  void list_rules();
+  /// True if the counter is about calls at the same time, which are not hits.
+  bool is_about_calls(const CounterId& id, const CounterName& name) const;
+
+  const CounterTable& counters_;
+  const Limiter& limiter_;
+  Gossip& gossip_;
+  SecretCallers& secrets_;
+  NameBook names_;
+  DeniedSketch denied_;
+  NameExchange exchange_;
+  std::deque<Scan> scans_;
+  std::size_t turn_ = 0;  // index of the scan whose slice is read next
+  Instant next_slice_ = never;
+  Instant next_forget_{};
+  std::string text_;  // scratch
+  // Names of the rules with sliding windows; valid during a call of `top`.
+  std::vector<std::string_view> sliding_;
+  std::vector<std::pair<std::string_view, std::uint32_t>>
+      calling_;  // with `at_once`, and the window of calls
+};
+
+}  // namespace starling

@@ -1,0 +1,94 @@
+/// Finds the hottest counters of a table that is too large to be read between two requests.
+///
+/// A scan reads the rows in slices and keeps the best counters so far. It also keeps the largest of those
+/// that it cannot rank because their names are not known here yet. Requests are answered between the slices,
+/// so counters are added, removed and raised meanwhile. So a candidate is a key that must be read again, not
+/// a result. The result of the last finished scan stays until the next one finishes.
+///
+/// One slice takes about as long as two hundred requests.
+#pragma once
+
+#include <absl/container/flat_hash_map.h>
+
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/time.hpp"
+#include "counter/counter_table.hpp"
+#include "names/name_book.hpp"
+#include "top/top_view.hpp"
+#include "usage/refunds.hpp"
+
+namespace starling {
+
+/// True if the counter belongs to the current window, or to the current calendar period.
+bool counts_now(const CounterId& id, const NameBook& names, WallTime wall);
+
+class TopScan {
+ public:
+  static constexpr std::size_t slice_rows_max = 8192;
+  /// How many of the counters without a known name are kept, the largest ones. Peers are asked for their
+  /// names.
+  static constexpr std::size_t unnamed_max = 256;
+
+  /// Ranks by hits or by usage the counters of one rule, or of all rules if `rule` is empty. With
+  /// `one_per_rule` only the best counter of each rule is kept.
+  TopScan(TopQuery::By by, std::string rule, bool one_per_rule);
+
+  bool serves(const TopQuery& query) const {
+    return query.by == by_ && query.rule == rule_ && query.one_per_rule == one_per_rule_;
+  }
+
+  void begin();
+  bool running() const { return running_; }
+  /// Reads the next rows.
+  void read_slice(const CounterTable& counters, const NameBook& names, const Refunds& refunds, Instant now,
+                  WallTime wall);
+
+  bool finished() const { return finished_; }  ///< at least once
+  Instant finished_at() const { return finished_at_; }
+  /// The result of the last finished scan, in no particular order.
+  const std::vector<CounterId>& candidates() const { return candidates_; }
+  std::size_t scanned() const { return scanned_; }  ///< counters that the last finished scan has read
+
+ private:
+  struct Candidate {
+    double score = 0;
+    CounterId counter;
+  };
+  struct RuleHash {
+    using is_transparent = void;
+    std::size_t operator()(std::string_view rule) const { return std::hash<std::string_view>{}(rule); }
+  };
+  /// The best few seen so far; the worst of them is in front.
+  struct Best {
+    std::size_t count_max = 0;
+    std::vector<Candidate> heap;
+    void offer(double score, const CounterId& counter);
+  };
+
+  void offer_for_rule(std::string_view rule, double score, const CounterId& counter);
+  void look_at(const CounterId& id, Hits value, const NameBook& names, WallTime wall);
+  void finish(Instant now);
+
+  TopQuery::By by_;
+  std::string rule_;
+  bool one_per_rule_;
+  bool needs_names_;
+  bool running_ = false;
+  bool finished_ = false;
+  Instant finished_at_{};
+  std::size_t next_row_ = 0;
+  std::size_t seen_ = 0;
+  Best ranked_;
+  Best unnamed_;
+  absl::flat_hash_map<std::string, Candidate, RuleHash, std::equal_to<>>
+      best_of_rules_;  ///< at most `top_rows_max`
+  std::vector<CounterId> candidates_;
+  std::size_t scanned_ = 0;
+};
+
+}  // namespace starling

@@ -1,0 +1,74 @@
+/// The query for the hottest counters of a node, and its answer.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/ids.hpp"
+#include "starling/request.hpp"
+
+namespace starling {
+
+inline constexpr std::size_t top_rows_max = 1000;
+
+struct TopQuery {
+  enum class By : std::uint8_t {
+    hits,    ///< counted in the current window, cluster-wide
+    denied,  ///< hits that this node denied, or would have denied without learning mode
+    usage,   ///< share of the limit that is used
+  };
+  std::string rule;  ///< only counters of this rule; empty: of all rules
+  By by = By::hits;
+  std::size_t rows_max = 20;  ///< from 1 to `top_rows_max`
+  /// Only the hottest counter of each rule, for at most `top_rows_max` rules. Counters without a known name
+  /// are left out, and `shares` stays empty.
+  bool one_per_rule = false;
+
+  friend bool operator==(const TopQuery&, const TopQuery&) = default;
+};
+
+inline constexpr std::array<std::string_view, 3> top_by_names{"hits", "denied", "usage"};
+constexpr std::string_view name(TopQuery::By by) {
+  return top_by_names[static_cast<std::size_t>(by)];
+}
+
+struct TopRow {
+  CounterKey key;
+  bool named = false;     ///< false: the name is not known; `rule`, `principal` and `limit` have no meaning
+  std::string rule;       ///< empty: the request itself contained the limit
+  std::string principal;  ///< "client_ip=10.0.0.1,user=alice"; empty: all callers share the counter
+  Hits limit = 0;         ///< hits per window, as last known to the node that the name comes from
+  std::uint32_t window_s = 0;
+  std::uint64_t window_id = 0;
+  /// Hits that count against the limit; with a sliding window also the previous window's, weighted.
+  Hits used = 0;
+  Hits denied_here = 0;  ///< hits denied on this node in this window, at least
+  /// Hits that would have been denied without learning mode, likewise.
+  Hits learned_here = 0;
+  /// Hits above the limit that were only reported, so not denied, likewise.
+  Hits exceeded_here = 0;
+  std::size_t nodes_count = 0;     ///< origins that have counted here in this window
+  std::vector<OriginHits> shares;  ///< the hits of each origin, the largest first, at most 32
+
+  /// 1 is the whole limit. For a limit of 0, any hit gives the largest value.
+  double usage() const {
+    if (limit == 0) return used == 0 ? 0.0 : static_cast<double>(hits_max);
+    return static_cast<double>(used) / static_cast<double>(limit);
+  }
+};
+
+struct TopView {
+  /// False: the table is large and still being read, so the rows are outdated or incomplete. Ask again.
+  bool complete = true;
+  std::vector<TopRow> rows;  ///< hottest first
+  /// `unnamed`: hot counters without a known name; they are in `rows` if they can be ranked without one.
+  /// `asking`: those for which a peer was just asked, so that asking again soon may help.
+  std::size_t unnamed = 0;
+  std::size_t asking = 0;
+  std::size_t scanned = 0;  ///< counters that were read
+};
+
+}  // namespace starling

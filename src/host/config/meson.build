@@ -1,0 +1,10 @@
+config_sources = files(
+  'config_permissions.cpp',
+  'config_source.cpp',
+  'config_watcher.cpp',
+  'disk_watcher.cpp',
+  'key_file.cpp',
+  'key_watcher.cpp',
+  'node_name.cpp',
+  'secret_file.cpp',
+  'settings.cpp')

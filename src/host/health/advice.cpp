@@ -1,0 +1,291 @@
+#include "health/advice.hpp"
+
+#include <fmt/format.h>
+
+#include <starling/request.hpp>
+
+#include <algorithm>
+#include <cerrno>
+#include <system_error>
+#include <utility>
+
+#include "health/advice_list.hpp"
+#include "health/advice_texts.hpp"
+#include "health/key_advice.hpp"
+#include "health/link_advice.hpp"
+#include "health/peer_advice.hpp"
+#include "health/reach_advice.hpp"
+#include "health/rule_advice.hpp"
+
+namespace starling {
+namespace {
+
+/// Collects advice. Each member function checks one part of the status.
+class Adviser {
+ public:
+  explicit Adviser(const NodeStatus& status) : status_(status) {}
+
+  std::vector<Advice> all() &&;
+
+ private:
+  std::uint64_t recent(Incident incident) const { return status_[incident].recent; }
+  /// `fact` has places for the count and for "in the last 10 minutes".
+  void event(Incident incident, std::string_view code, Duration over_after,
+             fmt::format_string<const std::uint64_t&, const std::string_view&> fact, std::string remedy) {
+    const Incidents::View& view = status_[incident];
+    if (view.recent != 0)
+      out_.event({.code = code,
+                  .quiet_for = view.quiet_for,
+                  .over_after = over_after,
+                  .fact = fmt::format(fact, view.recent, lately),
+                  .remedy = std::move(remedy)});
+  }
+
+  void on_decisions();
+  void on_standstill();
+  void on_configuration();
+  void on_counters();
+  void on_connections();
+  void on_datagrams();
+  void on_overrides();
+  void on_saving();
+  void on_log();
+  void on_notes();
+
+  const NodeStatus& status_;
+  AdviceList out_;
+};
+
+void Adviser::on_decisions() {
+  if (const auto count = recent(Incident::decisions_failed); count != 0)
+    out_.add(
+        "decisions_failed",
+        "{} request(s) could not be decided {} because of an internal error. They were allowed, unless the "
+        "gateway blocks requests on errors. The log has the error: please report it.",
+        count, lately);
+}
+
+void Adviser::on_configuration() {
+  if (status_.reload_error.empty()) return;
+  if (status_.config_vanished)
+    out_.add(
+        "config_vanished",
+        "The configuration cannot be read and the old rules are in force: {}. Put it back; the node reloads "
+        "it automatically.",
+        status_.reload_error);
+  else
+    out_.add(
+        "reload_refused",
+        "The last reload was refused and the old rules are in force: {}. Correct the file; the node reloads "
+        "it automatically. `starling config validate` checks a file beforehand.",
+        status_.reload_error);
+}
+
+void Adviser::on_standstill() {
+  const Incidents::View& stood = status_[Incident::stood_still];
+  if (stood.recent != 0)
+    out_.event({.code = "stood_still",
+                .quiet_for = stood.quiet_for,
+                .fact = fmt::format(
+                    "This node stood still for {} {}, and answered neither gateways nor peers meanwhile.",
+                    time_text(static_cast<std::int64_t>(stood.recent)), lately),
+                .remedy = "It got no CPU. Look for a paused or moved machine, a CPU limit of its container, "
+                          "or swapping."});
+  if (!status_.goes_on(Incident::stood_still, AdviceList::over_soon))
+    event(Incident::loop_busy, "loop_busy", AdviceList::over_soon,
+          "This node was overloaded for {} second(s) {}, so responses were late.",
+          "Add nodes or CPU, or check what else runs on this machine.");
+}
+
+void Adviser::on_counters() {
+  const std::size_t used = status_.counts.counters_used;
+  const std::size_t max = status_.counts.counters_max;
+  const std::string remedy = fmt::format(
+      "Raise --max-counters (now {}) and restart, or let the rules distinguish fewer callers.", max);
+  const bool is_nearly_full = max != 0 && used >= max - max / 10;
+  if (recent(Incident::uncounted) != 0)
+    event(Incident::uncounted, "uncounted", is_nearly_full ? Duration::max() : AdviceList::over_later,
+          "Limits were not enforced {} time(s) {} because the table of counters was full.", remedy);
+  else if (is_nearly_full && used >= max)
+    out_.add(
+        "table_full",
+        "The table of counters is full ({} of {}). For new callers each rule follows its `when_full`. {}",
+        used, max, remedy);
+  else if (is_nearly_full)
+    out_.add(
+        "table_nearly_full",
+        "The table of counters is nearly full ({} of {}). {} When it is full, limits may not be enforced.",
+        used, max, remedy);
+  event(Incident::calls_unended, "calls_unended", AdviceList::over_later,
+        "{} call(s) {} were over only by the `lease` of their rule, because no gateway reported their end. "
+        "Until then they counted as running, so callers may have been denied too early.",
+        "Check that the gateway sends every lease back, also of requests that end with an error.");
+  event(Incident::reports_refused, "reports_refused", AdviceList::over_later,
+        "{} report(s) of calls {} could not be read, so their costs are missing.",
+        "The log has an example. Check the log format of the gateway.");
+  static_assert(limits_per_request_max == 128);
+  event(Incident::truncated, "truncated", AdviceList::over_later,
+        "{} request(s) were checked against only 128 limits {}, although more limits applied.",
+        "Send fewer descriptors in a request, or let fewer rules match one descriptor.");
+}
+
+void Adviser::on_connections() {
+  event(Incident::accept_failed, "accept_failed", AdviceList::over_later,
+        "{} connection(s) could not be accepted {}, usually because no file descriptors were left.",
+        "Raise LimitNOFILE= or ulimit -n and restart the node.");
+  event(Incident::connections_refused, "connections_refused", AdviceList::over_later,
+        "{} connection(s) were closed {} to accept new ones, because the maximum number was open.",
+        "Let gateways keep and share connections, add nodes, or raise LimitNOFILE= if the log says that it "
+        "is too low.");
+}
+
+void Adviser::on_datagrams() {
+  event(Incident::send_dropped, "send_dropped", AdviceList::over_soon,
+        "{} datagram(s) were dropped {} because the send queue was full.",
+        "The network is slower than the gossip: lower --egress-limit, or raise net.core.wmem_max.");
+  constexpr int wanted = UdpSocket::receive_buffer_bytes_wanted;
+  const bool is_small = status_.receive_buffer_bytes < wanted;
+  const std::string enlarge = fmt::format(
+      "The kernel granted {} of {} bytes for the receive buffer. `sysctl -w net.core.rmem_max={}` grants all "
+      "of it at the next start.",
+      status_.receive_buffer_bytes, wanted, wanted);
+  // No buffer is large enough for a node that stands still.
+  const Duration dropped_ago = status_[Incident::receive_dropped].quiet_for;
+  if (!status_.goes_on(Incident::stood_still, dropped_ago + std::chrono::seconds(2)))
+    event(Incident::receive_dropped, "receive_dropped", AdviceList::over_soon,
+          "{} datagram(s) were lost {} because the receive buffer was full, so counts arrived late.",
+          is_small ? enlarge
+                   : "More arrives than this node can read: give it more CPU, or lower --egress-limit on all "
+                     "nodes.");
+  if (is_small && !status_.goes_on(Incident::receive_dropped, AdviceList::over_soon))
+    out_.note("receive_buffer", "Bursts of gossip may be lost and sent again. {}", enlarge);
+}
+
+void Adviser::on_log() {
+  const LogStats& log = status_.log;
+  const Incidents::View& lost = status_[Incident::log_lost];
+  if (lost.recent == 0 && !log.is_failing) return;
+  const std::string lines = lost.recent == 0
+                                ? "Log lines are lost"
+                                : fmt::format("{} log line(s) were lost {}", lost.recent, lately);
+  const bool is_full = log.error == ENOSPC || log.error == EDQUOT || log.error == EFBIG;
+  out_.event(
+      {.code = "log_lost",
+       .quiet_for = log.is_failing ? Duration{} : lost.quiet_for,
+       .fact = fmt::format(
+           "{}: {}.", lines,
+           log.error == 0 ? "stderr was not read fast enough" : std::generic_category().message(log.error)),
+       .remedy = is_full ? "Free space where this node's stderr goes."
+                 : log.error != 0
+                     ? "Check the program or the disk that takes this node's stderr."
+                     : "Check the program or the disk that takes this node's stderr, or raise --log-level."});
+}
+
+void Adviser::on_overrides() {
+  const OverrideCounts& overrides = status_.counts.overrides;
+  if (const auto count = recent(Incident::overrides_full); count != 0)
+    out_.add("overrides_full",
+             "{} override(s) could not be stored {} because the maximum number is reached ({} of {} in use). "
+             "Delete some with `starling override delete`, or move them to the rules file.",
+             count, lately, overrides.used, overrides.max);
+  if (const auto count = recent(Incident::overrides_clock); count != 0)
+    out_.add(
+        "overrides_clock",
+        "{} override(s) were refused {} because they were set more than 24 h ahead of this node's clock. "
+        "Check time synchronisation (NTP) on this node and on the node where they were set.",
+        count, lately);
+  if (const auto count = recent(Incident::overrides_flawed); count != 0)
+    out_.add(
+        "overrides_flawed",
+        "{} override(s) received from peers {} are invalid and were refused. Check that all nodes run the "
+        "same version.",
+        count, lately);
+  if (const auto count = recent(Incident::overrides_unknown); count != 0)
+    out_.add(
+        "overrides_unknown",
+        "{} override(s) received in {} are of a kind that only newer versions know. They have no effect on "
+        "this node. Finish the rolling upgrade.",
+        count, "the last 10 minutes");
+}
+
+void Adviser::on_saving() {
+  const SavedCounts& saved = status_.saved;
+  if (!saved.error.empty())
+    out_.add(
+        "counts_not_saved",
+        "Counts cannot be written to --state-dir {}: {}. The node works, and tries again. If all nodes stop "
+        "now, limits per day or month go on with what was saved {}.",
+        saved.directory, saved.error,
+        saved.saved_ms_ago ? fmt::format("{} s ago", *saved.saved_ms_ago / 1000) : "before this start");
+  if (saved.error.empty() && !saved.problems.empty())
+    out_.note(
+        "saved_counts_incomplete",
+        "At its start this node could not read everything in --state-dir: {}. What its peers had counted is "
+        "there all the same.",
+        some_of(saved.problems));
+}
+
+void Adviser::on_notes() {
+  if (status_.state == EngineState::leaving || status_.state == EngineState::left)
+    out_.note("leaving",
+              "This node is shutting down. It sends its remaining counts to the peers and then exits.");
+  if (status_.only_learns)
+    out_.note("only_learning",
+              "All rules are in learning mode: requests are counted, but none is denied, except those of "
+              "callers that are enforced by name. "
+              "`starling learning status` shows where that is set.");
+  if (status_.rules_from == "built-in")
+    out_.note(
+        "built_in_rule",
+        "No rules are configured, so the built-in rule applies: 100 requests per 10 s for each `principal`. "
+        "Set your own rules with `--config FILE`.");
+}
+
+std::vector<Advice> Adviser::all() && {
+  on_decisions();
+  on_standstill();
+  // What a node knows about its peers is old when it wakes up.
+  if (!status_.is_waking) advise_on_reach(status_, out_);
+  advise_on_keys(status_, out_);
+  on_datagrams();
+  advise_on_tls(status_, out_);
+  advise_on_xds(status_.xds, out_);
+  on_configuration();
+  advise_on_rules(status_, out_);
+  on_counters();
+  on_connections();
+  if (!status_.is_waking) advise_on_peers(status_, out_);
+  on_overrides();
+  on_saving();
+  on_log();
+  on_notes();
+  return std::move(out_).sorted();
+}
+
+}  // namespace
+
+std::vector<Advice> advice_of(const NodeStatus& status) {
+  return Adviser(status).all();
+}
+
+std::vector<std::string> advice(const NodeStatus& status) {
+  std::vector<std::string> texts;
+  for (Advice& each : advice_of(status)) texts.push_back(std::move(each.text));
+  return texts;
+}
+
+std::string codes_to_do(const std::vector<Advice>& advice) {
+  std::vector<std::string_view> codes;
+  for (const Advice& item : advice)
+    if (!item.is_note && std::find(codes.begin(), codes.end(), item.code) == codes.end())
+      codes.push_back(item.code);
+  return fmt::format("{}", fmt::join(codes, ","));
+}
+
+std::string verdict(const std::vector<Advice>& advice) {
+  const auto count = std::count_if(advice.begin(), advice.end(), [](const Advice& a) { return !a.is_note; });
+  if (count == 0) return "healthy";
+  return count == 1 ? "1 thing to do" : fmt::format("{} things to do", count);
+}
+
+}  // namespace starling

@@ -1,0 +1,121 @@
+/// The status of a node, as shown by `/v1/status` and `starling status`.
+#pragma once
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/endpoint.hpp"
+#include "config/settings.hpp"
+#include "discovery/dns_fault.hpp"
+#include "engine/view.hpp"
+#include "health/differing_rules.hpp"
+#include "health/incidents.hpp"
+#include "health/link_status.hpp"
+#include "health/missing_keys.hpp"
+#include "health/refused_senders.hpp"
+#include "health/request_sample.hpp"
+#include "health/unmatched_requests.hpp"
+#include "io/udp_socket.hpp"
+#include "log/log_stats.hpp"
+#include "rules/rules.hpp"
+
+namespace starling {
+
+struct SavedCounts {
+  std::string directory;  ///< empty: counts are not saved
+  std::size_t files_read = 0;
+  std::size_t counters_read = 0;
+  std::vector<std::string> problems;         ///< with files at the start, one line each
+  std::string error;                         ///< of the last write; empty: it succeeded
+  std::optional<std::int64_t> saved_ms_ago;  ///< everything that was counted before is in the file
+  std::uint64_t failures = 0;                ///< failed writes since the start
+  std::uint64_t file_bytes = 0;
+};
+
+struct NodeStatus {
+  std::string name;
+  OriginId origin;
+  OriginId counts_as;  ///< the origin under which it counts in long windows, usually its own
+  std::string cluster;
+  std::int64_t uptime_ms = 0;
+  EngineState state = EngineState::joining;
+
+  struct Neighborhood {
+    std::string host;                             ///< as configured; empty: a cluster of one
+    std::vector<Endpoint> addresses;              ///< result of the last lookup
+    std::optional<std::int64_t> resolved_ms_ago;  ///< empty: not resolved yet
+    std::vector<std::string> errors;              ///< of the last round of lookups
+    std::vector<DnsFault> faults;                 ///< one for each error
+  } neighborhood;
+
+  struct Listeners {
+    Endpoint sync;
+    Endpoint heartbeat;
+    std::optional<Endpoint> http;
+    std::optional<Endpoint> grpc;
+    std::optional<Endpoint> admin;
+  } listeners;
+
+  std::vector<SettingView> settings;
+  std::shared_ptr<const RuleSet> rules = std::make_shared<RuleSet>();  ///< never null
+  std::string rules_from;                                              ///< the file, or "built-in"
+  std::string reload_error;      ///< of the last reload; empty: it succeeded
+  bool config_vanished = false;  ///< `reload_error` means that the configuration could not be read
+  struct Reloads {
+    std::uint64_t ok = 0;                     ///< rules replaced while running
+    std::uint64_t failed = 0;                 ///< refused: a bad or unreadable file
+    std::optional<std::int64_t> last_ms_ago;  ///< of either kind; empty: no reload yet
+  } reloads;
+  struct Keys {
+    std::string file;   ///< empty: no key file, packets are not sealed
+    std::string error;  ///< of the last reload; empty: it succeeded
+    Reloads reloads;
+  } keys;
+  EngineCounts counts;
+  std::uint64_t decisions_failed = 0;  ///< since the start: allowed because an error prevented the decision
+  UdpSocket::Counters sync_socket;
+  UdpSocket::Counters heartbeat_socket;
+  std::vector<PeerView> peers;
+  LogStats log;
+  std::array<Incidents::View, incidents_count> incidents{};
+  std::vector<RefusedSender> refused;
+  UnmatchedViews unmatched;                    ///< requests that no rule applied to, recent ones
+  UnmatchedTotals unmatched_totals{};          ///< likewise, since the start
+  std::vector<MissingKeys::Key> missing_keys;  ///< used by rules, but sent by no request
+  std::optional<Duration> rules_differ_for;    ///< how long live peers have had other rules; empty: none has
+  std::uint64_t untold_keys_requests = 0;      ///< requests without any of `missing_keys`
+  int receive_buffer_bytes = UdpSocket::receive_buffer_bytes_wanted;  ///< granted, the smaller of both
+  std::string software;                                               ///< version of this node
+  SavedCounts saved;
+  TlsStatus tls;
+  XdsStatus xds;
+  WallTime wall{};
+  Address listed_as;                           ///< its address in the neighborhood; unspecified: not known
+  bool is_waking = false;                      ///< it has just stood still for seconds
+  bool only_learns = false;                    ///< all rules with limits are in learning mode
+  wire::NodeFigures figures;                   ///< rates are those of the last second
+  std::optional<SampledRequest> last_request;  ///< of a gateway
+
+  const Incidents::View& operator[](Incident incident) const {
+    return incidents[static_cast<std::size_t>(incident)];
+  }
+  Incidents::View& operator[](Incident incident) { return incidents[static_cast<std::size_t>(incident)]; }
+
+  /// True if it has happened within this time.
+  bool goes_on(Incident incident, Duration within) const {
+    return (*this)[incident].recent != 0 && (*this)[incident].quiet_for < within;
+  }
+
+  bool ready() const { return state == EngineState::ready; }
+};
+
+/// Why the node is not ready, as a short text; empty if it is ready.
+std::string not_ready_reason(const NodeStatus& status);
+
+}  // namespace starling

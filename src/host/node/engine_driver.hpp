@@ -1,0 +1,291 @@
+/// Runs the engine of a node on an event loop, with real sockets, DNS, clocks and a timer.
+///
+/// Inputs (datagrams, requests) only change the state of the engine. Before the loop sleeps, the driver does
+/// the work that is due and sets one timer to the engine's next deadline. So all counts that became urgent in
+/// one loop iteration share packets.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <tl/expected.hpp>
+
+#include "base/effects.hpp"
+#include "config/settings.hpp"
+#include "discovery/resolver.hpp"
+#include "engine/engine.hpp"
+#include "health/advice_log.hpp"
+#include "health/denial_log.hpp"
+#include "health/differing_rules.hpp"
+#include "health/incidents.hpp"
+#include "health/key_standing.hpp"
+#include "health/missing_keys.hpp"
+#include "health/node_counts.hpp"
+#include "health/peer_log.hpp"
+#include "health/refused_senders.hpp"
+#include "health/request_sample.hpp"
+#include "health/standstill.hpp"
+#include "health/status.hpp"
+#include "health/unmatched_requests.hpp"
+#include "io/loop.hpp"
+#include "io/precise_timer.hpp"
+#include "io/udp_socket.hpp"
+#include "log/log.hpp"
+#include "node/given_secrets.hpp"
+#include "node/state_keeper.hpp"
+#include "wire/key_ring.hpp"
+
+namespace starling {
+
+class EngineDriver final : private Effects,
+                           private UdpSocket::Receiver,
+                           private PreciseTimer::Listener,
+                           private Resolver::Listener {
+ public:
+  struct Options {
+    Settings settings;
+    std::vector<SettingView> setting_views;
+    RuleSet rules;
+    std::string rules_from = "built-in";
+    wire::KeyRing keys = {};  ///< the keys in `settings.key_file`
+  };
+
+  /// `loop` must outlive this object.
+  EngineDriver(Loop& loop, Options options, Log log);
+  ~EngineDriver() override;
+  EngineDriver(const EngineDriver&) = delete;
+  EngineDriver& operator=(const EngineDriver&) = delete;
+
+  /// Opens the sockets and starts the DNS lookups of the neighborhood. Error: one line that names the
+  /// setting.
+  tl::expected<void, std::string> start();
+
+  Decision decide(const Request& request) {
+    Instant now = Loop::now();
+    if (now - wall_read_at_ >= wall_kept_for) {
+      wall_ = Loop::wall();
+      wall_read_at_ = now;
+    }
+    const WallTime wall = wall_;
+    if (--decisions_to_catch_up_ == 0) {
+      catch_up(wall);
+      now = Loop::now();
+    }
+    const CountedDecision decision = engine_->decide(request, now, wall);
+    if (decision.limits.empty() && request.lease.empty()) unmatched_.on_request(request, now);
+    missing_keys_.on_request(request);
+    sample_.on_decision(request, decision, now);
+    if (denial_log_) denial_log_->on_decision(request, decision, engine_->rules(), now, wall);
+    if (--decisions_to_sample_ == 0) {
+      decisions_to_sample_ = decisions_per_sample;
+      decision_times_.observe(Loop::now() - now);
+    }
+    return decision;
+  }
+  /// For an operator. It begins no call, and the advice does not take it for the request of a gateway.
+  Decision decide_by_hand(const Request& request);
+  /// What `decide` would say; counts nothing.
+  Decision peek(const Request& request);
+  /// The wall clock time that the last decision used.
+  WallTime decided_at() const { return wall_; }
+  /// Decisions within this time share one reading of the wall clock. This is precise enough: windows are
+  /// whole seconds, and their ends are reported in milliseconds.
+  static constexpr Duration wall_kept_for = std::chrono::microseconds(250);
+  // Number of decisions in one loop iteration before the sync socket is checked for datagrams. It starts at
+  // the minimum and doubles after each check that found none, so that a busy node without incoming gossip
+  // rarely checks.
+  static constexpr std::uint32_t catch_up_after_min = 4;
+  static constexpr std::uint32_t catch_up_after_max = 32;
+  /// One in this many decisions is timed. A prime number, so that a repeating pattern of requests is sampled
+  /// evenly.
+  static constexpr std::uint32_t decisions_per_sample = 61;
+  std::vector<CounterView> counters(const Request& request) {
+    return engine_->counters(request, Loop::wall());
+  }
+  TopView top(const TopQuery& query) { return engine_->top(query, Loop::now(), Loop::wall(), *this); }
+  /// Asks all peers how they are doing. A later `status` has their answers.
+  void ask_peers() { engine_->vitals().ask_all(Loop::now(), *this); }
+  NodeStatus status() const;
+  NodeCounts counts() const;
+  std::vector<PeerView> peers() const { return engine_->peers(Loop::now()); }
+  /// Equal to `PeerView::rules_digest` of the peers with the same rules.
+  std::uint64_t rules_digest() const { return engine_->counts().rules_digest; }
+  const std::string& name() const { return name_; }
+  EngineState state() const {
+    return xds_.is_awaited && engine_->state() == EngineState::ready ? EngineState::joining
+                                                                     : engine_->state();
+  }
+  /// True after a program that embeds the node has closed handles of it, as `uv_walk` with `uv_close` does:
+  /// the node exchanges no counts any more. Call it after `start`.
+  bool is_cut_off() const {
+    return is_closing(before_sleep_.get()) || !sync_socket_.is_open() || !heartbeat_socket_.is_open();
+  }
+
+  /// The rules in force; never null.
+  std::shared_ptr<const RuleSet> rules() const { return engine_->shared_rules(); }
+  /// All runtime overrides in force, sorted by kind, rule and caller.
+  std::vector<OverrideView> runtime_overrides() const { return engine_->runtime_overrides(Loop::wall()); }
+  /// Sets or replaces an override on this node and, by gossip, on all others. Error: one line for the client;
+  /// nothing has changed.
+  tl::expected<OverrideView, std::string> set_override(const RuntimeOverride& what,
+                                                       std::optional<std::chrono::milliseconds> expires_in,
+                                                       std::string_view set_by);
+  /// Deletes the override with the same subject. False: there is none.
+  bool clear_override(const RuntimeOverride& subject, std::string_view by);
+
+  /// Sets what a caller has used of the limits of `rule`. Returns the number of limits. Error: one line for
+  /// the client; nothing has changed.
+  tl::expected<std::size_t, std::string> correct(const Request& request, std::string_view rule, Hits used,
+                                                 std::string_view by);
+  std::vector<OverrideView> corrections() const { return engine_->corrections(Loop::wall()); }
+
+  /// As `SecretCallers::resolve`. Error: one line for the operator.
+  tl::expected<std::span<const Entry>, std::string> resolve(std::string_view domain,
+                                                            std::span<const Entry> given,
+                                                            std::string_view only_rule) {
+    return resolve_given(*engine_, domain, given, only_rule);
+  }
+  std::string warning_about(const RuntimeOverride& what) const {
+    return admit_secrets(*engine_, what).value_or("");
+  }
+  /// True if a fingerprint is shown instead of the value.
+  bool hides(const Entry& entry) const { return engine_->secrets().keys().hides(entry); }
+  /// The same for a value in the rules. Without a key it is in a list of `rule`.
+  bool hides(std::string_view rule, std::string_view key, std::string_view value) const;
+
+  void resolve_now();
+  /// Returns the old rules: deleting many takes time, which another thread can spend.
+  PreparedRules replace_rules(PreparedRules rules, std::string from);
+  /// The hash for `PreparedRules`.
+  KeyedHash rules_hash() const { return KeyedHash(options_.settings.cluster); }
+  /// `error`: one line for the operator. `vanished`: the configuration could not be read at all.
+  void reload_failed(std::string error, bool vanished = false);
+
+  /// The key file has changed and is valid.
+  void replace_keys(const wire::KeyRing& keys);
+  /// The key file is invalid. `error` is one line for the operator. The old keys stay in force.
+  void keys_refused(std::string error);
+
+  /// Counts `count` more occurrences of an incident, for the log (with a bounded rate) and for the advice.
+  void report(Incident incident, std::uint64_t count, std::string_view detail = {});
+  /// For incidents that are counted elsewhere: `look` is called once a second and passes the totals to
+  /// `observe`.
+  void set_watch(std::function<void()> look) { look_ = std::move(look); }
+  void observe(Incident incident, std::uint64_t total) { incidents_.observe(incident, total, Loop::now()); }
+
+  /// Begins the shutdown: the node is no longer ready and sends all counts at once. It still answers
+  /// requests.
+  void begin_leave();
+  /// Call this when no more requests arrive. The state becomes `left` when all peers have acknowledged the
+  /// counts of this node, or at the deadline.
+  void finish_leave(Instant deadline);
+
+  /// Writes the last counts to --state-dir. Call it when the state is `left`.
+  void finish_saving();
+
+  /// For the status. The process keeps them current.
+  TlsStatus& tls() { return tls_; }
+  XdsStatus& xds() { return xds_; }
+  /// What peers get if they have older rules by xDS.
+  void offer(std::shared_ptr<const SharedRules> rules) { engine_->rules_exchange().offer(std::move(rules)); }
+  /// Asks a peer for newer ones. Returns them when they have arrived, else null.
+  std::shared_ptr<const SharedRules> seek_rules() {
+    return engine_->rules_exchange().seek(Loop::now(), *this);
+  }
+  /// As `replace_rules`, but it says nothing about the files.
+  PreparedRules enforce(PreparedRules rules, std::string from);
+  void on_files_accepted();
+
+  /// Addresses of the front ends, for the status.
+  void set_listeners(std::optional<Endpoint> http, std::optional<Endpoint> grpc,
+                     std::optional<Endpoint> admin);
+
+ private:
+  // Effects
+  void send(Port via, const Endpoint& to, std::span<const std::byte> datagram) override;
+  void notify(const Notice& notice) override;
+  // Inputs
+  void on_datagram(UdpSocket& socket, const Endpoint& from, std::span<const std::byte> bytes) override;
+  void on_timer() override;
+  void on_resolution(const Resolution& resolution) override;
+
+  tl::expected<void, std::string> open(UdpSocket& socket, std::uint16_t port, std::string_view setting);
+  void before_sleep();
+  /// Called during a loop iteration with many decisions. Receives the datagrams that are waiting and sends
+  /// urgent counts and acks. Does nothing while the engine handles a datagram or a tick. An exception ends
+  /// the process, as in callbacks of libuv.
+  void catch_up(WallTime wall) noexcept;
+  void log_resolution(const Resolution& resolution);
+  void log_override(const Notice& notice);
+  void watch();
+  void observe_totals(const EngineCounts& counts, Instant now);
+  void update_figures(const EngineCounts& counts, Instant now);
+  Standstill::Clocks clocks() const;
+  /// Call this when new rules are in force: restarts the checks for rules that no request can match.
+  void compare_keys();
+  void start_watch();
+
+  Loop& loop_;
+  Options options_;
+  Log log_;
+  PeerLog peer_log_;
+  std::string name_;
+  Instant started_;
+  OriginId origin_;
+  UdpSocket sync_socket_;
+  UdpSocket heartbeat_socket_;
+  PreciseTimer timer_;
+  Handle<uv_prepare_t> before_sleep_;
+  Handle<uv_timer_t> watch_timer_;
+  std::unique_ptr<Engine> engine_;
+  std::unique_ptr<StateKeeper> keeper_;    ///< null: counts are not saved
+  std::unique_ptr<DenialLog> denial_log_;  ///< null: denials are not logged
+  std::unique_ptr<Resolver> resolver_;
+  Resolution last_resolution_;  // all addresses that count as listed, and the errors of the last lookups
+  std::optional<Resolution> logged_;
+  std::optional<Instant> last_resolved_;
+  std::map<Endpoint, Instant> last_listed_;  // at most `endpoints_max`
+  std::string reload_error_;
+  bool config_vanished_ = false;
+  NodeStatus::Reloads reloads_;  // without the age, which `last_reload_` gives
+  std::optional<Instant> last_reload_;
+  WallTime rules_since_;
+  std::uint64_t dns_ok_ = 0;
+  std::uint64_t dns_failed_ = 0;
+  std::uint64_t counters_refused_reported_ = 0;
+  WallTime wall_{};         ///< as used by the last decision
+  Instant wall_read_at_{};  ///< initially long ago
+  DurationHistogram decision_times_;
+  std::uint32_t decisions_to_sample_ = decisions_per_sample;
+  std::uint32_t catch_up_after_ = catch_up_after_min;
+  std::uint32_t decisions_to_catch_up_ = catch_up_after_min;
+  bool caught_up_ = false;  ///< in this loop iteration
+  bool heard_ = false;      ///< a datagram has arrived since the last check
+  /// The engine handles a datagram or a tick. A log callback may ask for a decision meanwhile.
+  bool engine_busy_ = false;
+  std::optional<WallTime> caught_up_by_;  ///< the wall clock for datagrams that `catch_up` receives
+  Incidents incidents_;
+  RefusedSenders refused_;
+  RequestSample sample_;
+  KeyStanding keys_;
+  TlsStatus tls_;
+  XdsStatus xds_;
+  UnmatchedRequests unmatched_;
+  MissingKeys missing_keys_;
+  DifferingRules differing_rules_;
+  std::function<void()> look_;
+  Instant watched_at_{};
+  std::uint64_t decisions_at_watch_ = 0;
+  Standstill standstill_{{}};
+  wire::NodeFigures figures_;   // as of the last `watch`
+  std::vector<Advice> advice_;  // likewise
+  AdviceLog advice_log_{log_};
+  std::optional<Endpoint> http_;
+  std::optional<Endpoint> grpc_;
+  std::optional<Endpoint> admin_;
+};
+
+}  // namespace starling

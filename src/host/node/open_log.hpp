@@ -1,0 +1,16 @@
+/// Opens the log of a `starling node` process on stderr. Colours are used on a terminal, unless NO_COLOR is
+/// set or TERM is "dumb".
+#pragma once
+
+#include <string>
+#include <tl/expected.hpp>
+
+#include "config/settings.hpp"
+#include "log/log.hpp"
+
+namespace starling {
+
+/// Error: one line of text.
+tl::expected<Log, std::string> open_log(const Settings& settings);
+
+}  // namespace starling

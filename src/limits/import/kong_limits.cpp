@@ -1,0 +1,213 @@
+#include "import/kong_limits.hpp"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <array>
+#include <string_view>
+#include <utility>
+
+#include "base/shown_text.hpp"
+#include "counter/window.hpp"
+#include "import/foreign_value.hpp"
+#include "rules/limit_window.hpp"
+
+namespace starling {
+namespace {
+
+struct KongPeriod {
+  std::string_view name;
+  std::uint32_t seconds;  ///< 0: a calendar period in UTC (kong/tools/timestamp.lua)
+  Period period = Period::none;
+};
+constexpr std::array<KongPeriod, 6> periods{{{"second", 1},
+                                             {"minute", 60},
+                                             {"hour", 3600},
+                                             {"day", 86'400},
+                                             {"month", 0, Period::month},
+                                             {"year", 0, Period::year}}};
+
+Limit limit_of(const KongPeriod& kong, Hits requests) {
+  if (kong.period == Period::none) return {.requests = requests, .window_s = kong.seconds};
+  return {
+      .requests = requests,
+      .window_s = envelope_s_of(kong.period),
+      .calendar =
+          find_calendar({.period = kong.period, .starts_on = first_of(kong.period)}).value_or(no_calendar)};
+}
+
+/// Settings for how Kong's nodes share counts. Starling's nodes need none.
+constexpr std::array<std::string_view, 8> sharing{"policy",
+                                                  "fault_tolerant",
+                                                  "sync_rate",
+                                                  "redis",
+                                                  "strategy",
+                                                  "dictionary_name",
+                                                  "lock_dictionary_name",
+                                                  "retry_after_jitter_max"};
+/// Settings for the response to a denied request. Here the gateway or the node's settings decide this.
+constexpr std::array<std::string_view, 3> answering{"hide_client_headers", "error_code", "error_message"};
+
+/// True for a setting without effect: exports have all settings, also those that are not used.
+bool is_off(const YamlNode& value) {
+  const auto entries = value.entries();
+  return value.is_nothing() || value.text() == "false" || value.text() == "0" ||
+         (value.is_text() && value.text().empty()) || (value.is_list() && value.items().empty()) ||
+         (value.is_map() && std::all_of(entries.begin(), entries.end(),
+                                        [](const YamlEntry& entry) { return is_off(entry.value); }));
+}
+
+class LimitsReader {
+ public:
+  LimitsReader(const KongPlugin& plugin, ImportReport& report) : plugin_(plugin), report_(report) {}
+
+  std::optional<KongLimits> read();
+
+ private:
+  bool read_basic(const YamlEntry& entry);
+  bool read_advanced(const YamlEntry& entry);
+  void read_by(const YamlNode& value, std::string_view what);
+  void pair_windows();
+  void add(Limit limit, Place place);
+  void tell_ignored();
+  void expected(const YamlNode& node, std::string_view what, std::string_view wanted) {
+    report_.error(node.place(), fmt::format("config: {}: expected {}, found {}", what, wanted, node.found()));
+  }
+
+  const KongPlugin& plugin_;
+  ImportReport& report_;
+  KongLimits limits_;
+  std::vector<const YamlNode*> numbers_;  ///< advanced plugin: `limit`
+  std::vector<const YamlNode*> windows_;  ///< advanced plugin: `window_size`
+  bool says_limits_ = false;
+  bool has_penalty_ = true;  ///< advanced plugin: denied requests count
+  std::vector<std::string> sharing_;
+  std::vector<std::string> answering_;
+};
+
+void LimitsReader::add(Limit limit, Place place) {
+  const auto same = std::find_if(limits_.limits.begin(), limits_.limits.end(),
+                                 [&](const Limit& other) { return other.window_s == limit.window_s; });
+  if (same == limits_.limits.end()) return limits_.limits.push_back(limit);
+  same->requests = std::min(same->requests, limit.requests);
+  report_.remark(place, "two limits with the same window; only the smaller one is kept, because it decides");
+}
+
+void LimitsReader::read_by(const YamlNode& value, std::string_view what) {
+  constexpr std::array<std::string_view, 7> known{"consumer", "credential",    "ip", "service", "header",
+                                                  "path",     "consumer-group"};
+  if (!value.is_text() || std::find(known.begin(), known.end(), value.text()) == known.end())
+    return expected(value, what, fmt::format("one of {}", fmt::join(known, ", ")));
+  limits_.by = value.text();
+}
+
+bool LimitsReader::read_basic(const YamlEntry& entry) {
+  const auto period = std::find_if(periods.begin(), periods.end(),
+                                   [&](const KongPeriod& p) { return p.name == entry.name(); });
+  if (period != periods.end()) {
+    says_limits_ = true;
+    if (const auto number = read_foreign_number_up(entry.value, entry.name(), limit_requests_max, report_))
+      add(limit_of(*period, *number), entry.place());
+    return true;
+  }
+  if (entry.name() != "limit_by") return false;
+  read_by(entry.value, "limit_by");
+  return true;
+}
+
+bool LimitsReader::read_advanced(const YamlEntry& entry) {
+  const auto flat = [](const YamlNode& node) {
+    std::vector<const YamlNode*> out;
+    if (!node.is_list()) out.push_back(&node);
+    for (const YamlNode& item : node.items()) out.push_back(&item);
+    return out;
+  };
+  if (entry.name() == "limit") {
+    numbers_ = flat(entry.value);
+    says_limits_ = !numbers_.empty();
+  } else if (entry.name() == "window_size") {
+    windows_ = flat(entry.value);
+  } else if (entry.name() == "identifier") {
+    read_by(entry.value, "identifier");
+  } else if (entry.name() == "window_type") {
+    if (entry.value.text() != "sliding" && entry.value.text() != "fixed")
+      expected(entry.value, "window_type", "fixed or sliding");
+    limits_.algorithm = entry.value.text() == "fixed" ? Algorithm::fixed_window : Algorithm::sliding_window;
+  } else if (entry.name() == "disable_penalty") {
+    has_penalty_ = !read_foreign_bool(entry.value, "disable_penalty", report_).value_or(false);
+  } else if (entry.name() == "enforce_consumer_groups") {
+    if (read_foreign_bool(entry.value, "enforce_consumer_groups", report_).value_or(false))
+      report_.remark(entry.place(),
+                     "enforce_consumer_groups: the limits of a consumer group come from its own plugins");
+  } else if (entry.name() == "namespace") {
+    limits_.name_space = entry.value.text();
+  } else {
+    return false;
+  }
+  return true;
+}
+
+void LimitsReader::pair_windows() {
+  if (numbers_.size() != windows_.size())
+    return report_.error(
+        plugin_.config_place,
+        fmt::format("config: expected as many values in `limit` as in `window_size`, found {} and {}",
+                    numbers_.size(), windows_.size()));
+  for (std::size_t i = 0; i < numbers_.size(); ++i) {
+    const auto number = read_foreign_number_up(*numbers_[i], "limit", limit_requests_max, report_);
+    const auto window = read_foreign_number(*windows_[i], "window_size", window_s_max, report_);
+    if (window && *window < window_s_min) expected(*windows_[i], "window_size", "at least 1 second");
+    if (number && window && *window >= window_s_min)
+      add(Limit{.requests = *number, .window_s = static_cast<std::uint32_t>(*window)}, numbers_[i]->place());
+  }
+}
+
+void LimitsReader::tell_ignored() {
+  if (!sharing_.empty())
+    report_.remark(plugin_.config_place,
+                   fmt::format("{}: not needed, because the nodes share their counts by themselves",
+                               fmt::join(sharing_, ", ")));
+  if (!answering_.empty())
+    report_.remark(
+        plugin_.config_place,
+        fmt::format("{}: the response to a denied request is set in the node or the gateway, not in a rule",
+                    fmt::join(answering_, ", ")));
+}
+
+std::optional<KongLimits> LimitsReader::read() {
+  const bool advanced = plugin_.kind == KongPlugin::Kind::rate_limiting_advanced;
+  if (advanced) limits_.algorithm = Algorithm::sliding_window;
+  for (const YamlEntry& entry : plugin_.config) {
+    if (entry.value.is_nothing()) continue;  // Kong's exports write unset values as null
+    const auto is_key = [&](std::string_view key) { return key == entry.name(); };
+    if (advanced ? read_advanced(entry) : read_basic(entry)) continue;
+    if (entry.name() == "header_name" || entry.name() == "path") {
+      if (!entry.value.is_text()) expected(entry.value, entry.name(), "a text");
+      (entry.name() == "path" ? limits_.path : limits_.header_name) = entry.value.text();
+    } else if (std::any_of(sharing.begin(), sharing.end(), is_key) || entry.name().starts_with("redis_")) {
+      sharing_.emplace_back(entry.name());
+    } else if (std::any_of(answering.begin(), answering.end(), is_key)) {
+      answering_.emplace_back(entry.name());
+    } else if (!is_off(entry.value)) {
+      report_.not_carried(entry.place(),
+                          fmt::format("config: {} has no counterpart", in_quotes(entry.name())));
+    }
+  }
+  // In a fixed window a denied request changes nothing, because the limit is used up until the window ends.
+  if (advanced && has_penalty_ && limits_.algorithm == Algorithm::sliding_window)
+    limits_.count_denied = CountDenied::all;
+  if (advanced && says_limits_) pair_windows();
+  tell_ignored();
+  if (!says_limits_) report_.error(plugin_.config_place, "config: expected at least one limit, found none");
+  if (limits_.limits.empty()) return std::nullopt;
+  return std::move(limits_);
+}
+
+}  // namespace
+
+std::optional<KongLimits> read_kong_limits(const KongPlugin& plugin, ImportReport& report) {
+  return LimitsReader(plugin, report).read();
+}
+
+}  // namespace starling

@@ -1,0 +1,17 @@
+import_lib = static_library('starling_import',
+  'envoy.cpp',
+  'envoy_lookup.cpp',
+  'envoy_rules.cpp',
+  'envoy_tree.cpp',
+  'foreign_value.cpp',
+  'import.cpp',
+  'kong.cpp',
+  'kong_limits.cpp',
+  'kong_plugins.cpp',
+  'kong_resources.cpp',
+  'native_text.cpp',
+  'report.cpp',
+  'rule_names.cpp',
+  'spinnaker.cpp',
+  dependencies: [rules_file_dep, fmt_dep], override_options: whole_folder)
+import_dep = declare_dependency(link_with: import_lib, dependencies: [rules_file_dep, fmt_dep])

@@ -1,0 +1,47 @@
+#include "limiter/caller_states.hpp"
+
+#include "base/fingerprint.hpp"
+#include "rules/matching.hpp"
+#include "rules/principal_hash.hpp"
+
+namespace starling {
+
+std::uint64_t CallerStates::question_of(std::uint32_t rule, const Descriptor& descriptor) const {
+  // Of all values, secret or not, so that an operator may give any of them in either form.
+  std::uint64_t question = rules_.index.key_state(rule);
+  for_each_caller_key(rules_.rules->rules[rule], [&](std::string_view key) {
+    const Entry* entry = find_entry(descriptor, key);
+    question = hash_(question, Fingerprint::of_caller(entry == nullptr ? Entry{} : *entry).value);
+  });
+  return question;
+}
+
+std::uint64_t CallerStates::answer_of(std::uint32_t rule, const Descriptor& descriptor) const {
+  PrincipalHasher hasher(hash_, rules_.index.key_state(rule));
+  for_each_caller_key(rules_.rules->rules[rule], [&](std::string_view key) {
+    hasher.add_value(counted_value(find_entry(descriptor, key)));
+  });
+  return hasher.state();
+}
+
+void CallerStates::find_fitting(std::string_view domain, const Descriptor& descriptor,
+                                std::vector<std::uint32_t>& fitting) {
+  fitting.clear();
+  RuleIndex::Domain* found = rules_.index.find_domain(domain);
+  if (found == nullptr) return;
+  found->rules.for_each_candidate(descriptor, [&](std::uint32_t rule) {
+    if (fits(rules_.rules->rules[rule], descriptor)) fitting.push_back(rule);
+    return fitting.size() < limits_per_request_max;
+  });
+}
+
+std::optional<std::uint64_t> CallerStates::caller_state(std::uint32_t rule,
+                                                        const Descriptor& descriptor) const {
+  if (!any_caller_entry(rules_.rules->rules[rule], descriptor,
+                        [](const Entry& each) { return each.is_stand_in; }))
+    return answer_of(rule, descriptor);
+  const Clue* clue = clues_.find(question_of(rule, descriptor));
+  return clue == nullptr ? std::nullopt : std::optional(clue->answer);
+}
+
+}  // namespace starling

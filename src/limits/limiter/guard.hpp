@@ -1,0 +1,88 @@
+/// Guarded admission (`admission: guarded`): keeps the cluster within a limit although nodes learn of each
+/// other's hits with a delay.
+///
+/// Between regions shares follow the demand (`demand_guard.hpp`). This file has the equal shares of the other
+/// cases. Among near nodes they need fewer packets and deny less of a small limit.
+///
+/// With optimistic admission all nodes see the same remaining budget, and all spend it. What they admit
+/// before they receive each other's counts, offered rate x delay, exceeds the limit. So each of N nodes holds
+/// the hits that its peers cannot have received yet to its share of the budget, remaining / N. All nodes
+/// together then never have more unseen hits than the budget that remains. As the budget shrinks, the shares
+/// shrink too, and the rate slows down to what the exchange of counts can follow.
+///
+/// The hard case is the end, when a share is less than one hit. Then time is divided into slots as long as
+/// the peer delay D. In each slot as many nodes as hits remain may admit one request each, if their peers
+/// know all that they admitted before.
+///
+/// Unseen are the hits that are not published, and those published less than D ago. A row per counter keeps
+/// two steps of the published count, `settled` and `pending`. A step is D long or a little longer, so a hit
+/// counts as unseen for D to 2 D.
+///
+/// The shares and the number of nodes per slot are the best found in simulations. Larger shares (1.5 and 2
+/// times remaining / N) admit 0.1 and 0.4 % too much at 100 times the limit. Half as many nodes per slot deny
+/// twice as much for no gain, and twice as many admit 0.1 % too much. Measurements: protocol/README.md.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+
+#include "base/ids.hpp"
+#include "base/zeroed_array.hpp"
+#include "limiter/demand_guard.hpp"
+#include "usage/cluster_state.hpp"
+
+namespace starling {
+
+/// If limit / N is below this, `admission: guarded` works like `optimistic`: with such a small share it would
+/// deny far more hits than it prevents above the limit.
+inline constexpr Hits guarded_share_min = 4;
+
+class Guard {
+ public:
+  explicit Guard(std::size_t counters_max) : rows_(counters_max), by_demand_(counters_max) {}
+
+  DemandGuard& by_demand() { return by_demand_; }
+
+  /// Starts to track this node's count in `counter`. Call it at the first hit.
+  void follow(CounterRow counter) { rows_[counter.value].followed = true; }
+
+  /// How many of this node's `own` hits in `counter` its peers may not have received yet. O(1). If the
+  /// counter was not tracked, because its rule has only now become guarded, all its hits count as seen.
+  Hits unseen(CounterRow counter, Hits own, const ClusterState& around);
+
+  /// Call this when this node's count in `counter` has been sent to every peer. Does nothing if the counter
+  /// is not tracked.
+  void on_published(CounterRow counter, Hits hits, Instant now);
+  /// Call this when the counter is removed: its row may be reused for another counter.
+  void forget(CounterRow counter);
+
+  struct Spending {
+    Hits remaining = 0;  ///< in the merged view; at least `hits`
+    Hits unseen = 0;     ///< of this node, which peers may not have received
+    Hits hits = 1;       ///< what the request costs
+    /// Leaves the second half of each slot unused, so that the hits of the first half reach all nodes before
+    /// the next slot. Otherwise the node of the next slot may not know them, and 1 hit in 10,000 is admitted
+    /// too much. The price: twice as many false rejections near the end of the limit.
+    bool exact = false;
+  };
+  static bool admits(const Spending& spending, const ClusterState& around);
+  /// A node that has counted most of the `used` hits may take more, because its peers hardly use their
+  /// shares.
+  static bool admits_busiest(const Spending& spending, Hits own, Hits used);
+
+ private:
+  struct Row {         // all zeros: not tracked
+    Hits settled = 0;  ///< published at least D ago
+    Hits pending = 0;  ///< published at `pending_at`
+    Hits latest = 0;   ///< published, the last time at `latest_at`
+    Instant pending_at{};
+    Instant latest_at{};
+    bool has_pending = false;
+    bool followed = false;
+  };
+
+  ZeroedArray<Row> rows_;
+  DemandGuard by_demand_;
+};
+
+}  // namespace starling

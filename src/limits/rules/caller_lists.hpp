@@ -1,0 +1,56 @@
+/// The lists `enforcing` and `ignoring` of a rule: callers that are denied even while the rule is in learning
+/// mode, and callers that are never denied.
+///
+/// An entry names a caller either by a plain value, which is compared with the value of each key by which the
+/// rule distinguishes callers, or by entries of the descriptor.
+#pragma once
+
+#include <absl/container/flat_hash_map.h>
+
+#include <span>
+#include <string_view>
+#include <vector>
+
+#include "rules/match_index.hpp"
+#include "rules/rules.hpp"
+
+namespace starling {
+
+/// The lists that contain a caller.
+struct Listed {
+  bool enforcing = false;
+  bool ignoring = false;
+
+  bool anywhere() const { return enforcing || ignoring; }
+  void add(Listed other) {
+    enforcing = enforcing || other.enforcing;
+    ignoring = ignoring || other.ignoring;
+  }
+};
+
+class CallerLists {
+ public:
+  /// Exactly one of `principal` and `match` is given. Both are kept as views and must outlive the lists.
+  void add(std::string_view principal, std::span<const Matcher> match, Listed lists);
+  void clear();
+  bool empty() const { return by_principal_.empty() && by_fingerprint_.empty() && by_match_.empty(); }
+
+  /// The lists that contain the caller of `rule`. O(1) in the number of callers named by a value.
+  Listed find(const Rule& rule, const Descriptor& descriptor) const {
+    return empty() ? Listed{} : find_listed(rule, descriptor);
+  }
+  /// The same for a limit that came with the request, where every entry distinguishes callers.
+  Listed find(const Descriptor& descriptor) const;
+
+ private:
+  Listed find_listed(const Rule& rule, const Descriptor& descriptor) const;
+  Listed find_principal(const Entry& entry) const;
+  Listed find_match(const Descriptor& descriptor) const;
+
+  absl::flat_hash_map<std::string_view, Listed> by_principal_;
+  absl::flat_hash_map<std::uint64_t, Listed> by_fingerprint_;
+  MatchIndex by_match_;
+  std::vector<Listed> lists_;  // by id in `by_match_`
+};
+
+}  // namespace starling

@@ -1,0 +1,74 @@
+#include "rules/duration_text.hpp"
+
+#include <fmt/format.h>
+
+#include <array>
+#include <charconv>
+#include <cstdint>
+#include <limits>
+
+#include "counter/window.hpp"
+#include "rules/limit_window.hpp"
+
+namespace starling {
+namespace {
+
+struct DurationUnit {
+  std::string_view suffix;
+  std::int64_t ms;
+};
+// From the largest, so that formatting finds the shortest spelling.
+constexpr std::array<DurationUnit, 6> units{
+    {{"w", 604'800'000}, {"d", 86'400'000}, {"h", 3'600'000}, {"m", 60'000}, {"s", 1000}, {"ms", 1}}};
+// Accepted as input only, with the lengths that Envoy's reference service uses. Output says "30d", because
+// the length of a month is ambiguous.
+constexpr std::array<DurationUnit, 2> long_units{{{"year", 31'536'000'000}, {"month", 2'592'000'000}}};
+
+std::optional<std::int64_t> unit_ms(std::string_view suffix) {
+  for (const DurationUnit& unit : units)
+    if (suffix == unit.suffix) return unit.ms;
+  for (const DurationUnit& unit : long_units)
+    if (suffix == unit.suffix) return unit.ms;
+  return std::nullopt;
+}
+
+}  // namespace
+
+std::optional<std::chrono::milliseconds> parse_duration(std::string_view text) {
+  std::int64_t number = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
+  if (error != std::errc{} || text.front() == '-') return std::nullopt;
+  const std::string_view suffix = text.substr(static_cast<std::size_t>(end - text.data()));
+  const auto ms = unit_ms(suffix);
+  if (!ms || number > std::numeric_limits<std::int64_t>::max() / *ms) return std::nullopt;
+  return std::chrono::milliseconds(number * *ms);
+}
+
+std::optional<std::uint32_t> parse_window_s(std::string_view text) {
+  const auto length = parse_duration(text);
+  if (!length || length->count() % 1000 != 0) return std::nullopt;
+  const auto seconds = length->count() / 1000;
+  if (seconds < window_s_min || seconds > window_s_max) return std::nullopt;
+  return static_cast<std::uint32_t>(seconds);
+}
+
+std::optional<std::uint32_t> parse_limit_window_s(std::string_view text) {
+  for (const Period period : {Period::day, Period::week, Period::month, Period::year})
+    if (text == name(period)) return envelope_s_of(period);
+  return parse_window_s(text);
+}
+
+std::string format_limit_window(std::uint32_t window_s) {
+  const Period period = period_of_window(window_s);
+  return period == Period::none ? format_duration(std::chrono::seconds(window_s)) : std::string(name(period));
+}
+
+std::string format_duration(std::chrono::milliseconds duration) {
+  const std::int64_t ms = duration.count();
+  if (ms == 0) return "0s";
+  for (const DurationUnit& unit : units)
+    if (ms % unit.ms == 0) return fmt::format("{}{}", ms / unit.ms, unit.suffix);
+  return fmt::format("{}ms", ms);
+}
+
+}  // namespace starling

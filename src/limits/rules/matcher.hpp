@@ -1,0 +1,74 @@
+/// One condition on a descriptor: the value that a key must have. This is an exact text, any text, a pattern,
+/// or an address in a network.
+///
+/// `*` stands for any number of characters, including none and including `/`, as in Envoy's reference
+/// service. An address with a prefix length (`10.0.0.0/8`) matches each address in that network, however the
+/// address is written. It also matches its own text, for gateways that send the network of a caller instead
+/// of the address. Any other text matches only itself.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "base/fingerprint.hpp"
+#include "rules/network.hpp"
+
+namespace starling {
+
+/// One line of a rule's `match`.
+struct Matcher {
+  /// All kinds except `equal` match several values, each with its own counters.
+  enum class Kind : std::uint8_t {
+    equal,    ///< the value is `text`
+    any,      ///< `*`
+    prefix,   ///< `text*`: any value that begins with `text`
+    pattern,  ///< `a*b`: `text` is the whole pattern, without `**`
+    network,  ///< `10.0.0.0/8`: `text` is as it was written
+  };
+  std::string key;
+  Kind kind = Kind::equal;
+  std::string text;                     ///< without the `*` of `any` and `prefix`
+  std::optional<Network> network = {};  ///< only for kind `network`
+
+  /// Reads a value as it is written in the rules file. Several `*` in a row are one.
+  static Matcher read(std::string key, std::string written);
+  /// As it is written in the rules file.
+  std::string to_string() const;
+
+  /// Cost: linear in the lengths of the value and of `text`; no allocation.
+  bool matches(std::string_view value) const {
+    switch (kind) {
+      case Kind::equal:
+        return value == text;
+      case Kind::any:
+        return true;
+      case Kind::prefix:
+        return value.starts_with(text);
+      case Kind::pattern:
+        return matches_pattern(value);
+      case Kind::network:
+        return matches_network(value);
+    }
+    return false;
+  }
+  /// Such a matcher of an override or a list fits the value with this fingerprint (`match_index.hpp`).
+  bool names_fingerprint() const { return kind == Kind::equal && is_fingerprint(text); }
+  /// False only if no value fits both.
+  bool overlaps(const Matcher& other) const;
+  /// True only if every value that fits `other` also fits this. If `other` is a network, only its addresses
+  /// count.
+  bool covers(const Matcher& other) const;
+
+  /// The text with which all matching values begin.
+  std::string_view head() const;
+
+  friend bool operator==(const Matcher&, const Matcher&) = default;
+
+ private:
+  bool matches_pattern(std::string_view value) const;
+  bool matches_network(std::string_view value) const;
+};
+
+}  // namespace starling

@@ -1,0 +1,14 @@
+#include "rules/prepared_rules.hpp"
+
+#include <utility>
+
+#include "rules/rules_digest.hpp"
+
+namespace starling {
+
+PreparedRules::PreparedRules(RuleSet set, const KeyedHash& hash)
+    : indexed(std::move(set), hash),
+      digest(rules_digest(*indexed.rules, hash)),
+      window_s_smallest(indexed.rules->window_s_smallest()) {}
+
+}  // namespace starling

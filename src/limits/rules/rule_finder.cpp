@@ -1,0 +1,103 @@
+#include "rules/rule_finder.hpp"
+
+#include <absl/hash/hash.h>
+
+#include <utility>
+
+#include "rules/matching.hpp"
+
+namespace starling {
+namespace {
+
+template <class Length>
+void add_once(std::vector<Length>& lengths, Length length) {
+  if (std::find(lengths.begin(), lengths.end(), length) == lengths.end()) lengths.push_back(length);
+}
+
+}  // namespace
+
+std::uint64_t RuleFinder::hash_of(std::string_view key, Matcher::Kind kind, std::string_view text) {
+  return absl::HashOf(key, kind, text);
+}
+
+std::uint64_t RuleFinder::hash_of(std::string_view key, const Network& network) {
+  return absl::HashOf(key, Matcher::Kind::network, network);
+}
+
+std::uint64_t RuleFinder::hash_of(const Matcher& matcher) {
+  if (matcher.network) return hash_of(matcher.key, *matcher.network);
+  if (matcher.kind == Matcher::Kind::equal) return hash_of(matcher.key, matcher.kind, matcher.text);
+  // "Any value" is treated as an empty prefix.
+  return hash_of(matcher.key, Matcher::Kind::prefix, matcher.head());
+}
+
+void RuleFinder::build(std::span<const Rule> all, std::vector<std::uint32_t> rules) {
+  rules_ = std::move(rules);
+  always_.clear();
+  keys_.clear();
+  anchors_.clear();
+  lists_.clear();
+  if (rules_.size() <= tried_one_by_one_max) return;
+  Counts asked;  // how many rules have each condition
+  for (const std::uint32_t rule : rules_)
+    for (const Matcher& matcher : all[rule].match) ++asked[hash_of(matcher)];
+  for (const std::uint32_t rule : rules_) anchor(all[rule], rule, asked);
+  std::size_t lists_max = 1;
+  for (auto& [key, anchored] : keys_) {
+    std::sort(anchored.prefix_bytes.begin(), anchored.prefix_bytes.end());
+    lists_max += 1 + anchored.prefix_bytes.size() + anchored.network_bits.size();
+  }
+  lists_.reserve(lists_max);
+}
+
+void RuleFinder::anchor(const Rule& rule, std::uint32_t index, const Counts& asked) {
+  if (rule.match.empty()) {
+    always_.push_back(index);
+    return;
+  }
+  const auto badness = [&](const Matcher& matcher) {
+    return std::pair(asked.at(hash_of(matcher)), matcher.kind != Matcher::Kind::equal);
+  };
+  const Matcher& best =
+      *std::min_element(rule.match.begin(), rule.match.end(),
+                        [&](const Matcher& a, const Matcher& b) { return badness(a) < badness(b); });
+  anchors_[hash_of(best)].push_back(index);
+  Key& key = keys_[best.key];
+  if (best.network)
+    add_once(key.network_bits, best.network->bits());
+  else if (best.kind == Matcher::Kind::equal)
+    key.has_equal = true;
+  else
+    add_once(key.prefix_bytes, best.head().size());
+}
+
+void RuleFinder::add_list(std::uint64_t hash) {
+  const auto found = anchors_.find(hash);
+  if (found != anchors_.end()) lists_.push_back(found->second);
+}
+
+void RuleFinder::find_lists(const Descriptor& descriptor) {
+  lists_.clear();
+  if (!always_.empty()) lists_.push_back(always_);
+  for (const Entry& entry : descriptor.entries) {
+    const auto found = keys_.find(entry.key);
+    // If a key occurs again, only its first entry counts.
+    if (found == keys_.end() || find_entry(descriptor, entry.key) != &entry) continue;
+    find_lists(found->second, entry);
+  }
+}
+
+void RuleFinder::find_lists(const Key& key, const Entry& entry) {
+  if (key.has_equal) add_list(hash_of(entry.key, Matcher::Kind::equal, entry.value));
+  for (const std::size_t bytes : key.prefix_bytes) {
+    if (bytes > entry.value.size()) break;
+    add_list(hash_of(entry.key, Matcher::Kind::prefix, entry.value.substr(0, bytes)));
+  }
+  if (key.network_bits.empty()) return;
+  const auto address = Network::parse_value(entry.value);
+  if (!address) return;
+  for (const std::uint8_t bits : key.network_bits)
+    if (const auto network = address->widened(bits)) add_list(hash_of(entry.key, *network));
+}
+
+}  // namespace starling

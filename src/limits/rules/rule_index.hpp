@@ -1,0 +1,106 @@
+/// The rules, prepared for decisions: which rules a domain has, which of them replace others, which terms
+/// each applies to which callers, and the part of a counter's key that all callers of a rule share.
+///
+/// All of this is computed when rules or runtime overrides change, so that a request pays only for what
+/// concerns it: for a rule without overrides and lists that is one branch. Building takes time in proportion
+/// to the number of rules and overrides, a few milliseconds for 10,000 overrides. The first decision after a
+/// change of runtime overrides waits for it.
+#pragma once
+
+#include <absl/container/flat_hash_map.h>
+#include <starling/request.hpp>
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string_view>
+#include <vector>
+
+#include "base/keyed_hash.hpp"
+#include "rules/caller_lists.hpp"
+#include "rules/rule_finder.hpp"
+#include "rules/rule_overrides.hpp"
+#include "rules/rules.hpp"
+#include "rules/runtime_override.hpp"
+
+namespace starling {
+
+/// The rule name under which limits that come with requests are counted. Rules in a file cannot have it,
+/// because their names are not empty.
+inline constexpr std::string_view request_rule_name{};
+
+class RuleIndex {
+ public:
+  /// Indexes new rules and drops all runtime overrides. The index keeps views of `set`, which must outlive
+  /// it.
+  void build(const RuleSet& set, const KeyedHash& hash);
+  /// Replaces all runtime overrides. `set` must be that of the last `build`. Views of `runtime` are kept
+  /// until the next call. Overrides of rules that this node does not have are skipped. So are limits that no
+  /// rule could have, because overrides come over the network.
+  void set_override(const RuleSet& set, std::span<const RuntimeOverride> runtime);
+
+  struct Domain {
+    std::string_view name;
+    std::uint32_t number = 0;             ///< in the order of `domain_names`
+    RuleFinder rules;                     ///< in file order
+    RuleFinder replacing;                 ///< those of them that replace others
+    std::uint64_t request_key_state = 0;  ///< `PrincipalHasher::state` for limits that come with requests
+  };
+  /// Null if no rule has the domain. An empty name stands for the domain of the rule set.
+  Domain* find_domain(std::string_view name);
+
+  /// The domain of the rule set first, then all others that rules have.
+  std::vector<std::string_view> domain_names() const;
+
+  /// The position of the rule with this name; nothing if there is none.
+  std::optional<std::uint32_t> find_rule(std::string_view name) const;
+
+  /// Rules that do not apply to a request that this rule matches.
+  std::span<const std::uint32_t> replaced_by(std::uint32_t rule) const { return rules_[rule].replaces; }
+  /// `PrincipalHasher::state` after domain, rule name and the keys of `by`.
+  std::uint64_t key_state(std::uint32_t rule) const { return rules_[rule].key_state; }
+
+  /// The terms that a rule applies to the caller in `descriptor`, which must fit the rule. No allocation.
+  Terms terms(std::uint32_t rule, const Descriptor& descriptor) const {
+    const Indexed& indexed = rules_[rule];
+    Terms terms = indexed.terms;
+    if (indexed.exceptions != nullptr) indexed.exceptions->apply(descriptor, runtime_for_all_, terms);
+    return terms;
+  }
+  /// Whether a limit that came with the request is enforced. It is treated like a rule that does not set this
+  /// and that distinguishes callers by every entry. The calling code fills in `limits`.
+  Terms request_terms(const Descriptor& descriptor) const;
+  /// True if there are limits, and all rules with limits are in learning mode.
+  bool only_learns() const;
+
+ private:
+  struct Indexed {
+    std::uint64_t key_state = 0;
+    Terms terms;                                // for callers without an exception
+    std::unique_ptr<RuleOverrides> exceptions;  // null if there are none, the usual case
+    std::vector<std::uint32_t> replaces;
+  };
+  using RuntimeOverrides = std::vector<std::reference_wrapper<const RuntimeOverride>>;
+
+  Domain& domain_of(std::string_view name, const KeyedHash& hash);
+  void find_rules(const RuleSet& set);
+  void add_replaces(const RuleSet& set);
+  /// The terms of a rule without its exceptions. `learning`: the runtime overrides that set its learning
+  /// mode.
+  static Terms own_terms(const RuleSet& set, const Rule& rule, const RuntimeOverrides& learning);
+  void set_runtime_limits(const Rule& rule, Indexed& indexed, const RuntimeOverride& runtime,
+                          std::uint32_t index);
+  static RuleOverrides& overrides_of(const Rule& rule, Indexed& indexed);
+
+  std::vector<Domain> domains_;  // first that of the rule set
+  std::string_view default_domain_;
+  absl::flat_hash_map<std::string_view, std::uint32_t> domain_by_name_;
+  absl::flat_hash_map<std::string_view, std::uint32_t> rule_by_name_;
+  std::vector<Indexed> rules_;
+  CallerLists runtime_for_all_;
+  Terms request_terms_;
+};
+
+}  // namespace starling

@@ -1,0 +1,126 @@
+#include "rules/rule_overrides.hpp"
+
+#include <algorithm>
+
+namespace starling {
+namespace {
+
+/// True if `match` requires an equal value for each key by which the rule distinguishes callers.
+bool names_wholly(std::span<const Matcher> match, const Rule& rule) {
+  bool wholly = true;
+  for_each_caller_key(rule, [&](std::string_view key) {
+    wholly = wholly && std::any_of(match.begin(), match.end(), [&](const Matcher& matcher) {
+               return matcher.key == key && matcher.kind == Matcher::Kind::equal;
+             });
+  });
+  return wholly;
+}
+
+bool better(std::uint64_t rank, const auto* than) {
+  return than == nullptr || rank < than->rank;
+}
+
+}  // namespace
+
+bool Terms::follow(Listed listed, EnforcementSource list) {
+  if (!listed.anywhere()) return false;
+  learning = listed.ignoring;
+  contradiction = listed.enforcing && listed.ignoring;
+  enforced_by = list;
+  return true;
+}
+
+RuleOverrides::RuleOverrides(const Rule& rule) : rule_(rule) {
+  for (std::uint32_t i = 0; i < rule.overrides.size(); ++i) {
+    const Override& other = rule.overrides[i];
+    file_.add(other.match, Candidate{.rank = rank(other.match, false, i),
+                                     .limits = other.limits,
+                                     .unlimited = other.unlimited,
+                                     .learning = other.learning,
+                                     .at_once = other.at_once,
+                                     .source = LimitSource::exception,
+                                     .index = i});
+  }
+  for (const Caller& caller : rule.enforcing)
+    file_.lists.add(caller.principal, caller.match, {.enforcing = true});
+  for (const Caller& caller : rule.ignoring)
+    file_.lists.add(caller.principal, caller.match, {.ignoring = true});
+}
+
+void RuleOverrides::add_runtime(const RuntimeOverride& runtime, std::uint32_t index) {
+  switch (runtime.kind) {
+    case RuntimeOverride::Kind::limits:
+      runtime_overrides_.add(runtime.match, Candidate{.rank = rank(runtime.match, true, index),
+                                                      .limits = runtime.limits,
+                                                      .unlimited = runtime.unlimited,
+                                                      .learning = {},
+                                                      .at_once = {},
+                                                      .source = LimitSource::live,
+                                                      .index = index});
+      break;
+    case RuntimeOverride::Kind::enforcing:
+      runtime_overrides_.lists.add(runtime.principal, runtime.match, {.enforcing = true});
+      break;
+    case RuntimeOverride::Kind::ignoring:
+      runtime_overrides_.lists.add(runtime.principal, runtime.match, {.ignoring = true});
+      break;
+    case RuntimeOverride::Kind::learning:
+      break;  // concerns the whole rule; see RuleIndex
+  }
+}
+
+void RuleOverrides::clear_override() {
+  runtime_overrides_.clear();
+}
+
+void RuleOverrides::apply(const Descriptor& descriptor, const CallerLists& runtime_for_all,
+                          Terms& terms) const {
+  Best best;
+  runtime_overrides_.find_best(descriptor, best);
+  file_.find_best(descriptor, best);
+  if (best.limits != nullptr) {
+    terms.limits = best.limits->limits;
+    terms.unlimited = best.limits->unlimited;
+    terms.source = best.limits->source;
+    terms.override_index = best.limits->index;
+  }
+  if (best.at_once != nullptr) terms.at_once = best.at_once->at_once;
+  Listed listed = runtime_for_all.find(rule_, descriptor);
+  listed.add(runtime_overrides_.lists.find(rule_, descriptor));
+  if (terms.follow(listed, EnforcementSource::live_list)) return;
+  if (terms.follow(file_.lists.find(rule_, descriptor), EnforcementSource::list)) return;
+  if (best.learning == nullptr) return;
+  terms.learning = *best.learning->learning;
+  terms.enforced_by = EnforcementSource::exception;
+}
+
+std::uint64_t RuleOverrides::rank(std::span<const Matcher> match, bool runtime, std::uint32_t order) const {
+  const std::uint64_t keys_missing = match_keys_max - std::min(match.size(), match_keys_max);
+  std::uint64_t bits_missing = 0;  // of networks: a smaller one is a better match
+  for (const Matcher& matcher : match)
+    if (matcher.network) bits_missing += Network::bits_max - matcher.network->bits();
+  return (names_wholly(match, rule_) ? 0 : std::uint64_t{1} << 63) | (runtime ? 0 : std::uint64_t{1} << 62) |
+         keys_missing << 48 | bits_missing << 32 | order;
+}
+
+void RuleOverrides::Layer::clear() {
+  index.clear();
+  candidates.clear();
+  lists.clear();
+}
+
+void RuleOverrides::Layer::add(std::span<const Matcher> match, const Candidate& candidate) {
+  index.add(match, static_cast<std::uint32_t>(candidates.size()));
+  candidates.push_back(candidate);
+}
+
+void RuleOverrides::Layer::find_best(const Descriptor& descriptor, Best& best) const {
+  index.for_each_fitting(descriptor, [&](std::uint32_t id) {
+    const Candidate& candidate = candidates[id];
+    if (candidate.says_limits() && better(candidate.rank, best.limits)) best.limits = &candidate;
+    if (candidate.at_once && better(candidate.rank, best.at_once)) best.at_once = &candidate;
+    if (candidate.learning && better(candidate.rank, best.learning)) best.learning = &candidate;
+  });
+}
+
+}  // namespace starling

@@ -1,0 +1,102 @@
+/// Which terms a rule applies to one of its callers: its own limits or those of an override, enforced or in
+/// learning mode.
+///
+/// Limits, `at_once` and learning mode are decided separately, because an override may set only one of them.
+///
+/// Limits: all overrides that fit are ranked, and the best one that sets limits wins. Overrides that name the
+/// caller completely (an equal value for each key by which the rule distinguishes callers) come before all
+/// others. Within each of these two groups, runtime overrides come before those of the file, more keys before
+/// fewer, smaller networks before larger ones, and then the earlier entry wins. So a caller's name has
+/// priority over a pattern or an application, and a runtime override over the file.
+///
+/// Learning mode: the first of these that sets it decides: runtime lists, the lists in the file, an override
+/// with `learning`, the rule. A caller in both lists is in learning mode, and the contradiction is reported:
+/// a mistake must never block traffic. (Spinnaker enforces in this case.)
+///
+/// Overrides of the file are indexed when rules are loaded, runtime overrides whenever they change. The two
+/// layers are separate, so that a runtime change does not rebuild the index of the file.
+#pragma once
+
+#include <starling/request.hpp>
+
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <vector>
+
+#include "rules/caller_lists.hpp"
+#include "rules/match_index.hpp"
+#include "rules/rules.hpp"
+#include "rules/runtime_override.hpp"
+
+namespace starling {
+
+/// Views are valid until the rules or the runtime overrides change.
+struct Terms {
+  std::span<const Limit> limits;
+  bool unlimited = false;
+  LimitSource source = LimitSource::rule;
+  std::uint32_t override_index = no_override;
+  bool learning = false;
+  bool contradiction = false;
+  EnforcementSource enforced_by = EnforcementSource::file;
+  std::optional<Hits> at_once;
+
+  /// Sets learning mode as the lists of the caller say. Returns false, and changes nothing, if the caller is
+  /// in no list.
+  bool follow(Listed listed, EnforcementSource list);
+};
+
+/// The overrides and lists of one rule.
+class RuleOverrides {
+ public:
+  /// Indexes the overrides and lists of the file. `rule` is kept as a reference and must outlive this object.
+  explicit RuleOverrides(const Rule& rule);
+
+  /// Adds a runtime override of this rule: `limits` with a match, `enforcing` or `ignoring`. Views of it are
+  /// kept until `clear_override`. `index`: its position among all runtime overrides.
+  void add_runtime(const RuntimeOverride& runtime, std::uint32_t index);
+  void clear_override();
+  bool empty() const { return file_.empty() && runtime_overrides_.empty(); }
+
+  /// Changes `terms` from the rule's own to those for the caller in `descriptor`, which must fit the rule.
+  /// `runtime_for_all`: the runtime lists that apply to every rule. No allocation.
+  void apply(const Descriptor& descriptor, const CallerLists& runtime_for_all, Terms& terms) const;
+
+ private:
+  /// An override with its rank.
+  struct Candidate {
+    std::uint64_t rank = 0;  // the smallest wins
+    std::span<const Limit> limits;
+    bool unlimited = false;
+    std::optional<bool> learning;
+    std::optional<Hits> at_once;
+    LimitSource source = LimitSource::exception;
+    std::uint32_t index = no_override;
+
+    bool says_limits() const { return unlimited || !limits.empty(); }
+  };
+  struct Best {
+    const Candidate* limits = nullptr;
+    const Candidate* at_once = nullptr;
+    const Candidate* learning = nullptr;
+  };
+  struct Layer {
+    MatchIndex index;
+    std::vector<Candidate> candidates;  // by id in `index`
+    CallerLists lists;
+
+    bool empty() const { return candidates.empty() && lists.empty(); }
+    void clear();
+    void add(std::span<const Matcher> match, const Candidate& candidate);
+    void find_best(const Descriptor& descriptor, Best& best) const;
+  };
+
+  std::uint64_t rank(std::span<const Matcher> match, bool runtime, std::uint32_t order) const;
+
+  const Rule& rule_;
+  Layer file_;
+  Layer runtime_overrides_;
+};
+
+}  // namespace starling

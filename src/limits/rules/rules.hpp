@@ -1,0 +1,162 @@
+/// The data types of rules: what a rule matches, and which limits it applies. Plain data that is already
+/// checked.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/ids.hpp"
+#include "calendar/calendar.hpp"
+#include "rules/matcher.hpp"
+#include "starling/request.hpp"
+
+namespace starling {
+
+inline constexpr std::size_t rules_max = 100'000;
+inline constexpr std::size_t match_keys_max = 16;
+inline constexpr std::size_t limits_per_rule_max = 8;
+inline constexpr std::size_t overrides_per_rule_max = 1'000'000;
+inline constexpr std::size_t callers_per_list_max = 1'000'000;
+inline constexpr Hits limit_requests_max = 1'000'000'000'000;
+inline constexpr std::uint32_t lease_s_default = 60;
+inline constexpr std::uint32_t lease_s_max = 24 * 3600;
+inline constexpr std::uint32_t retry_after_s_default = 24 * 3600;
+
+struct Limit {
+  Hits requests = 0;                  ///< hits per window; 0 denies everything
+  std::uint32_t window_s = 1;         ///< in [window_s_min, window_s_max]; with a calendar: `envelope_s`
+  CalendarId calendar = no_calendar;  ///< calendar periods instead of windows of fixed length
+
+  friend bool operator==(const Limit&, const Limit&) = default;
+};
+
+/// Other limits for some callers of a rule. These callers keep the counters that the rule gives them, but a
+/// limit with another window length has its own counters.
+struct Override {
+  /// Sorted by key, keys unique, at least one. Keys of the rule's `match` or any other key of the descriptor.
+  std::vector<Matcher> match;
+  std::vector<Limit> limits;  ///< windows unique; empty: the limits stay as they are
+  bool unlimited = false;     ///< no limit of this rule for these callers
+  std::optional<bool> learning;
+  std::optional<Hits> at_once;  ///< calls at the same time; not set: as the rule says
+};
+
+/// The caller that an entry of `enforcing` or `ignoring` names. Exactly one of the two members is set.
+struct Caller {
+  std::string principal;       ///< the value of any key by which the rule distinguishes callers
+  std::vector<Matcher> match;  ///< entries of the descriptor, sorted by key
+};
+
+/// How the number that is compared with the limit is computed from the counts of windows.
+enum class Algorithm : std::uint8_t {
+  fixed_window,    ///< the current window's hits
+  sliding_window,  ///< plus the previous window's, weighted by the share of it inside the last window length
+};
+inline constexpr std::array<std::string_view, 2> algorithm_names{"fixed_window", "sliding_window"};
+
+/// How a node spends the budget that remains in its view of the cluster. The view lags behind, because the
+/// hits of peers arrive with a delay; guard.hpp explains the trade-off.
+enum class Admission : std::uint8_t {
+  optimistic,  ///< admits while the merged view is below the limit
+  guarded,     ///< holds hits that peers cannot have received yet to this node's share of the budget
+};
+inline constexpr std::array<std::string_view, 2> admission_names{"optimistic", "guarded"};
+
+/// What a rule does while nodes that DNS lists cannot be reached.
+enum class WhenIsolated : std::uint8_t {
+  local,     ///< the full limit, as this node sees it
+  share,     ///< limit x reachable nodes / known nodes
+  learning,  ///< if no other node is reachable: count, and deny nothing
+  deny,      ///< if no other node is reachable: deny everything
+};
+inline constexpr std::array<std::string_view, 4> when_isolated_names{"local", "share", "learning", "deny"};
+
+/// What happens to a request whose counter does not fit into the table of counters.
+enum class WhenFull : std::uint8_t {
+  learning,  ///< passes, uncounted
+  deny,
+};
+inline constexpr std::array<std::string_view, 2> when_full_names{"learning", "deny"};
+
+/// Which hits of a denied request are counted nevertheless.
+enum class CountDenied : std::uint8_t {
+  reported,  ///< those that are set in a descriptor: a cost that has already been incurred
+  all,       ///< so a caller that keeps sending requests stays denied
+  none,      ///< so a cost above the limit is forgotten
+};
+inline constexpr std::array<std::string_view, 3> count_denied_names{"reported", "all", "none"};
+
+/// As it is written in the rules file.
+constexpr std::string_view name(Algorithm algorithm) {
+  return algorithm_names[static_cast<std::size_t>(algorithm)];
+}
+constexpr std::string_view name(Admission admission) {
+  return admission_names[static_cast<std::size_t>(admission)];
+}
+constexpr std::string_view name(WhenIsolated policy) {
+  return when_isolated_names[static_cast<std::size_t>(policy)];
+}
+constexpr std::string_view name(WhenFull policy) {
+  return when_full_names[static_cast<std::size_t>(policy)];
+}
+constexpr std::string_view name(CountDenied choice) {
+  return count_denied_names[static_cast<std::size_t>(choice)];
+}
+
+struct Rule {
+  std::string name;            ///< unique among the rules, whatever their domain
+  std::string domain;          ///< empty: that of the rule set
+  std::vector<Matcher> match;  ///< sorted by key, keys unique; empty: every descriptor
+  /// The keys by which the rule distinguishes callers, sorted and unique; empty: one counter for all callers.
+  /// Not set: the keys of `match` that allow more than one value.
+  std::optional<std::vector<std::string>> by;
+  bool exact = false;                    ///< true: a descriptor with any other key does not match
+  std::vector<Limit> limits;             ///< windows unique; at least one unless `unlimited` or `at_once`
+  LimitUnit unit = LimitUnit::requests;  ///< of all its limits
+  std::optional<Hits> at_once;           ///< how many calls of a caller may run at the same time
+  /// Above 0: what calls cost is known when they end. A question counts nothing. Until its cost is reported,
+  /// a call counts as what calls have cost in the mean; this is the mean before any cost is known.
+  Hits expected_cost = 0;
+  /// How long a call may take. After this time its place is free even if its end was not reported. Above 0:
+  /// requests that pass get a lease.
+  std::uint32_t lease_s = 0;
+  bool unlimited = false;  ///< matches but limits nothing; for its `replaces` and its overrides
+  /// Such rules are alternatives: they deny a request only if all of them that apply to it do.
+  bool quota_mode = false;
+  Algorithm algorithm = Algorithm::fixed_window;
+  Admission admission = Admission::optimistic;
+  WhenIsolated when_isolated = WhenIsolated::local;
+  WhenFull when_full = WhenFull::learning;
+  CountDenied count_denied = CountDenied::reported;
+  /// Clients are not told to retry after a longer wait. 0: they are always told. Not set: 0, and for calendar
+  /// periods `retry_after_s_default`.
+  std::optional<std::uint32_t> retry_after_max_s;
+  std::optional<bool> learning;  ///< true: count and report, never deny; not set: as the rule set says
+  std::vector<Override> overrides;
+  std::vector<Caller> enforcing;      ///< denied even while the rule learns
+  std::vector<Caller> ignoring;       ///< never denied, even while the rule enforces
+  std::vector<std::string> replaces;  ///< names of rules that do not apply to a request that this one matches
+  std::string from;                   ///< "rules.yaml:12", for display; empty: built in
+
+  /// The shortest window of its limits and its overrides, in seconds.
+  std::uint32_t window_s_smallest() const;
+  /// The calendar by which this rule counts such periods; `no_calendar` if it counts none.
+  CalendarId calendar_for(Period period) const;
+};
+
+struct RuleSet {
+  std::string domain = "default";  ///< of requests that name none
+  bool learning = false;           ///< of rules that do not set it
+  std::vector<Rule> rules;
+
+  /// What a node without a rules file enforces: each principal, 100 requests per 10 s.
+  static RuleSet built_in();
+
+  std::uint32_t window_s_smallest() const;
+};
+
+}  // namespace starling

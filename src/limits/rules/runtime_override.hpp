@@ -1,0 +1,77 @@
+/// A runtime override: a change to the rules that is made while the cluster runs. This is the plain value;
+/// `limiter` applies it to decisions, and `overrides` stores it and sends it to the other nodes.
+///
+/// An override may name a rule that this node does not have (yet). It is stored and passed on, and applies
+/// once the rule exists.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "rules/rules.hpp"
+
+namespace starling {
+
+struct RuntimeOverride {
+  enum class Kind : std::uint8_t {
+    limits,     ///< other limits for `rule`, or for its callers that fit `match`
+    learning,   ///< learning mode on or off for `rule`, or with an empty name for every rule
+    enforcing,  ///< denied even in learning mode of the rule, or with an empty name of any rule
+    ignoring,   ///< this caller is never denied
+  };
+  Kind kind = Kind::limits;
+  std::string rule;  ///< never empty with `limits`
+
+  /// The caller that it concerns; empty for `learning`, and for `limits` of the whole rule.
+  std::string principal;       ///< enforcing, ignoring: as `Caller::principal`, empty if `match` is set
+  std::vector<Matcher> match;  ///< sorted by key, keys unique
+
+  // The value. Two overrides that are equal in all members above are the same override, and the later value
+  // wins.
+  std::vector<Limit> limits;  ///< limits: windows unique, at least one unless `unlimited`
+  bool unlimited = false;     ///< limits: none
+  bool learning = false;      ///< learning: what it is set to
+
+  friend bool operator==(const RuntimeOverride&, const RuntimeOverride&) = default;
+};
+
+inline constexpr std::array<std::string_view, 4> override_kind_names{"limits", "learning", "enforcing",
+                                                                     "ignoring"};
+constexpr std::string_view name(RuntimeOverride::Kind kind) {
+  return override_kind_names[static_cast<std::size_t>(kind)];
+}
+
+/// True if the two set the same thing, so that the later one replaces the other.
+inline bool same_subject(const RuntimeOverride& a, const RuntimeOverride& b) {
+  return a.kind == b.kind && a.rule == b.rule && a.principal == b.principal && a.match == b.match;
+}
+
+/// Decides whether a rule is in learning mode, for callers that are in no list and no override.
+///
+/// The first of these that is set decides: a runtime override of this rule; a runtime override that puts all
+/// rules into learning mode (an operator wants no denials now); `learning` of the rule in the file; a runtime
+/// override that enforces all rules; `learning` of the whole file. So learning mode for all rules stops every
+/// denial except those that are requested by name, and ending it does not enforce a rule that the file puts
+/// into learning mode.
+struct Learning {
+  bool learning = false;
+  const RuntimeOverride* decided_by = nullptr;  ///< the override that decides; null: the file does
+};
+template <class RuntimeOverrides>
+Learning learning_of(const RuleSet& set, const Rule& rule, const RuntimeOverrides& overrides) {
+  const RuntimeOverride* for_all = nullptr;
+  for (const RuntimeOverride& runtime : overrides) {
+    if (runtime.kind != RuntimeOverride::Kind::learning) continue;
+    if (runtime.rule == rule.name) return {runtime.learning, &runtime};
+    if (runtime.rule.empty()) for_all = &runtime;
+  }
+  if (for_all != nullptr && for_all->learning) return {true, for_all};
+  if (rule.learning) return {*rule.learning, nullptr};
+  if (for_all != nullptr) return {false, for_all};
+  return {set.learning, nullptr};
+}
+
+}  // namespace starling

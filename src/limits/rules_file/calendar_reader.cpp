@@ -1,0 +1,99 @@
+#include "rules_file/calendar_reader.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <charconv>
+
+#include "base/shown_text.hpp"
+#include "calendar/time_zones.hpp"
+
+namespace starling {
+namespace {
+
+constexpr std::array<std::string_view, 7> weekdays{"monday", "tuesday",  "wednesday", "thursday",
+                                                   "friday", "saturday", "sunday"};
+/// A year can begin on 29 February, and does so on the 28th where there is none.
+constexpr std::array<std::uint32_t, 12> days_of_months{31, 29, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31};
+
+std::optional<std::uint32_t> parse_number(std::string_view text, std::uint32_t max) {
+  std::uint32_t number = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
+  if (error != std::errc{} || end != text.data() + text.size() || number < 1 || number > max)
+    return std::nullopt;
+  return number;
+}
+
+std::optional<std::uint32_t> parse_day_of_year(std::string_view text) {
+  if (text.size() != 5 || text[2] != '-') return std::nullopt;
+  const auto month = parse_number(text.substr(0, 2), 12);
+  const auto day = month ? parse_number(text.substr(3), days_of_months[*month - 1]) : std::nullopt;
+  return day ? std::optional(100 * *month + *day) : std::nullopt;
+}
+
+}  // namespace
+
+std::optional<std::uint32_t> CalendarReader::starts_on(Period period, const YamlNode& value) {
+  const std::string_view text = reader_.read_text(value);
+  const auto read = [&](std::optional<std::uint32_t> number, std::string_view expected) {
+    if (!number) reader_.expected(value, "limit: starts_on", expected);
+    return number;
+  };
+  switch (period) {
+    case Period::week: {
+      const auto found = std::find(weekdays.begin(), weekdays.end(), text);
+      const bool known = found != weekdays.end();
+      return read(
+          known ? std::optional(static_cast<std::uint32_t>(found - weekdays.begin() + 1)) : std::nullopt,
+          "a day of the week, such as monday");
+    }
+    case Period::month:
+      return read(parse_number(text, 31), "a day of the month from 1 to 31");
+    case Period::year:
+      return read(parse_day_of_year(text), "month and day, such as 04-06");
+    case Period::none:
+    case Period::day:
+      break;
+  }
+  reader_.error(value.place(), "limit: starts_on: only with `per: week`, `per: month` or `per: year`");
+  return std::nullopt;
+}
+
+CalendarId CalendarReader::finish(Period period, const YamlNode& limit) {
+  const std::size_t errors_before = reader_.errors_count();
+  Calendar calendar{.period = period, .starts_on = first_of(period)};
+  if (starts_on_) calendar.starts_on = starts_on(period, *starts_on_).value_or(calendar.starts_on);
+  if (time_zone_ && period == Period::none) {
+    reader_.error(time_zone_->place(),
+                  "limit: time_zone: only with `per: day`, `per: week`, `per: month` or `per: year`; windows "
+                  "of fixed length are the same everywhere");
+  } else if (time_zone_) {
+    calendar.time_zone = reader_.read_text(*time_zone_);
+    if (!find_time_zone(calendar.time_zone)) {
+      const std::string_view similar = similar_time_zone(calendar.time_zone);
+      reader_.expected(*time_zone_, "limit: time_zone",
+                       similar.empty()
+                           ? std::string("a name from the tz database, such as Europe/Berlin or UTC")
+                           : fmt::format("a name from the tz database; {} is probably meant", similar));
+    }
+  }
+  if (reader_.errors_count() != errors_before || period == Period::none) return no_calendar;
+  const auto id = find_calendar(calendar);
+  if (!id)
+    reader_.error(limit.place(),
+                  fmt::format("limit: expected at most {} different combinations of `per`, `starts_on` and "
+                              "`time_zone`, found more",
+                              calendars_max));
+  return id.value_or(no_calendar);
+}
+
+std::string starts_on_text(const Calendar& calendar) {
+  if (calendar.starts_on == first_of(calendar.period)) return {};
+  if (calendar.period == Period::week) return std::string(weekdays[calendar.starts_on - 1]);
+  if (calendar.period == Period::year)
+    return fmt::format("{:02}-{:02}", calendar.starts_on / 100, calendar.starts_on % 100);
+  return fmt::format("{}", calendar.starts_on);
+}
+
+}  // namespace starling

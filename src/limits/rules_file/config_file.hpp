@@ -1,0 +1,72 @@
+/// Reads the configuration of a node, rules and optional settings, from YAML text.
+///
+/// Parsing is strict, because a misspelt key that is silently ignored is a limit that is silently missing.
+/// Unknown and duplicate keys, wrong types and impossible values are errors. Each error has file:line:column,
+/// what was expected and what was found, and all errors are reported at once. A value that is valid but
+/// probably a mistake gives a warning. This code does no I/O: the caller reads the files and passes their
+/// texts.
+///
+/// Several files form one configuration, and all their rules apply. The rules of each file belong to the
+/// `domain` that this file names. Everything else applies to all files, so two files must not contradict each
+/// other.
+#pragma once
+
+#include <span>
+#include <string>
+#include <string_view>
+#include <tl/expected.hpp>
+#include <vector>
+
+#include "rules/rules.hpp"
+
+namespace starling {
+
+inline constexpr std::size_t config_bytes_max = std::size_t{128} * 1024 * 1024;  ///< of all files together
+inline constexpr std::size_t config_errors_max = 100;                            ///< reported at once
+inline constexpr std::size_t config_warnings_max = 100;
+
+/// The error message for more than `rules_max` rules.
+const std::string& too_many_rules();
+
+struct ConfigError {
+  std::string file;
+  int line = 0;    ///< from 1; 0: the file as a whole
+  int column = 0;  ///< from 1
+  std::string message;
+
+  /// "rules.yaml:3:5: message"; `label`, such as "warning: ", is put before the message.
+  std::string to_string(std::string_view label = "") const;
+};
+
+/// One entry of a file's `settings:` map. The node checks keys and values, not this reader.
+struct ConfigSetting {
+  std::string key;
+  std::string value;
+  int line = 0;  ///< of the key
+  int column = 0;
+  std::string file = {};
+};
+
+struct ConfigFile {
+  RuleSet rules;
+  bool has_rules = false;  ///< false: there was no `rules:` key, and `rules` is the built-in set
+  std::vector<ConfigSetting> settings;
+  std::vector<ConfigError> warnings;  ///< at most `config_warnings_max`, in the order of the files
+};
+
+struct ConfigText {
+  std::string file;  ///< its name, for messages and for `Rule::from`
+  std::string text;
+
+  friend bool operator==(const ConfigText&, const ConfigText&) = default;
+};
+
+/// Reads all files as one configuration. On failure: the errors in the order of the files, at most
+/// `config_errors_max`. One error rejects the whole configuration.
+tl::expected<ConfigFile, std::vector<ConfigError>> parse_configs(std::span<const ConfigText> texts);
+
+/// The same for one file.
+tl::expected<ConfigFile, std::vector<ConfigError>> parse_config(std::string_view text,
+                                                                const std::string& file);
+
+}  // namespace starling

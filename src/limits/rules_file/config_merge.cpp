@@ -1,0 +1,287 @@
+#include "rules_file/config_merge.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <map>
+
+#include "base/shown_text.hpp"
+#include "rules/match_index.hpp"
+#include "rules/matching.hpp"
+#include "rules_file/match_reader.hpp"
+#include "rules_file/replacement_check.hpp"
+
+namespace starling {
+namespace {
+
+std::string at(const ConfigDocument& document, const Place& place) {
+  return fmt::format("{}:{}", shown(document.file), place.line);
+}
+
+class Merge {
+ public:
+  explicit Merge(std::vector<ConfigDocument> documents) : documents_(std::move(documents)) {}
+
+  tl::expected<ConfigFile, std::vector<ConfigError>> run();
+
+ private:
+  struct Where {
+    ConfigDocument* document = nullptr;
+    PlacedRule* placed = nullptr;
+  };
+
+  void take_domain();
+  void take_learning();
+  void take_settings();
+  void take_names();
+  void check_replacements();
+  void warn_of_twins();
+  void warn_of_defaults();
+  void take_rules();
+  std::vector<ConfigError> gather(std::vector<ConfigError> ConfigDocument::*list, std::size_t count_max);
+
+  static std::string domain_of(const ConfigDocument& document) {
+    return document.domain ? document.domain->value : RuleSet::built_in().domain;
+  }
+
+  std::vector<ConfigDocument> documents_;
+  ConfigFile config_;
+  std::map<std::string, Where> by_name_;
+};
+
+void complain(std::vector<ConfigError>& list, const ConfigDocument& document, const Place& place,
+              std::string message) {
+  list.push_back(ConfigError{document.file, place.line, place.column, std::move(message)});
+}
+
+void Merge::take_domain() {
+  const ConfigDocument* first = nullptr;  // the first with rules; if none has rules, the first with a domain
+  for (const ConfigDocument& document : documents_) {
+    config_.has_rules = config_.has_rules || document.has_rules;
+    if (first == nullptr && document.has_rules) first = &document;
+  }
+  for (const ConfigDocument& document : documents_)
+    if (first == nullptr && document.domain) first = &document;
+  if (first == nullptr) return;
+  config_.rules.domain = domain_of(*first);
+  for (ConfigDocument& document : documents_) {
+    if (!document.has_rules && document.domain && config_.has_rules)
+      complain(document.warnings, document, document.domain->place,
+               "domain: has no effect: it applies only to the rules of its own file, and this file has none");
+    // A domain that the file names is meant.
+    if (document.has_rules && !document.domain && domain_of(document) != config_.rules.domain)
+      complain(
+          document.warnings, document, Place{},
+          fmt::format("the rules of this file apply only to requests with the domain {}, because it names "
+                      "none; requests without a domain get {}, from {}",
+                      in_quotes(domain_of(document)), in_quotes(config_.rules.domain), shown(first->file)));
+  }
+}
+
+void Merge::take_learning() {
+  const ConfigDocument* first = nullptr;
+  for (ConfigDocument& document : documents_) {
+    if (!document.learning) continue;
+    if (first == nullptr) {
+      first = &document;
+      config_.rules.learning = document.learning->value;
+    } else if (document.learning->value != first->learning->value) {
+      complain(
+          document.errors, document, document.learning->place,
+          fmt::format("learning: {} here, and {} in {}; it applies to all files, so set it once",
+                      document.learning->value, first->learning->value, at(*first, first->learning->place)));
+    }
+  }
+}
+
+void Merge::take_settings() {
+  std::map<std::string, ConfigSetting> first;
+  for (ConfigDocument& document : documents_) {
+    for (ConfigSetting& setting : document.settings) {
+      const auto [earlier, fresh] = first.emplace(setting.key, setting);
+      if (fresh) {
+        config_.settings.push_back(std::move(setting));
+      } else if (earlier->second.value != setting.value) {
+        complain(document.errors, document, Place{setting.line, setting.column},
+                 fmt::format("settings: {}: {} here, and {} in {}:{}; remove one of the two",
+                             shown(setting.key), in_quotes(setting.value), in_quotes(earlier->second.value),
+                             shown(earlier->second.file), earlier->second.line));
+      }
+    }
+  }
+}
+
+void Merge::take_names() {
+  std::size_t count = 0;
+  for (ConfigDocument& document : documents_) {
+    count += document.rules.size();
+    if (count > rules_max) {
+      complain(document.errors, document, Place{}, too_many_rules());
+      return;
+    }
+    for (PlacedRule& placed : document.rules) {
+      if (placed.rule.name.empty()) continue;
+      const auto [earlier, fresh] = by_name_.emplace(placed.rule.name, Where{&document, &placed});
+      if (fresh) continue;
+      complain(
+          document.errors, document, placed.place,
+          fmt::format("rule: the name {} is taken by an earlier rule, in {}; counters are kept by name, so "
+                      "each rule needs its own",
+                      in_quotes(placed.rule.name),
+                      at(*earlier->second.document, earlier->second.placed->place)));
+    }
+  }
+}
+
+void Merge::check_replacements() {
+  for (ConfigDocument& document : documents_) {
+    for (const PlacedRule& placed : document.rules) {
+      for (std::size_t i = 0; i < placed.replaces.size(); ++i) {
+        const std::string& name = placed.rule.replaces[i];
+        const auto found = by_name_.find(name);
+        if (found == by_name_.end())
+          complain(document.errors, document, placed.replaces[i],
+                   fmt::format("rule: replaces: expected the name of a rule, found {}; no rule has this name",
+                               in_quotes(name)));
+        else if (domain_of(*found->second.document) != domain_of(document))
+          complain(
+              document.warnings, document, placed.replaces[i],
+              fmt::format("rule: replaces: {} belongs to another domain, so no request matches both rules",
+                          in_quotes(name)));
+      }
+    }
+  }
+  std::vector<const Rule*> rules;
+  for (const auto& [name, where] : by_name_) rules.push_back(&where.placed->rule);
+  for (const ReplacementCircle& circle : replacement_circles(rules)) {
+    const Where& where = by_name_.at(circle.rule->name);
+    complain(where.document->errors, *where.document, where.placed->replaces[circle.replaces_index],
+             circle.message);
+  }
+}
+
+/// Warns about two rules with the same match: the limits of both apply, but people often expect only one to
+/// apply.
+void Merge::warn_of_twins() {
+  std::map<std::string, Where> first;
+  for (ConfigDocument& document : documents_) {
+    for (PlacedRule& placed : document.rules) {
+      if (!placed.sound) continue;
+      const std::string key =
+          fmt::format("{}:{}:{}", domain_of(document), placed.rule.exact, identity(placed.rule.match));
+      const auto [earlier, fresh] = first.emplace(key, Where{&document, &placed});
+      if (fresh) continue;
+      const Rule& twin = earlier->second.placed->rule;
+      const bool replaced = !placed.rule.replaces.empty() || !twin.replaces.empty();
+      if (replaced) continue;
+      complain(document.warnings, document, placed.place,
+               fmt::format("rule: {} matches the same requests as {} in {}, so the limits of both apply; "
+                           "merge them into one rule",
+                           in_quotes(placed.rule.name), in_quotes(twin.name),
+                           at(*earlier->second.document, earlier->second.placed->place)));
+    }
+  }
+}
+
+/// Warns about an exact rule for one value whose requests also fit an exact rule for all values. In Envoy's
+/// rate limit service the second is a default, which does not apply then. This happens if the files of one
+/// domain are imported one by one.
+void Merge::warn_of_defaults() {
+  struct Placed {
+    ConfigDocument* document;
+    PlacedRule* placed;
+  };
+  const auto is_exact = [](const PlacedRule& placed) {
+    return placed.sound && placed.rule.exact && placed.rule.replaces.empty();
+  };
+  const auto names_values = [](const Rule& rule) {
+    return std::all_of(rule.match.begin(), rule.match.end(),
+                       [](const Matcher& matcher) { return matcher.kind == Matcher::Kind::equal; });
+  };
+  std::map<std::string, MatchIndex> defaults;  // by domain
+  std::vector<Placed> all;
+  for (ConfigDocument& document : documents_)
+    for (PlacedRule& placed : document.rules)
+      if (is_exact(placed) && !names_values(placed.rule)) {
+        defaults[domain_of(document)].add(placed.rule.match, static_cast<std::uint32_t>(all.size()));
+        all.push_back({&document, &placed});
+      }
+  if (all.empty()) return;
+  for (ConfigDocument& document : documents_) {
+    const auto index = defaults.find(domain_of(document));
+    for (PlacedRule& placed : document.rules) {
+      if (index == defaults.end() || !is_exact(placed) || !names_values(placed.rule)) continue;
+      std::vector<Entry> entries;
+      for (const Matcher& matcher : placed.rule.match)
+        entries.push_back({.key = matcher.key, .value = matcher.text});
+      const Descriptor descriptor{.entries = entries};
+      index->second.for_each_fitting(descriptor, [&](std::uint32_t id) {
+        const Rule& general = all[id].placed->rule;
+        const bool is_exempt =
+            general.match.size() != entries.size() ||
+            std::any_of(general.overrides.begin(), general.overrides.end(), [&](const Override& other) {
+              return other.unlimited && fits(other.match, descriptor);
+            });
+        if (is_exempt) return;
+        complain(
+            document.warnings, document, placed.place,
+            fmt::format("rule: {} in {} applies to the same requests as {}, so the lower limit decides; if "
+                        "it is a default, make this rule an override of it. Files of Envoy's service must "
+                        "be imported together: `starling config import --from envoy FILE...`",
+                        in_quotes(general.name), at(*all[id].document, all[id].placed->place),
+                        in_quotes(placed.rule.name)));
+      });
+    }
+  }
+}
+
+void Merge::take_rules() {
+  if (!config_.has_rules) return;
+  config_.rules.rules.clear();
+  for (ConfigDocument& document : documents_) {
+    const std::string domain = domain_of(document);
+    for (PlacedRule& placed : document.rules) {
+      if (domain != config_.rules.domain) placed.rule.domain = domain;
+      config_.rules.rules.push_back(std::move(placed.rule));
+    }
+  }
+}
+
+/// Sorted by file, then by line and column.
+std::vector<ConfigError> Merge::gather(std::vector<ConfigError> ConfigDocument::*list,
+                                       std::size_t count_max) {
+  std::vector<ConfigError> out;
+  for (ConfigDocument& document : documents_) {
+    std::vector<ConfigError>& said = document.*list;
+    std::stable_sort(said.begin(), said.end(), [](const ConfigError& a, const ConfigError& b) {
+      return std::pair(a.line, a.column) < std::pair(b.line, b.column);
+    });
+    for (ConfigError& each : said)
+      if (out.size() < count_max) out.push_back(std::move(each));
+  }
+  return out;
+}
+
+tl::expected<ConfigFile, std::vector<ConfigError>> Merge::run() {
+  config_.rules = RuleSet::built_in();
+  take_domain();
+  take_learning();
+  take_settings();
+  take_names();
+  check_replacements();
+  warn_of_twins();
+  warn_of_defaults();
+  std::vector<ConfigError> errors = gather(&ConfigDocument::errors, config_errors_max);
+  if (!errors.empty()) return tl::unexpected(std::move(errors));
+  config_.warnings = gather(&ConfigDocument::warnings, config_warnings_max);
+  take_rules();
+  return std::move(config_);
+}
+
+}  // namespace
+
+tl::expected<ConfigFile, std::vector<ConfigError>> merge(std::vector<ConfigDocument> documents) {
+  return Merge(std::move(documents)).run();
+}
+
+}  // namespace starling

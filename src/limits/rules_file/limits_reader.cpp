@@ -1,0 +1,132 @@
+#include "rules_file/limits_reader.hpp"
+
+#include <utility>
+
+#include "base/amount_text.hpp"
+#include "counter/window.hpp"
+#include "rules/duration_text.hpp"
+#include "rules/limit_window.hpp"
+#include "rules_file/calendar_reader.hpp"
+
+namespace starling {
+namespace {
+
+class LimitReader {
+ public:
+  LimitReader(YamlReader& reader, std::optional<LimitUnit>& unit) : reader_(reader), unit_(unit) {}
+
+  std::optional<Limit> read(const YamlNode& node);
+
+ private:
+  auto amount(LimitUnit unit) {
+    return [this, unit](const YamlNode& value) { read_amount(value, unit); };
+  }
+  void read_amount(const YamlNode& value, LimitUnit unit);
+
+  YamlReader& reader_;
+  std::optional<LimitUnit>& unit_;
+  std::optional<Hits> hits_;
+  bool has_amount_ = false;
+};
+
+void LimitReader::read_amount(const YamlNode& value, LimitUnit unit) {
+  const std::string_view text = reader_.read_text(value);
+  const std::string what = fmt::format("limit: {}", name(unit));
+  if (std::exchange(has_amount_, true))
+    return reader_.error(value.place(),
+                         fmt::format("{}: expected one amount, found two; write two limits", what));
+  hits_ = parse_amount(text, unit);
+  if (!hits_ || *hits_ > limit_requests_max)
+    return reader_.expected(value, what,
+                            hits_per(unit) == 1
+                                ? fmt::format("a whole number from 0 to {}", limit_requests_max)
+                                : fmt::format("an amount from 0 to {}, with at most 6 decimals",
+                                              limit_requests_max / hits_per(unit)));
+  if (text.size() > 1 && text.front() == '0' && text.find('.') == std::string_view::npos)
+    reader_.warn(
+        value.place(),
+        fmt::format("{}: {} is read as {}; other readers of YAML take a number that begins with 0 for "
+                    "octal",
+                    what, text, format_amount(*hits_, unit)));
+  if (unit_.value_or(unit) != unit)
+    return reader_.error(
+        value.place(),
+        fmt::format("{}: expected {}, as in the other limits of this rule; write a rule of its "
+                    "own for each unit",
+                    what, name(*unit_)));
+  unit_ = unit;
+}
+
+std::optional<Limit> LimitReader::read(const YamlNode& node) {
+  std::optional<std::uint32_t> window_s;
+  CalendarReader calendar(reader_);
+  const std::size_t errors_before = reader_.errors_count();
+  reader_.read_map(node, "limit",
+                   {{"requests", amount(LimitUnit::requests)},
+                    {"per",
+                     [&](const YamlNode& value) {
+                       window_s = parse_limit_window_s(reader_.read_text(value));
+                       if (!window_s)
+                         reader_.expected(
+                             value, "limit: per",
+                             "whole seconds from 1s to 366d, such as 1s, 10s, 1m, 1h, 1d, 1month, or a "
+                             "calendar period: day, week, month or year");
+                     }},
+                    {"starts_on", [&](const YamlNode& value) { calendar.read_starts_on(value); }},
+                    {"time_zone", [&](const YamlNode& value) { calendar.read_time_zone(value); }},
+                    {"tokens", amount(LimitUnit::tokens)},
+                    {"bytes", amount(LimitUnit::bytes)},
+                    {"usd", amount(LimitUnit::usd)},
+                    {"eur", amount(LimitUnit::eur)},
+                    {"gbp", amount(LimitUnit::gbp)},
+                    {"chf", amount(LimitUnit::chf)},
+                    {"jpy", amount(LimitUnit::jpy)},
+                    {"cny", amount(LimitUnit::cny)},
+                    {"inr", amount(LimitUnit::inr)},
+                    {"krw", amount(LimitUnit::krw)},
+                    {"brl", amount(LimitUnit::brl)},
+                    {"cad", amount(LimitUnit::cad)},
+                    {"aud", amount(LimitUnit::aud)}});
+  if (reader_.errors_count() != errors_before) return std::nullopt;
+  if (!hits_) reader_.error(node.place(), "limit: expected `requests`, found none");
+  if (!window_s) reader_.error(node.place(), "limit: expected `per`, found none; for example `per: 10s`");
+  if (reader_.errors_count() != errors_before) return std::nullopt;
+  const CalendarId calendar_id = calendar.finish(period_of_window(*window_s), node);
+  if (reader_.errors_count() != errors_before) return std::nullopt;
+  return Limit{.requests = *hits_, .window_s = *window_s, .calendar = calendar_id};
+}
+
+}  // namespace
+
+std::vector<Limit> read_limits(YamlReader& reader, const YamlNode& node, std::optional<LimitUnit>& unit) {
+  std::vector<Limit> limits;
+  if (!node.is_list()) {
+    reader.expected(
+        node, "limits",
+        fmt::format("a list of 1 to {} limits, such as [{{requests: 100, per: 10s}}]", limits_per_rule_max));
+    return limits;
+  }
+  if (node.items().empty() || node.items().size() > limits_per_rule_max) {
+    reader.error(node.place(), fmt::format("limits: expected 1 to {} limits, found {}", limits_per_rule_max,
+                                           node.items().size()));
+    return limits;
+  }
+  for (const YamlNode& item : node.items()) {
+    const auto limit = LimitReader(reader, unit).read(item);
+    if (!limit || !reader.spend(item, sizeof(Limit))) continue;
+    const bool taken = std::any_of(limits.begin(), limits.end(),
+                                   [&](const Limit& other) { return other.window_s == limit->window_s; });
+    if (taken) reader.error(item.place(), "limits: two limits with the same `per`; keep the smaller one");
+    limits.push_back(*limit);
+  }
+  return limits;
+}
+
+std::optional<Hits> read_at_once(YamlReader& reader, const YamlNode& node, std::string_view what) {
+  const auto calls = parse_amount(reader.read_text(node), LimitUnit::requests);
+  if (calls && *calls <= limit_requests_max) return calls;
+  reader.expected(node, what, "a whole number of calls, such as 10");
+  return std::nullopt;
+}
+
+}  // namespace starling

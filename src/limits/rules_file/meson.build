@@ -1,0 +1,15 @@
+rules_file_lib = static_library('starling_rules_file',
+  'address_advice.cpp',
+  'calendar_reader.cpp',
+  'config_file.cpp',
+  'config_merge.cpp',
+  'document_reader.cpp',
+  'foreign_file.cpp',
+  'limits_reader.cpp',
+  'match_reader.cpp',
+  'overrides_reader.cpp',
+  'replacement_check.cpp',
+  'rule_reader.cpp',
+  'yaml_reader.cpp',
+  dependencies: [limiter_dep, yaml_dep], override_options: whole_folder)
+rules_file_dep = declare_dependency(link_with: rules_file_lib, dependencies: [limiter_dep, yaml_dep])

@@ -1,0 +1,129 @@
+#include "names/secret_callers.hpp"
+
+#include <doctest/doctest.h>
+
+#include "../engine/net.hpp"
+#include "engine/secret_overrides.hpp"
+
+namespace starling {
+namespace {
+
+constexpr std::string_view secret_key = "made-up-0123456789";
+
+Net::Side& add_with_secrets(Net& net) {
+  EngineOptions options = net.options_for(OriginId{net.sides.size() + 1});
+  options.secret_keys.add("principal");
+  return net.add(options);
+}
+
+std::optional<Hits> used_by_fingerprint(Net& net, Net::Side& side, std::string_view secret) {
+  const std::string text = Fingerprint::of(secret).text();
+  const Entry entry{"principal", text};
+  const auto resolved = side.engine->resolve({}, std::span(&entry, 1), {}, net.now, net.wall());
+  if (resolved.unknown != nullptr) return std::nullopt;
+  const Descriptor descriptor{resolved.entries};
+  const auto views = side.engine->counters({.descriptors = std::span(&descriptor, 1)}, net.wall());
+  return views.empty() ? 0 : views[0].used;
+}
+
+RuntimeOverride unlimited_for(const Net& net, std::string_view value) {
+  return {.rule = net.rules.rules[0].name,
+          .match = {Matcher::read("principal", std::string(value))},
+          .unlimited = true};
+}
+
+}  // namespace
+
+TEST_SUITE("names.secret_callers") {
+  TEST_CASE("clues survive lost packets and the node that made them, and then nothing is sent") {
+    Net net(one_limit(10, 3600));
+    auto& first = add_with_secrets(net);
+    add_with_secrets(net);
+    net.settle();
+    int sent = 0;
+    net.copies = [&](const Net::Datagram& datagram, std::size_t) {
+      return wire::kind_of(datagram.bytes) == wire::Kind::names && ++sent % 4 == 1 ? 0 : 1;
+    };
+    for (int i = 0; i < 200; ++i) net.ask(first, std::to_string(i));
+    net.pass(std::chrono::seconds(12));
+    first.engine.reset();
+    auto& late = add_with_secrets(net);
+    net.settle();
+    net.pass(std::chrono::seconds(15));
+    for (int i = 0; i < 200; ++i) REQUIRE(used_by_fingerprint(net, late, std::to_string(i)) == 1);
+    const int before = sent;
+    net.pass(std::chrono::seconds(2));
+    CHECK(sent == before);
+  }
+
+  TEST_CASE("after a new pattern a fingerprint is unknown until the next request, also a denied one") {
+    Net net(one_limit(1, 3600));
+    auto& side = add_with_secrets(net);
+    net.ask(side, secret_key);
+    net.rules.rules[0].match = {Matcher::read("principal", "made-*")};
+    side.engine->replace_rules(net.rules);
+    CHECK_FALSE(used_by_fingerprint(net, side, secret_key));
+    CHECK_FALSE(net.ask(side, secret_key));
+    CHECK(used_by_fingerprint(net, side, secret_key) == 1);
+  }
+
+  TEST_CASE("no packet has the secret, and an older node would give its override to no client") {
+    Net net(one_limit(1, 3600));
+    auto& first = add_with_secrets(net);
+    auto& second = add_with_secrets(net);
+    net.settle();
+    std::string packets;
+    net.alter = [&](Net::Datagram& datagram, std::size_t) {
+      packets.append(reinterpret_cast<const char*>(datagram.bytes.data()), datagram.bytes.size());
+    };
+    net.ask(first, secret_key);
+    REQUIRE(first.engine->set_override(unlimited_for(net, secret_key), {}, "", net.now, net.wall(), first));
+    net.pass(std::chrono::seconds(1));
+    second.engine->top({}, net.now, net.wall(), second);
+    net.deliver();
+    CHECK(net.ask(second, secret_key));
+    CHECK(packets.find("principal=" + Fingerprint::of(secret_key).text()) != std::string::npos);
+    CHECK(packets.find("~fingerprint") != std::string::npos);
+    CHECK(packets.find(secret_key) == std::string::npos);
+  }
+
+  TEST_CASE(
+      "an older peer gets an override in full; here it is shown, saved and deleted by its fingerprint") {
+    Net net(one_limit(1, 3600));
+    auto& newer = add_with_secrets(net);
+    auto& older = net.add();
+    wire::Decoder decoder(KeyedHash("starling").cluster_tag());
+    net.alter = [&](Net::Datagram& datagram, std::size_t) {
+      if (datagram.from != older.index || decoder.open(datagram.bytes, datagram.via) != wire::Kind::heartbeat)
+        return;
+      wire::Heartbeat heartbeat = *decoder.heartbeat().value();
+      heartbeat.clues = 0;
+      const auto bytes = net.encoder.encode(heartbeat);
+      datagram.bytes.assign(bytes.begin(), bytes.end());
+    };
+    net.settle();
+    const RuntimeOverride full = unlimited_for(net, secret_key);
+    const RuntimeOverride hidden = unlimited_for(net, Fingerprint::of(secret_key).text());
+    REQUIRE(newer.engine->set_override(full, {}, "", net.now, net.wall(), newer));
+    net.deliver();
+    CHECK(older.engine->runtime_overrides(net.wall()).at(0).what == full);
+    std::string saved;
+    newer.engine->save(1000, [&](std::span<const std::byte> bytes) {
+      saved.append(reinterpret_cast<const char*>(bytes.data()), bytes.size());
+    });
+    CHECK(saved.find(secret_key) == std::string::npos);
+    REQUIRE(newer.engine->restore(std::as_bytes(std::span(saved)), net.now, net.wall()));
+    REQUIRE(newer.engine->runtime_overrides(net.wall()).size() == 1);
+    CHECK(newer.engine->runtime_overrides(net.wall())[0].what == hidden);
+    SUBCASE("deleted here") {
+      CHECK(newer.engine->clear_override(hidden, "", net.now, net.wall(), newer));
+    }
+    SUBCASE("deleted there") {
+      CHECK(older.engine->clear_override(full, "", net.now, net.wall(), older));
+    }
+    net.pass(std::chrono::seconds(1));
+    for (auto& side : net.sides) CHECK(side.engine->runtime_overrides(net.wall()).empty());
+  }
+}
+
+}  // namespace starling

@@ -1,0 +1,4 @@
+unit_sources = files(
+  'denied_sketch_test.cpp',
+  'top_test.cpp',
+)

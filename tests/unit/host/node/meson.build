@@ -1,0 +1,5 @@
+unit_sources = files(
+  'engine_options_test.cpp',
+  'saved_file_test.cpp',
+  'service_manager_test.cpp',
+)

@@ -1,0 +1,18 @@
+unit_sources = files(
+  'by_test.cpp',
+  'calendar_limits_test.cpp',
+  'call_rules_test.cpp',
+  'clue_book_test.cpp',
+  'corrections_test.cpp',
+  'envoy_semantics_test.cpp',
+  'guard_test.cpp',
+  'kong_semantics_test.cpp',
+  'limiter_allocation_test.cpp',
+  'limiter_policies_test.cpp',
+  'limiter_properties_test.cpp',
+  'limiter_several_test.cpp',
+  'limiter_test.cpp',
+  'reported_costs_test.cpp',
+  'rule_tallies_test.cpp',
+  'spinnaker_semantics_test.cpp',
+)

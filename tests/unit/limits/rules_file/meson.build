@@ -1,0 +1,9 @@
+unit_sources = files(
+  'config_file_combinations_test.cpp',
+  'config_file_hostile_test.cpp',
+  'config_file_merge_test.cpp',
+  'config_file_rule_test.cpp',
+  'config_file_test.cpp',
+  'config_file_text_test.cpp',
+  'replacement_check_test.cpp',
+)
