@@ -61,17 +61,17 @@ Engine::Engine(EngineOptions options, RuleSet rules, Instant now)
       overrides_(
           OverrideTable::Options{.self = options_.origin, .entries_max = options_.runtime_overrides_max},
           hash_),
-      override_sync_(options_.origin, overrides_, membership_, gossip_.egress(), gossip_.encoder()),
+      override_sync_(options_.origin, overrides_, membership_, gossip_.outbox()),
       corrections_(OverrideTable::Options{.self = options_.origin, .entries_max = corrections_max}, hash_),
-      correction_sync_(options_.origin, corrections_, membership_, gossip_.egress(), gossip_.encoder(),
+      correction_sync_(options_.origin, corrections_, membership_, gossip_.outbox(),
                        OverrideSync::Topic::corrections),
       secrets_(options_.secret_keys, hash_, limiter_),
       clue_exchange_(options_.origin, limiter_.callers().clues(), membership_, gossip_),
       top_(TopBoard::Options{.self = options_.origin,
                              .names_max = std::min<std::size_t>(names_max_default, options_.counters_max)},
            counters_, limiter_, membership_, gossip_, secrets_),
-      vitals_(options_.origin, membership_, gossip_.egress(), gossip_.encoder()),
-      rules_exchange_(options_.origin, membership_, gossip_.egress(), gossip_.encoder()),
+      vitals_(options_.origin, membership_, gossip_.outbox()),
+      rules_exchange_(options_.origin, membership_, gossip_.outbox()),
       decoder_(hash_.cluster_tag(), &unsealer_),
       plain_encoder_(hash_.cluster_tag()),
       plain_decoder_(hash_.cluster_tag()) {
@@ -147,7 +147,7 @@ Result<void> Engine::dispatch(const Endpoint& from, wire::Kind kind, std::size_t
       const auto query = decoder_.names_query();
       if (!query) return tl::unexpected(query.error());
       clue_exchange_.push(now, effects);
-      return top_.exchange().on_query(**query, from, gossip_.egress(), gossip_.encoder(), now, effects);
+      return top_.exchange().on_query(**query, from, gossip_.outbox(), now, effects);
     }
     case wire::Kind::rules_page: {
       const auto page = decoder_.rules_page();
@@ -200,10 +200,7 @@ Result<void> Engine::on_inquiry(const Endpoint& from, Instant now, Effects& effe
   if (!inquiry) return tl::unexpected(inquiry.error());
   const auto witness = membership_.on_inquiry(from, **inquiry, now);
   if (!witness) return tl::unexpected(witness.error());
-  if (!*witness) return {};
-  const std::span<const std::byte> datagram = gossip_.encoder().encode(**witness);
-  gossip_.egress().on_sent(Purpose::heartbeat, datagram);
-  effects.send(Port::heartbeat, from, datagram);
+  if (*witness) gossip_.outbox().send(**witness, from, Purpose::heartbeat, effects, Port::heartbeat);
   return {};
 }
 
@@ -224,10 +221,9 @@ void Engine::send_composed(const Endpoint& to, std::size_t bytes_max, Effects& e
   override_sync_.compose(heartbeat_);
   correction_sync_.compose(heartbeat_);
   clue_exchange_.compose(heartbeat_);
-  const std::span<const std::byte> datagram = gossip_.encoder().encode(heartbeat_);
-  if (datagram.size() > bytes_max) return;
-  gossip_.egress().on_sent(Purpose::heartbeat, datagram);
-  effects.send(Port::heartbeat, to, datagram);
+  const std::span<const std::byte> datagram = gossip_.outbox().encoder().encode(heartbeat_);
+  if (datagram.size() <= bytes_max)
+    gossip_.outbox().send_encoded(datagram, to, Purpose::heartbeat, effects, Port::heartbeat);
 }
 
 ClusterState Engine::cluster_state(Instant now, WallTime wall) const {
@@ -315,11 +311,8 @@ void Engine::on_tick(Instant now, WallTime wall, Effects& effects) {
   membership_.on_tick(now, effects, due_);
   for (const Endpoint& endpoint : due_.heartbeats)
     send_heartbeat(endpoint, wire::datagram_bytes_max, now, wall, effects);
-  for (const auto& [to, inquiry] : due_.inquiries) {
-    const std::span<const std::byte> datagram = gossip_.encoder().encode(inquiry);
-    gossip_.egress().on_sent(Purpose::heartbeat, datagram);
-    effects.send(Port::heartbeat, to, datagram);
-  }
+  for (const auto& [to, inquiry] : due_.inquiries)
+    gossip_.outbox().send(inquiry, to, Purpose::heartbeat, effects, Port::heartbeat);
   if (clue_exchange_.next_deadline() <= now) clue_exchange_.push(now, effects);
   gossip_.on_tick(now, effects);
   override_sync_.on_tick(now, effects);
@@ -434,8 +427,8 @@ void Engine::show(const wire::KeyRing& keys) {
 
 EngineCounts Engine::counts() const {
   EngineCounts counts = counts_;
-  counts.sent = gossip_.egress().traffic();
-  counts.sent_by_kind = gossip_.egress().traffic_by_kind();
+  counts.sent = gossip_.outbox().traffic();
+  counts.sent_by_kind = gossip_.outbox().traffic_by_kind();
   counts.gossip = gossip_.counts();
   counts.counters_refused += counters_.refused_count();
   counts.counters_used = counters_.counters_count();

@@ -45,7 +45,7 @@ void RulesExchange::ask(const Peer& peer, Effects& effects) {
 void RulesExchange::answer(const Peer& peer, const wire::RulesPage& question, Instant now, Effects& effects) {
   if (!own_ || own_->stamp_ms < question.stamp_ms) return;
   const std::size_t end = std::min(own_->bytes.size(), question.offset + answer_bytes_max);
-  for (std::size_t at = question.offset; at < end && egress_.may_send(Purpose::repair, now);
+  for (std::size_t at = question.offset; at < end && outbox_.may_send(Purpose::repair, now);
        at += wire::rules_page_bytes_max)
     send(peer,
          {.stamp_ms = own_->stamp_ms,
@@ -58,9 +58,7 @@ void RulesExchange::answer(const Peer& peer, const wire::RulesPage& question, In
 void RulesExchange::send(const Peer& peer, wire::RulesPage page, Effects& effects) {
   page.sender = self_;
   page.recipient = peer.origin;
-  const auto datagram = encoder_.encode(page);
-  egress_.on_sent(Purpose::repair, datagram);
-  effects.send(Port::sync, peer.sync, datagram);
+  outbox_.send(page, peer.sync, Purpose::repair, effects);
 }
 
 Result<void> RulesExchange::on_page(const wire::RulesPage& page, const Address& from, Instant now,

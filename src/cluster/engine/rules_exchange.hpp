@@ -12,9 +12,8 @@
 
 #include "base/effects.hpp"
 #include "base/result.hpp"
-#include "gossip/egress.hpp"
+#include "gossip/outbox.hpp"
 #include "membership/membership.hpp"
-#include "wire/codec.hpp"
 
 namespace starling {
 
@@ -29,8 +28,8 @@ class RulesExchange {
   /// Without a page for this long, another peer is asked. A node that has rules asks no more often.
   static constexpr Duration patience = std::chrono::seconds(1);
 
-  RulesExchange(OriginId self, const Membership& membership, Egress& egress, wire::Encoder& encoder)
-      : self_(self), membership_(membership), egress_(egress), encoder_(encoder) {}
+  RulesExchange(OriginId self, const Membership& membership, Outbox& outbox)
+      : self_(self), membership_(membership), outbox_(outbox) {}
 
   void offer(std::shared_ptr<const SharedRules> rules);
   /// Call this several times a second while the server is away. Returns later rules when they are complete,
@@ -47,8 +46,7 @@ class RulesExchange {
 
   OriginId self_;
   const Membership& membership_;
-  Egress& egress_;
-  wire::Encoder& encoder_;
+  Outbox& outbox_;
   std::shared_ptr<const SharedRules> own_;
   std::uint64_t newest_ms_ = 0;  // of all rules that were offered or returned
   OriginId asked_;

@@ -35,11 +35,10 @@ void VitalsExchange::ask(const Peer& peer, Instant now, Effects& effects) {
 }
 
 void VitalsExchange::send(const Peer& peer, bool wants_answer, Effects& effects) {
-  const auto datagram = encoder_.encode(
-      wire::Vitals{.sender = self_, .recipient = peer.origin, .wants_answer = wants_answer, .figures = own_});
   // Like a heartbeat it never waits for the egress limit: a busy node would look like a closed port.
-  egress_.on_sent(Purpose::heartbeat, datagram);
-  effects.send(Port::sync, peer.sync, datagram);
+  outbox_.send(
+      wire::Vitals{.sender = self_, .recipient = peer.origin, .wants_answer = wants_answer, .figures = own_},
+      peer.sync, Purpose::heartbeat, effects);
 }
 
 Result<void> VitalsExchange::on_vitals(const wire::Vitals& vitals, const Address& from, Instant now,

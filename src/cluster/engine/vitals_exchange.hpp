@@ -14,9 +14,8 @@
 
 #include "base/effects.hpp"
 #include "base/result.hpp"
-#include "gossip/egress.hpp"
+#include "gossip/outbox.hpp"
 #include "membership/membership.hpp"
-#include "wire/codec.hpp"
 
 namespace starling {
 
@@ -31,8 +30,8 @@ class VitalsExchange {
     std::uint32_t unanswered_count = 0;  ///< questions since its last answer
   };
 
-  VitalsExchange(OriginId self, const Membership& membership, Egress& egress, wire::Encoder& encoder)
-      : self_(self), membership_(membership), egress_(egress), encoder_(encoder) {}
+  VitalsExchange(OriginId self, const Membership& membership, Outbox& outbox)
+      : self_(self), membership_(membership), outbox_(outbox) {}
 
   /// Call this once a second, with what peers are told from now on.
   void tend(wire::NodeFigures own, Instant now, Effects& effects);
@@ -49,8 +48,7 @@ class VitalsExchange {
 
   OriginId self_;
   const Membership& membership_;
-  Egress& egress_;
-  wire::Encoder& encoder_;
+  Outbox& outbox_;
   wire::NodeFigures own_;
   std::map<OriginId, Known> known_;  // at most `peers_max`
   OriginId asked_last_;

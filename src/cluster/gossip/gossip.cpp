@@ -30,8 +30,7 @@ Gossip::Gossip(Options options, GossipStore& store, Membership& membership, Rand
       origins_(options.self),
       pager_(store),
       delta_cache_(pager_, options.self),
-      encoder_(options.cluster_tag, options.sealer),
-      egress_(options.egress_bytes_per_s),
+      outbox_(options.cluster_tag, options.sealer, options.egress_bytes_per_s),
       succession_(options.self) {}
 
 Urgency Gossip::urgency_of(const GossipStore::Own& own, Hits limit) const {

@@ -37,15 +37,14 @@
 #include "base/random.hpp"
 #include "gossip/delta_cache.hpp"
 #include "gossip/delta_pager.hpp"
-#include "gossip/egress.hpp"
 #include "gossip/flush_rule.hpp"
 #include "gossip/origin_table.hpp"
+#include "gossip/outbox.hpp"
 #include "gossip/publish_queue.hpp"
 #include "gossip/store.hpp"
 #include "gossip/stream.hpp"
 #include "gossip/succession.hpp"
 #include "membership/membership.hpp"
-#include "wire/codec.hpp"
 
 namespace starling {
 
@@ -173,9 +172,8 @@ class Gossip {
   std::size_t origin_rows_count() const { return origins_.rows_count(); }
   /// Number of times that an origin got an index or lost it.
   std::uint64_t origins_changes() const { return origins_.changes_count(); }
-  Egress& egress() { return egress_; }
-  const Egress& egress() const { return egress_; }
-  wire::Encoder& encoder() { return encoder_; }
+  Outbox& outbox() { return outbox_; }
+  const Outbox& outbox() const { return outbox_; }
 
  private:
   static constexpr std::size_t catch_up_packets_max = 32;  ///< in flight to a peer that is far behind
@@ -202,7 +200,6 @@ class Gossip {
                 Effects& effects);
   void tell(DeltaCache::Told& told, Stream& stream, const Peer& peer, Purpose purpose, Effects& effects);
   void send_delta(wire::Delta& delta, const Peer& peer, Purpose purpose, Effects& effects);
-  void send(std::span<const std::byte> datagram, const Peer& peer, Purpose purpose, Effects& effects);
   Version held_of(OriginId id) const;
   void send_ack(Stream& stream, const Peer& peer, Effects& effects);
   void arm_retransmission(Stream& stream, const Peer& peer, Instant now);
@@ -231,8 +228,7 @@ class Gossip {
   OriginTable origins_;
   DeltaPager pager_;
   DeltaCache delta_cache_;
-  wire::Encoder encoder_;
-  Egress egress_;
+  Outbox outbox_;
   std::map<OriginId, Stream> streams_;  // of live peers
   GossipCounts counts_;
   struct FarPush {

@@ -66,7 +66,7 @@ void Gossip::pass_on(const wire::Delta& delta, Instant now, Effects& effects) {
   const Purpose purpose = delta.patient ? Purpose::lazy : Purpose::urgent;
   // Groups of a forged packet may share their bytes, so that it does not fit when it is written again.
   wire::DeltaSize size(delta.from);
-  if (!egress_.may_send(purpose, now) ||
+  if (!outbox_.may_send(purpose, now) ||
       !std::all_of(delta.entries.begin(), delta.entries.end(),
                    [&](const wire::DeltaEntry& entry) { return size.add(entry); }))
     return;

@@ -112,7 +112,7 @@ void Gossip::after_pulled(Origin& origin, const wire::Delta& delta, Instant now,
 void Gossip::pull(Origin& origin, const Peer& from, Version after, Instant now, Effects& effects) {
   if (origin.pull_until > now) return;  // a peer was asked and may still answer
   // The next heartbeat with holdings leads to a new attempt.
-  if (!egress_.may_send(Purpose::repair, now)) return;
+  if (!outbox_.may_send(Purpose::repair, now)) return;
   origin.pulled_from = from.origin;
   origin.pull_packets_left = pull_packets_max;
   origin.pull_after = origin.pull_reached = after;
@@ -121,7 +121,7 @@ void Gossip::pull(Origin& origin, const Peer& from, Version after, Instant now, 
   origin.pull_until = now + std::clamp(2 * from.rtt_bound(), pull_patience_min, pull_patience_max);
   const wire::Pull pull{
       .sender = options_.self, .recipient = from.origin, .origin = origin.id, .from = after};
-  send(encoder_.encode(pull), from, Purpose::repair, effects);
+  outbox_.send(pull, from.sync, Purpose::repair, effects);
 }
 
 Result<void> Gossip::on_pull(const wire::Pull& pull, const Address& from_address, Instant now,
@@ -138,7 +138,7 @@ Result<void> Gossip::on_pull(const wire::Pull& pull, const Address& from_address
   Version from = pull.from;
   // Send at least one packet, even an empty one: the peer must know that its request was answered.
   for (std::uint32_t packet = 0; packet < pull_packets_max && (packet == 0 || from < held); ++packet) {
-    if (!egress_.may_send(Purpose::repair, now)) break;  // the peer asks again
+    if (!outbox_.may_send(Purpose::repair, now)) break;  // the peer asks again
     // Beyond the gap: true counts, but no claim that they are complete.
     const bool beyond = from >= whole;
     pager_.fill_page(origin.log, *index, from, std::max(from, beyond ? held : whole), delta_);

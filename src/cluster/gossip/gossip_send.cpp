@@ -18,10 +18,10 @@ constexpr std::uint32_t backoff_doublings_max = 5;
 }  // namespace
 
 void Gossip::flush(Instant now, Effects& effects) {
-  if (queue_.urgent_at() <= now && !egress_.may_send(Purpose::urgent, now))
-    queue_.postpone_urgent(egress_.next(Purpose::urgent));
-  if (queue_.lazy_at() <= now && !egress_.may_send(Purpose::lazy, now))
-    queue_.postpone_lazy(egress_.next(Purpose::lazy));
+  if (queue_.urgent_at() <= now && !outbox_.may_send(Purpose::urgent, now))
+    queue_.postpone_urgent(outbox_.next(Purpose::urgent));
+  if (queue_.lazy_at() <= now && !outbox_.may_send(Purpose::lazy, now))
+    queue_.postpone_lazy(outbox_.next(Purpose::lazy));
   due_.clear();
   const bool urgent = queue_.take_due(now, due_);
   if (due_.empty() && (long_due_.empty() || !succession_.decided())) return;
@@ -32,8 +32,8 @@ void Gossip::flush(Instant now, Effects& effects) {
 }
 
 void Gossip::send_urgent(Instant now, Effects& effects) {
-  if (queue_.urgent_at() <= now && !egress_.may_send(Purpose::urgent, now))
-    queue_.postpone_urgent(egress_.next(Purpose::urgent));
+  if (queue_.urgent_at() <= now && !outbox_.may_send(Purpose::urgent, now))
+    queue_.postpone_urgent(outbox_.next(Purpose::urgent));
   due_.clear();
   queue_.take_urgent(now, due_);
   if (!due_.empty()) {
@@ -78,7 +78,7 @@ void Gossip::send_new(Stream& stream, const Peer& peer, Purpose purpose, Version
         (purpose == Purpose::urgent || purpose == Purpose::lazy) && (newest || stream.sent >= before);
     const Purpose why = is_news || purpose == Purpose::retransmit ? purpose : Purpose::catch_up;
     pending = true;
-    if (!is_news && !egress_.may_send(why, now)) break;  // the retransmission timer leads to a new attempt
+    if (!is_news && !outbox_.may_send(why, now)) break;  // the retransmission timer leads to a new attempt
     if (!newest) told = &delta_cache_.page(self.log, stream.sent, self.watermark);
     stream.sent = told->delta.to;
     stream.in_flight.push_back(Stream::InFlight{.to = told->delta.to, .patient = why == Purpose::lazy});
@@ -96,8 +96,9 @@ void Gossip::tell(DeltaCache::Told& told, Stream& stream, const Peer& peer, Purp
     return send_delta(delta, peer, purpose, effects);
   }
   counts_.entries_sent += told.delta.entries.size();
-  send(delta_cache_.encode(told, encoder_, peer.origin, held_of(peer.origin), purpose == Purpose::lazy), peer,
-       purpose, effects);
+  outbox_.send_encoded(delta_cache_.encode(told, outbox_.encoder(), peer.origin, held_of(peer.origin),
+                                           purpose == Purpose::lazy),
+                       peer.sync, purpose, effects);
   stream.on_acked();  // the delta carried the ack
 }
 
@@ -107,12 +108,7 @@ void Gossip::send_delta(wire::Delta& delta, const Peer& peer, Purpose purpose, E
   delta.patient = delta.relay != wire::Relay::none && purpose == Purpose::lazy;
   delta.ack = held_of(peer.origin);
   counts_.entries_sent += delta.entries.size();
-  send(encoder_.encode(delta), peer, purpose, effects);
-}
-
-void Gossip::send(std::span<const std::byte> datagram, const Peer& peer, Purpose purpose, Effects& effects) {
-  egress_.on_sent(purpose, datagram);
-  effects.send(Port::sync, peer.sync, datagram);
+  outbox_.send(delta, peer.sync, purpose, effects);
 }
 
 Version Gossip::held_of(OriginId id) const {
@@ -173,10 +169,10 @@ void Gossip::tick_streams(Instant now, Effects& effects) {
       send_new(stream, *peer, Purpose::retransmit, Version{}, now, effects);
     }
     if (stream.ack_at <= now) {
-      if (egress_.may_send(Purpose::ack, now)) {
+      if (outbox_.may_send(Purpose::ack, now)) {
         send_ack(stream, *peer, effects);
       } else {
-        stream.ack_at = egress_.next(Purpose::ack);
+        stream.ack_at = outbox_.next(Purpose::ack);
       }
     }
     watch(origin, stream);

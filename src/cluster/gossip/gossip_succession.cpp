@@ -27,7 +27,7 @@ void Gossip::push_continued(Instant now, Effects& effects) {
   if (continued_ == own_origin) return;
   const Origin& origin = origins_[continued_];
   while (continued_sent_ < origin.watermark) {
-    if (!egress_.may_send(Purpose::lazy, now)) {
+    if (!outbox_.may_send(Purpose::lazy, now)) {
       continued_sent_ = origin.watermark;  // the peers see by the heartbeats what they miss
       return;
     }

@@ -16,11 +16,9 @@ wire::CluePage ClueExchange::page_from(ClueBook::Position from, const Wanted& wa
 }
 
 void ClueExchange::send(const Peer& peer, const wire::CluePage& page, Instant now, Effects& effects) {
-  if (!gossip_.egress().may_send(Purpose::repair, now)) return;  // repaired like a lost packet
-  const auto datagram =
-      gossip_.encoder().encode(wire::Names{.sender = self_, .recipient = peer.origin, .clues = page});
-  gossip_.egress().on_sent(Purpose::repair, datagram);
-  effects.send(Port::sync, peer.sync, datagram);
+  if (!gossip_.outbox().may_send(Purpose::repair, now)) return;  // repaired like a lost packet
+  gossip_.outbox().send(wire::Names{.sender = self_, .recipient = peer.origin, .clues = page}, peer.sync,
+                        Purpose::repair, effects);
 }
 
 bool ClueExchange::ask_if_behind(const Peer& peer, Instant now, Effects& effects) {

@@ -35,19 +35,6 @@ bool stays(const Peer& peer) {
 
 }  // namespace
 
-const Peer* OverrideSync::speaker(OriginId sender, OriginId recipient, const Address& from) const {
-  const Peer* peer = membership_.find(sender);
-  const bool believed =
-      peer != nullptr && peer->live() && recipient == self_ && membership_.speaks_from(sender, from);
-  return believed ? peer : nullptr;
-}
-
-void OverrideSync::send(const wire::Overrides& overrides, const Peer& to, Effects& effects) {
-  const std::span<const std::byte> datagram = encoder_.encode(overrides);
-  egress_.on_sent(Purpose::overrides, datagram);
-  effects.send(Port::sync, to.sync, datagram);
-}
-
 void OverrideSync::push(OverrideTable::Place place, Instant now, Effects& effects) {
   const OverrideEntry* entry = table_.find(place);
   if (entry == nullptr) return;
@@ -57,16 +44,17 @@ void OverrideSync::push(OverrideTable::Place place, Instant now, Effects& effect
   for (const auto& [origin, peer] : membership_.peers()) {
     const auto told = told_.find(origin);
     if (!peer.live() || (told != told_.end() && told->second.digest == 0)) continue;
-    if (!egress_.may_send(Purpose::overrides, now)) return;
+    if (!outbox_.may_send(Purpose::overrides, now)) return;
     news.recipient = origin;
-    send(news, peer, effects);
+    outbox_.send(news, peer.sync, Purpose::overrides, effects);
   }
 }
 
 Result<OverrideSync::Taken> OverrideSync::on_overrides(const wire::Overrides& overrides, const Address& from,
                                                        Instant now, WallTime wall, Effects& effects) {
   if (overrides.sender == self_) return fail(ErrorCode::from_self);
-  if (speaker(overrides.sender, overrides.recipient, from) == nullptr) return fail(ErrorCode::unknown_sender);
+  if (membership_.live_sender(overrides.sender, overrides.recipient, from) == nullptr)
+    return fail(ErrorCode::unknown_sender);
   Taken taken;
   taken.was_asked_for = overrides.question != 0;
   table_.count_unknown(overrides.unknown_count);
@@ -154,7 +142,7 @@ void OverrideSync::remember_futile(std::uint64_t ours, std::uint64_t theirs, Ins
 Result<void> OverrideSync::on_query(const wire::OverridesQuery& query, const Address& from, Instant now,
                                     Effects& effects) {
   if (query.sender == self_) return fail(ErrorCode::from_self);
-  const Peer* asker = speaker(query.sender, query.recipient, from);
+  const Peer* asker = membership_.live_sender(query.sender, query.recipient, from);
   if (asker == nullptr) return fail(ErrorCode::unknown_sender);
   wire::Overrides page{.sender = self_,
                        .recipient = query.sender,
@@ -163,11 +151,11 @@ Result<void> OverrideSync::on_query(const wire::OverridesQuery& query, const Add
                        .corrections = is_about_corrections_};
   std::size_t bytes = wire::overrides_fixed_bytes;
   std::uint32_t packets = 0;
-  bool may_go_on = egress_.may_send(Purpose::overrides, now);
+  bool may_go_on = outbox_.may_send(Purpose::overrides, now);
   const auto send_page = [&](OverrideTable::Place to, bool is_last) {
     page.to = to;
     page.last = is_last;
-    send(page, *asker, effects);
+    outbox_.send(page, asker->sync, Purpose::overrides, effects);
     page.from = to;
     page.entries.clear();
     bytes = wire::overrides_fixed_bytes;
@@ -181,7 +169,7 @@ Result<void> OverrideSync::on_query(const wire::OverridesQuery& query, const Add
     wire::OverrideEntry written = to_wire(entry);
     const std::size_t more = wire::override_bytes(written);
     if (bytes + more > wire::datagram_bytes_max || page.entries.size() == wire::overrides_per_packet_max) {
-      may_go_on = packets + 1 < packets_per_answer_max && egress_.may_send(Purpose::overrides, now);
+      may_go_on = packets + 1 < packets_per_answer_max && outbox_.may_send(Purpose::overrides, now);
       send_page(reached, !may_go_on);
       if (!may_go_on) return false;
     }
@@ -228,22 +216,20 @@ void OverrideSync::consider(const Peer& peer, Instant now, Effects& effects) {
 void OverrideSync::ask(Instant now, Effects& effects) {
   const Peer* peer = membership_.find(walk_->peer);
   if (peer == nullptr || !peer->live()) return walk_.reset();
-  if (!egress_.may_send(Purpose::overrides, now)) {
-    walk_->deadline = egress_.next(Purpose::overrides);
+  if (!outbox_.may_send(Purpose::overrides, now)) {
+    walk_->deadline = outbox_.next(Purpose::overrides);
     return;
   }
   walk_->deadline = now + patience_with(*peer);
   walk_->moved = false;
   walk_->burst_end.reset();
-  const std::span<const std::byte> datagram =
-      encoder_.encode(wire::OverridesQuery{.sender = self_,
-                                           .recipient = walk_->peer,
-                                           .question = walk_->question,
-                                           .after = walk_->reached,
-                                           .buckets = table_.buckets(),
-                                           .corrections = is_about_corrections_});
-  egress_.on_sent(Purpose::overrides, datagram);
-  effects.send(Port::sync, peer->sync, datagram);
+  outbox_.send(wire::OverridesQuery{.sender = self_,
+                                    .recipient = walk_->peer,
+                                    .question = walk_->question,
+                                    .after = walk_->reached,
+                                    .buckets = table_.buckets(),
+                                    .corrections = is_about_corrections_},
+               peer->sync, Purpose::overrides, effects);
 }
 
 void OverrideSync::on_tick(Instant now, Effects& effects) {

@@ -40,10 +40,9 @@
 #include "base/effects.hpp"
 #include "base/endpoint.hpp"
 #include "base/result.hpp"
-#include "gossip/egress.hpp"
+#include "gossip/outbox.hpp"
 #include "membership/membership.hpp"
 #include "overrides/override_table.hpp"
-#include "wire/codec.hpp"
 
 namespace starling {
 
@@ -55,13 +54,12 @@ class OverrideSync {
   /// What the table has: runtime overrides, or corrections of counts, which are exchanged in the same way.
   enum class Topic : std::uint8_t { overrides, corrections };
 
-  OverrideSync(OriginId self, OverrideTable& table, const Membership& membership, Egress& egress,
-               wire::Encoder& encoder, Topic topic = Topic::overrides)
+  OverrideSync(OriginId self, OverrideTable& table, const Membership& membership, Outbox& outbox,
+               Topic topic = Topic::overrides)
       : self_(self),
         table_(table),
         membership_(membership),
-        egress_(egress),
-        encoder_(encoder),
+        outbox_(outbox),
         is_about_corrections_(topic == Topic::corrections) {}
 
   /// Sends the entry at `place` to every live peer. A peer that does not receive it, because of packet loss
@@ -128,9 +126,6 @@ class OverrideSync {
     Duration pause{};
   };
 
-  /// The live peer that sent this message; null if it is not for us or comes from an address that is not the
-  /// peer's.
-  const Peer* speaker(OriginId sender, OriginId recipient, const Address& from) const;
   void consider(const Peer& peer, Instant now, Effects& effects);
   void ask(Instant now, Effects& effects);
   void on_answer(const wire::Overrides& overrides, Instant now, Effects& effects);
@@ -138,13 +133,11 @@ class OverrideSync {
   void give_up(Instant now);
   Futile* find_futile(std::uint64_t ours, std::uint64_t theirs);
   void remember_futile(std::uint64_t ours, std::uint64_t theirs, Instant now);
-  void send(const wire::Overrides& overrides, const Peer& to, Effects& effects);
 
   OriginId self_;
   OverrideTable& table_;
   const Membership& membership_;
-  Egress& egress_;
-  wire::Encoder& encoder_;
+  Outbox& outbox_;
   bool is_about_corrections_;
   std::map<OriginId, Told> told_;  // of live peers
   std::optional<Walk> walk_;

@@ -35,37 +35,33 @@ bool NameExchange::want(CounterKey key, std::uint32_t window_s, std::span<const 
   return true;
 }
 
-void NameExchange::send(Egress& egress, wire::Encoder& encoder, Instant now, Effects& effects) {
+void NameExchange::send(Outbox& outbox, Instant now, Effects& effects) {
   for (const auto& [origin, keys] : outgoing_) {
     const Peer* peer = membership_.find(origin);
     for (std::size_t first = 0; first < keys.size(); first += wire::keys_per_query_max) {
       const std::size_t count = std::min(wire::keys_per_query_max, keys.size() - first);
       const std::span<const CounterKey> page = std::span(keys).subspan(first, count);
-      if (peer == nullptr || !egress.may_send(Purpose::repair, now)) {
+      if (peer == nullptr || !outbox.may_send(Purpose::repair, now)) {
         for (const CounterKey key : page) asked_.erase(key);  // the next query of an operator asks again
         continue;
       }
-      const auto datagram = encoder.encode(
-          wire::NamesQuery{.sender = self_, .recipient = origin, .keys = {page.begin(), page.end()}});
-      egress.on_sent(Purpose::repair, datagram);
-      effects.send(Port::sync, peer->sync, datagram);
+      outbox.send(wire::NamesQuery{.sender = self_, .recipient = origin, .keys = {page.begin(), page.end()}},
+                  peer->sync, Purpose::repair, effects);
     }
   }
   outgoing_.clear();
 }
 
-Result<void> NameExchange::on_query(const wire::NamesQuery& query, const Endpoint& from, Egress& egress,
-                                    wire::Encoder& encoder, Instant now, Effects& effects) {
+Result<void> NameExchange::on_query(const wire::NamesQuery& query, const Endpoint& from, Outbox& outbox,
+                                    Instant now, Effects& effects) {
   const Peer* peer = membership_.live_sender(query.sender, query.recipient, from.address);
   if (peer == nullptr) return fail(ErrorCode::unknown_sender);
   wire::Names answer{.sender = self_, .recipient = query.sender, .names = {}};
   wire::NamesSize size;
   std::size_t answers = 0;
   const auto flush = [&] {
-    if (answer.names.empty() || !egress.may_send(Purpose::repair, now)) return false;
-    const auto datagram = encoder.encode(answer);
-    egress.on_sent(Purpose::repair, datagram);
-    effects.send(Port::sync, peer->sync, datagram);
+    if (answer.names.empty() || !outbox.may_send(Purpose::repair, now)) return false;
+    outbox.send(answer, peer->sync, Purpose::repair, effects);
     answer.names.clear();
     size = {};
     return ++answers < answers_max;

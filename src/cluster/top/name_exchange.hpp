@@ -23,11 +23,10 @@
 
 #include "base/effects.hpp"
 #include "base/result.hpp"
-#include "gossip/egress.hpp"
+#include "gossip/outbox.hpp"
 #include "membership/membership.hpp"
 #include "names/name_book.hpp"
 #include "names/secret_callers.hpp"
-#include "wire/codec.hpp"
 
 namespace starling {
 
@@ -48,12 +47,12 @@ class NameExchange {
   /// soon.
   bool want(CounterKey key, std::uint32_t window_s, std::span<const OriginId> holders, Instant now);
   /// Sends the requests that `want` has collected.
-  void send(Egress& egress, wire::Encoder& encoder, Instant now, Effects& effects);
+  void send(Outbox& outbox, Instant now, Effects& effects);
 
   /// Sends the names that this node knows to the peer that asks, in at most `answers_max` datagrams.
   /// Errors (state unchanged): unknown_sender, also for a live peer's origin from another address.
-  Result<void> on_query(const wire::NamesQuery& query, const Endpoint& from, Egress& egress,
-                        wire::Encoder& encoder, Instant now, Effects& effects);
+  Result<void> on_query(const wire::NamesQuery& query, const Endpoint& from, Outbox& outbox, Instant now,
+                        Effects& effects);
   /// Errors (state unchanged): as above. A name that was not requested is counted and ignored.
   Result<void> on_names(const wire::Names& names, const Endpoint& from, Instant now, WallTime wall);
 

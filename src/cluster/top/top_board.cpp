@@ -205,7 +205,7 @@ TopView TopBoard::top(const TopQuery& query, Instant now, WallTime wall, Effects
   }
   unnamed.resize(std::min(unnamed.size(), TopScan::unnamed_max));
   for (const Ranked& each : unnamed) ask_for(each.counter, now, view);
-  exchange_.send(gossip_.egress(), gossip_.encoder(), now, effects);
+  exchange_.send(gossip_.outbox(), now, effects);
   return view;
 }
 

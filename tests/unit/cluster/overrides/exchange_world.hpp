@@ -22,8 +22,7 @@ struct ExchangeWorld {
     Random random;
     Membership membership;
     OverrideTable table;
-    Egress egress;
-    wire::Encoder encoder{hash.cluster_tag()};
+    Outbox outbox;
     OverrideSync exchange;
     wire::NodeState state = wire::NodeState::ready;
 
@@ -34,8 +33,8 @@ struct ExchangeWorld {
           random(number),
           membership({.self = origin, .node_name = "node", .software = "1"}, random),
           table(OverrideTable::Options{.self = origin}, hash),
-          egress(egress_bytes_per_s),
-          exchange(origin, table, membership, egress, encoder) {}
+          outbox(hash.cluster_tag(), nullptr, egress_bytes_per_s),
+          exchange(origin, table, membership, outbox) {}
 
     void send(Port, const Endpoint& to, std::span<const std::byte> bytes) override {
       world.wire.push_back({origin, to.address, {bytes.begin(), bytes.end()}});

@@ -395,10 +395,11 @@ TEST_SUITE("overrides.override_sync") {
     world.meet();
     fill(peer, 0, 5);
     const auto exhaust = [&] {
-      (void)poor.egress.may_send(Purpose::overrides, world.now);
+      (void)poor.outbox.may_send(Purpose::overrides, world.now);
       std::vector<std::byte> half_a_seconds(5000);
       half_a_seconds[5] = static_cast<std::byte>(wire::Kind::delta);
-      poor.egress.on_sent(Purpose::urgent, half_a_seconds);
+      poor.outbox.send_encoded(half_a_seconds, {}, Purpose::urgent, poor);
+      world.wire.pop_back();
     };
     exhaust();
     const OverrideTable::Place place = poor.set(numbered(9));
