@@ -17,7 +17,6 @@ using std::chrono::seconds;
 /// because a counter can have one for each of a hundred nodes.
 constexpr std::size_t expire_per_tick_max = 1024;
 constexpr Duration expiry_check_interval = milliseconds(250);
-constexpr std::size_t corrections_max = 1'000;
 constexpr Duration table_full_notice_interval = seconds(10);
 /// Maximum size of an answer to an address that may be forged, as a multiple of the packet that it answers.
 constexpr std::size_t answer_factor_max = 3;
@@ -58,14 +57,9 @@ Engine::Engine(EngineOptions options, RuleSet rules, Instant now)
                               .egress_bytes_per_s = options_.egress_bytes_per_s,
                               .sync_mode = options_.sync_mode},
               store_, membership_, random_),
-      overrides_(
-          OverrideTable::Options{.self = options_.origin, .entries_max = options_.runtime_overrides_max},
-          hash_),
-      override_sync_(options_.origin, overrides_, membership_, gossip_.outbox()),
-      corrections_(OverrideTable::Options{.self = options_.origin, .entries_max = corrections_max}, hash_),
-      correction_sync_(options_.origin, corrections_, membership_, gossip_.outbox(),
-                       OverrideSync::Topic::corrections),
       secrets_(options_.secret_keys, hash_, limiter_),
+      overrides_({.self = options_.origin, .entries_max = options_.runtime_overrides_max}, options_.node_name,
+                 hash_, membership_, gossip_.outbox(), limiter_, secrets_),
       clue_exchange_(options_.origin, limiter_.callers().clues(), membership_, gossip_),
       top_(TopBoard::Options{.self = options_.origin,
                              .names_max = std::min<std::size_t>(names_max_default, options_.counters_max)},
@@ -135,13 +129,17 @@ Result<void> Engine::dispatch(const Endpoint& from, wire::Kind kind, std::size_t
       if (!witness) return tl::unexpected(witness.error());
       return membership_.on_witness(from, **witness);
     }
-    case wire::Kind::overrides:
-      return on_overrides(from, now, wall, effects);
+    case wire::Kind::overrides: {
+      const auto message = decoder_.overrides();
+      if (!message) return tl::unexpected(message.error());
+      const auto taken = overrides_.on_overrides(**message, from.address, now, wall, effects);
+      if (taken && !(*message)->corrections) update_state(now, wall, effects);
+      return taken;
+    }
     case wire::Kind::overrides_query: {
       const auto query = decoder_.overrides_query();
       if (!query) return tl::unexpected(query.error());
-      return ((*query)->corrections ? correction_sync_ : override_sync_)
-          .on_query(**query, from.address, now, effects);
+      return overrides_.syncs()[(*query)->corrections ? 1 : 0]->on_query(**query, from.address, now, effects);
     }
     case wire::Kind::names_query: {
       const auto query = decoder_.names_query();
@@ -180,8 +178,7 @@ Result<void> Engine::on_heartbeat(const Endpoint& from, std::size_t bytes_count,
   if (!heard) return tl::unexpected(heard.error());
   if (heard->peer != nullptr) heard->peer->key = seal ? std::optional(seal->key) : std::nullopt;
   gossip_.on_heartbeat(*heard, **heartbeat, now, effects);
-  override_sync_.on_heartbeat(*heard, **heartbeat, now, effects);
-  correction_sync_.on_heartbeat(*heard, **heartbeat, now, effects);
+  for (OverrideSync* sync : overrides_.syncs()) sync->on_heartbeat(*heard, **heartbeat, now, effects);
   // Without a peer the address is not proven and may be forged.
   const std::size_t bytes_max =
       heard->peer == nullptr ? answer_factor_max * bytes_count : wire::datagram_bytes_max;
@@ -218,8 +215,7 @@ void Engine::answer_aside(const Endpoint& to, const Membership::Heard& heard, st
 
 void Engine::send_composed(const Endpoint& to, std::size_t bytes_max, Effects& effects) {
   gossip_.compose(heartbeat_.recipient, heartbeat_);
-  override_sync_.compose(heartbeat_);
-  correction_sync_.compose(heartbeat_);
+  for (OverrideSync* sync : overrides_.syncs()) sync->compose(heartbeat_);
   clue_exchange_.compose(heartbeat_);
   const std::span<const std::byte> datagram = gossip_.outbox().encoder().encode(heartbeat_);
   if (datagram.size() <= bytes_max)
@@ -278,7 +274,7 @@ inline void Engine::publish(std::span<const Charge> charges, Instant now) {
 }
 
 CountedDecision Engine::decide(const Request& request, Instant now, WallTime wall, BeginsCall begins) {
-  if (overrides_are_stale(now, wall)) apply_overrides(now, wall);
+  overrides_.apply_if_due(now, wall);
   const Limiter::Found found = limiter_.find(request, wall, counters_);
   for (std::size_t i = 0; i < found.rows.size(); ++i) {
     if (found.rows[i] == no_counter_row)
@@ -315,15 +311,14 @@ void Engine::on_tick(Instant now, WallTime wall, Effects& effects) {
     gossip_.outbox().send(inquiry, to, Purpose::heartbeat, effects, Port::heartbeat);
   if (clue_exchange_.next_deadline() <= now) clue_exchange_.push(now, effects);
   gossip_.on_tick(now, effects);
-  override_sync_.on_tick(now, effects);
-  correction_sync_.on_tick(now, effects);
+  for (OverrideSync* sync : overrides_.syncs()) sync->on_tick(now, effects);
   if (!limiter_.refunds().waiting().empty())
     publish(limiter_.settle_refunds(cluster_state(now, wall), counters_), now);
   if (limiter_.leases().has_open()) settle_calls(now, wall);
   const WallTime ended_by = expiry_clock_.at(now, wall);
   if (next_expiry_check_ <= now) {
     live_origins_.changes.reset();
-    tend_overrides(now, wall, ended_by, effects);
+    overrides_.tend(now, wall, ended_by, effects);
     expire(ended_by, now);
   }
   top_.on_tick(now, wall);
@@ -361,9 +356,10 @@ void Engine::expire(WallTime ended_by, Instant now) {
 }
 
 Instant Engine::next_deadline() const {
-  Instant next = std::min({membership_.next_deadline(), gossip_.next_deadline(),
-                           override_sync_.next_deadline(), correction_sync_.next_deadline(),
-                           next_expiry_check_, top_.next_deadline(), clue_exchange_.next_deadline()});
+  Instant next =
+      std::min({membership_.next_deadline(), gossip_.next_deadline(),
+                overrides_.overrides().sync.next_deadline(), overrides_.corrections().sync.next_deadline(),
+                next_expiry_check_, top_.next_deadline(), clue_exchange_.next_deadline()});
   if (state_ == EngineState::joining) next = std::min(next, join_deadline_);
   if (state_ == EngineState::leaving) next = std::min(next, leave_deadline_);
   return next;
@@ -377,16 +373,15 @@ void Engine::on_resolved(std::span<const Endpoint> candidates, Instant now, Effe
 void Engine::update_state(Instant now, WallTime wall, Effects& effects) {
   if (state_ == EngineState::joining) {
     const bool complete =
-        membership_.everybody_listed_is_here() && gossip_.joined() && override_sync_.joined();
+        membership_.everybody_listed_is_here() && gossip_.joined() && overrides_.overrides().sync.joined();
     if (!complete && now < join_deadline_) return;
     state_ = EngineState::ready;
     gossip_.finish_join();
-    if (overrides_applied_.stale)
-      apply_overrides(now, wall);  // overrides received while joining apply to the first request
+    overrides_.apply_if_changed(now, wall);  // overrides received while joining apply to the first request
     effects.notify(Notice{.kind = complete ? Notice::Kind::became_ready : Notice::Kind::join_timed_out});
   } else if (state_ == EngineState::leaving && leave_deadline_ != never) {
-    const bool told =
-        gossip_.everything_acked() && override_sync_.everything_told() && correction_sync_.everything_told();
+    const bool told = gossip_.everything_acked() && overrides_.overrides().sync.everything_told() &&
+                      overrides_.corrections().sync.everything_told();
     if (told || now >= leave_deadline_) say_goodbye(now, wall, effects);
   }
 }
@@ -437,7 +432,7 @@ EngineCounts Engine::counts() const {
   counts.known_count = membership_.known_count();
   counts.isolated = membership_.isolated();
   counts.peer_delay = membership_.peer_delay();
-  counts.overrides = overrides_.counts(wall_);
+  counts.overrides = override_table().counts(wall_);
   counts.rules_digest = membership_.rules_digest();
   counts.window_s_smallest = membership_.window_s_smallest();
   counts.calls = limiter_.leases().totals();
@@ -458,7 +453,7 @@ EngineSizes Engine::sizes() const {
                      .names_refused = top_.exchange().refused_count(),
                      .denied = top_.denied().rows().size(),
                      .gossip = gossip_.sizes(),
-                     .overrides = overrides_.size()};
+                     .overrides = override_table().size()};
 }
 
 Hits Engine::look(const CounterId& id, std::vector<CounterView::Share>& shares) const {
@@ -533,7 +528,7 @@ std::vector<PeerView> Engine::peers(Instant now) const {
 }
 
 std::vector<CounterView> Engine::counters(const Request& request, WallTime wall) {
-  if (overrides_applied_.stale) apply_overrides(overrides_applied_.at, wall);
+  overrides_.apply_if_changed(std::nullopt, wall);
   const CountedDecision decision = limiter_.look(request, ClusterState{.wall = wall}, counters_);
   const std::span<const CounterId> ids = decision.counters;
   std::vector<CounterView> views;

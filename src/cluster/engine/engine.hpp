@@ -12,7 +12,7 @@
 /// - `Limiter` decides about requests, and `CounterTable` has the merged counts of all nodes.
 /// - `Gossip` sends this node's counts to its peers, and merges theirs.
 /// - `Membership` knows which nodes are live.
-/// - `OverrideTable` and `OverrideSync` keep and exchange runtime overrides (`engine_overrides.cpp`).
+/// - `RuntimeOverrides` keeps and exchanges what operators change.
 /// - `TopBoard` finds the callers with the most hits.
 /// - `SecretCallers` finds callers by their fingerprints, with the clues that `ClueExchange` shares.
 /// - `VitalsExchange` asks peers how they are doing, `RulesExchange` for the rules of an xDS server.
@@ -35,6 +35,7 @@
 #include "engine/counter_store.hpp"
 #include "engine/expiry_clock.hpp"
 #include "engine/rules_exchange.hpp"
+#include "engine/runtime_overrides.hpp"
 #include "engine/view.hpp"
 #include "engine/vitals_exchange.hpp"
 #include "gossip/gossip.hpp"
@@ -42,7 +43,6 @@
 #include "membership/membership.hpp"
 #include "names/clue_exchange.hpp"
 #include "names/secret_callers.hpp"
-#include "overrides/override_sync.hpp"
 #include "rules/prepared_rules.hpp"
 #include "top/top_board.hpp"
 #include "top/top_view.hpp"
@@ -94,7 +94,7 @@ class Engine {
 
   /// Returns what `decide` would return now, and counts nothing.
   CountedDecision peek(const Request& request, Instant now, WallTime wall) {
-    if (overrides_are_stale(now, wall)) apply_overrides(now, wall);
+    overrides_.apply_if_due(now, wall);
     return limiter_.look(request, cluster_state(now, wall), counters_);
   }
 
@@ -126,12 +126,20 @@ class Engine {
   /// own wall clock.
   /// Errors (state unchanged): table_full; bad_field, detail: the OverrideFlaw.
   Result<OverrideView> set_override(const RuntimeOverride& what, std::optional<WallTime> expires_at,
-                                    std::string_view set_by, Instant now, WallTime wall, Effects& effects);
+                                    std::string_view set_by, Instant now, WallTime wall, Effects& effects) {
+    wall_ = wall;
+    return overrides_.set(what, expires_at, set_by, now, wall, effects);
+  }
   /// Deletes a runtime override. False: none is in force for this subject.
   bool clear_override(const RuntimeOverride& subject, std::string_view by, Instant now, WallTime wall,
-                      Effects& effects);
+                      Effects& effects) {
+    wall_ = wall;
+    return overrides_.clear(subject, by, now, wall, effects);
+  }
   /// All runtime overrides in force, sorted by kind, rule and caller.
-  std::vector<OverrideView> runtime_overrides(WallTime wall) const;
+  std::vector<OverrideView> runtime_overrides(WallTime wall) const {
+    return shown_forms(override_table(), wall, secrets_);
+  }
 
   /// Sets what a caller has used of the limits of `rule`, here and by gossip on all nodes. `request`
   /// describes the caller. Hits that other nodes have not sent yet still count. Returns the number of limits;
@@ -140,21 +148,22 @@ class Engine {
   Result<std::size_t> correct(const Request& request, std::string_view rule, Hits used, std::string_view by,
                               Instant now, WallTime wall, Effects& effects);
   /// Who has set which counts, until their windows end: `limits` are the counts that were set.
-  std::vector<OverrideView> corrections(WallTime wall) const;
+  std::vector<OverrideView> corrections(WallTime wall) const {
+    return shown_forms(overrides_.corrections().table, wall, secrets_);
+  }
 
   const SecretCallers& secrets() const { return secrets_; }
   /// As `SecretCallers::resolve`. For all entries that come from an operator, and for no others.
   SecretCallers::Resolved resolve(std::string_view domain, std::span<const Entry> given,
                                   std::string_view only_rule, Instant now, WallTime wall) {
-    if (overrides_applied_.stale || overrides_are_stale(now, wall)) apply_overrides(now, wall);
+    overrides_.apply_if_changed(now, wall);
+    overrides_.apply_if_due(now, wall);
     return secrets_.resolve(domain, given, only_rule);
   }
-  /// A live peer whose version knows no fingerprints, or null. While there is one, runtime overrides are sent
-  /// as they are given, so that they apply there too.
-  const Peer* peer_without_secrets() const;
+  const Peer* peer_without_secrets() const { return overrides_.peer_without_secrets(); }
 
   /// The whole table, with expired overrides and tombstones; for inspection.
-  const OverrideTable& override_table() const { return overrides_; }
+  const OverrideTable& override_table() const { return overrides_.overrides().table; }
 
   /// Writes what a later run of this node needs if all nodes stop: counts of windows of an hour and more,
   /// clues and runtime overrides. Each call of `write` gets a datagram, as this node would send it unsealed.
@@ -209,7 +218,7 @@ class Engine {
   RulesExchange& rules_exchange() { return rules_exchange_; }
   /// True if there are limits, and all rules with limits are in learning mode.
   bool only_learns(Instant now, WallTime wall) {
-    if (overrides_are_stale(now, wall)) apply_overrides(now, wall);
+    overrides_.apply_if_due(now, wall);
     return limiter_.only_learns();
   }
 
@@ -218,7 +227,6 @@ class Engine {
                         WallTime wall, Effects& effects);
   Result<void> on_heartbeat(const Endpoint& from, std::size_t bytes_count, Instant now, WallTime wall,
                             Effects& effects);
-  Result<void> on_overrides(const Endpoint& from, Instant now, WallTime wall, Effects& effects);
   Result<void> on_inquiry(const Endpoint& from, Instant now, Effects& effects);
   /// Sends nothing if the heartbeat would be larger than `bytes_max`.
   void send_heartbeat(const Endpoint& to, std::size_t bytes_max, Instant now, WallTime wall,
@@ -231,17 +239,7 @@ class Engine {
   void say_goodbye(Instant now, WallTime wall, Effects& effects);
   void expire(WallTime ended_by, Instant now);
   void show(const wire::KeyRing& keys);
-  // Runtime overrides (engine_overrides.cpp).
-  bool overrides_are_stale(Instant now, WallTime wall) const;
-  void apply_overrides(Instant now, WallTime wall);
-  void tend_overrides(Instant now, WallTime wall, WallTime ended_by, Effects& effects);
-  /// Deletes the override with exactly this subject. Returns its tombstone; null if none is in force.
-  const OverrideEntry* clear_form(const RuntimeOverride& subject, std::string_view by, Instant now,
-                                  WallTime wall, Effects& effects);
-  void notify_expired(WallTime wall, Effects& effects);
-  void notify_changed(const OverrideEntry& entry, OriginId told_by, Effects& effects);
   ClusterState cluster_state(Instant now, WallTime wall) const;
-  void save(const OverrideTable& table, bool is_corrections, const Gossip::Write& write);
   void publish(std::span<const Charge> charges, Instant now);
   void publish_calls(Instant now);
   void settle_calls(Instant now, WallTime wall);
@@ -257,11 +255,8 @@ class Engine {
   CounterStore store_;
   Membership membership_;
   Gossip gossip_;
-  OverrideTable overrides_;
-  OverrideSync override_sync_;
-  OverrideTable corrections_;
-  OverrideSync correction_sync_;
   SecretCallers secrets_;
+  RuntimeOverrides overrides_;
   ClueExchange clue_exchange_;
   TopBoard top_;
   VitalsExchange vitals_;
@@ -269,8 +264,6 @@ class Engine {
   wire::Decoder decoder_;
   wire::Encoder plain_encoder_;  // for what is saved
   wire::Decoder plain_decoder_;
-  std::uint64_t overrides_saved_ = OverrideTable::empty_digest;
-  std::uint64_t corrections_saved_ = OverrideTable::empty_digest;
   EngineState state_ = EngineState::joining;
   EngineCounts counts_;  // only what the engine itself counts; `counts()` adds the rest
   Instant join_deadline_{};
@@ -278,23 +271,6 @@ class Engine {
   ExpiryClock expiry_clock_;
   Instant next_expiry_check_{};
   WallTime wall_{};  // of the last input
-  /// When the limiter received the runtime overrides, and what makes that list outdated.
-  struct OverridesApplied {
-    bool stale = false;    ///< the table has changed since
-    bool at_once = false;  ///< a client of this node waits for the change
-    Instant at{};
-    /// The list is right for wall clocks in [last_expired, next_expiry). The clock can be set back.
-    std::optional<WallTime> next_expiry;
-    std::optional<WallTime> last_expired;
-  } overrides_applied_;
-  std::optional<WallTime> next_expiry_unreported_;  // the first expiry that no notice has reported
-  /// Overrides that are reported as a sum, not one by one.
-  struct OverrideNews {
-    std::uint64_t taken_in = 0;
-    OriginId taken_from;
-    std::uint64_t refused_reported = 0;
-    Instant refused_reported_at{};
-  } override_news_;
   Instant table_full_noticed_{};
   std::uint64_t counters_refused_reported_ = 0;
   bool table_full_ = false;

@@ -3,14 +3,13 @@
 #include <algorithm>
 
 #include "engine/engine.hpp"
-#include "engine/secret_overrides.hpp"
 
 namespace starling {
 
 Result<std::size_t> Engine::correct(const Request& request, std::string_view rule, Hits used,
                                     std::string_view by, Instant now, WallTime wall, Effects& effects) {
   wall_ = wall;
-  if (overrides_applied_.stale) apply_overrides(now, wall);
+  overrides_.apply_if_changed(now, wall);
   OverrideEntry entry{.what = {.kind = RuntimeOverride::Kind::limits, .rule = std::string(rule)},
                       .stamp = {},
                       .deleted = false,
@@ -34,7 +33,6 @@ Result<std::size_t> Engine::correct(const Request& request, std::string_view rul
                                 wall + std::chrono::milliseconds(static_cast<std::int64_t>(status.reset_ms)));
   }
   if (entry.what.limits.empty()) return 0;
-  const OverrideTable::Place place = corrections_.place(entry.what);
   if (const OverrideFlaw flaw = flaw_of_subject(entry.what); flaw != OverrideFlaw::none)
     return fail(ErrorCode::bad_field, static_cast<std::uint32_t>(flaw));
   std::vector<Limiter::Corrected> corrected;
@@ -43,13 +41,8 @@ Result<std::size_t> Engine::correct(const Request& request, std::string_view rul
     return fail(ErrorCode::table_full);
   for (const Descriptor& descriptor : request.descriptors)
     secrets_.note(request.domain, descriptor, ms_since_epoch(*entry.expires_at) / 1000);
-  // A full table of corrections does not keep the counts from being set.
-  if (corrections_.set(std::move(entry), wall)) correction_sync_.push(place, now, effects);
+  overrides_.record_correction(std::move(entry), now, wall, effects);
   return corrected.size();
-}
-
-std::vector<OverrideView> Engine::corrections(WallTime wall) const {
-  return shown_forms(corrections_, wall, secrets_);
 }
 
 }  // namespace starling

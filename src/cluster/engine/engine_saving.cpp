@@ -1,48 +1,18 @@
 // The part of Engine that writes what a later run needs, and reads it again.
 #include <algorithm>
-#include <utility>
 
 #include "engine/engine.hpp"
-#include "engine/secret_overrides.hpp"
 
 namespace starling {
 
-void Engine::save(const OverrideTable& table, bool is_corrections, const Gossip::Write& write) {
-  wire::Overrides part{.sender = options_.origin, .corrections = is_corrections};
-  std::size_t bytes = wire::overrides_fixed_bytes;
-  const auto flush = [&] {
-    if (!part.entries.empty()) write(plain_encoder_.encode(part));
-    part.entries.clear();
-    bytes = wire::overrides_fixed_bytes;
-  };
-  table.visit_after(0, [&](OverrideTable::Place place, const OverrideEntry& entry) {
-    // It may have a secret in full, for the sake of an older node.
-    OverrideEntry hidden = entry;
-    if (!names_fingerprint(entry.what)) hidden.what = stored_form(std::move(hidden.what), secrets_);
-    const bool differs = !same_subject(hidden.what, entry.what);
-    wire::OverrideEntry next = to_wire(differs && flaw_of(hidden) == OverrideFlaw::none ? hidden : entry);
-    const std::size_t more = wire::override_bytes(next);
-    if (bytes + more > wire::datagram_bytes_max || part.entries.size() == wire::overrides_per_packet_max)
-      flush();
-    bytes += more;
-    part.to = place;
-    part.entries.push_back(std::move(next));
-    return true;
-  });
-  flush();
-}
-
 bool Engine::save(std::size_t entries_max, const Gossip::Write& write) {
-  if (std::exchange(overrides_saved_, overrides_.digest()) != overrides_.digest())
-    save(overrides_, false, write);
-  if (std::exchange(corrections_saved_, corrections_.digest()) != corrections_.digest())
-    save(corrections_, true, write);
+  overrides_.save(plain_encoder_, write);
   const bool has_all_clues = clue_exchange_.save(plain_encoder_, entries_max, wall_, write);
   return gossip_.save(plain_encoder_, entries_max, write) && has_all_clues;
 }
 
 void Engine::save_anew() {
-  overrides_saved_ = corrections_saved_ = OverrideTable::empty_digest;
+  overrides_.save_anew();
   clue_exchange_.save_anew();
   gossip_.save_anew();
 }
@@ -91,13 +61,7 @@ Result<void> Engine::restore(std::span<const std::byte> saved, Instant now, Wall
     case wire::Kind::overrides: {
       const auto overrides = plain_decoder_.overrides();
       if (!overrides) return tl::unexpected(overrides.error());
-      OverrideTable& table = (*overrides)->corrections ? corrections_ : overrides_;
-      Result<void> outcome;
-      for (const wire::OverrideEntry& entry : (*overrides)->entries)
-        if (const auto joined = table.join(from_wire(entry), wall); !joined)
-          outcome = tl::unexpected(joined.error());
-      overrides_applied_.stale = true;
-      return outcome;
+      return overrides_.restore(**overrides, wall);
     }
     case wire::Kind::names: {
       const auto names = plain_decoder_.names();

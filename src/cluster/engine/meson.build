@@ -1,9 +1,9 @@
 engine_lib = static_library('starling_engine', overrides_sources, names_sources, top_sources,
   'engine.cpp',
   'engine_corrections.cpp',
-  'engine_overrides.cpp',
   'engine_saving.cpp',
   'rules_exchange.cpp',
+  'runtime_overrides.cpp',
   'secret_overrides.cpp',
   'vitals_exchange.cpp',
   dependencies: [limiter_dep, gossip_dep], override_options: whole_folder)

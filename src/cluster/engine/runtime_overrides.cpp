@@ -1,0 +1,226 @@
+#include "engine/runtime_overrides.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace starling {
+namespace {
+
+using std::chrono::milliseconds;
+using std::chrono::seconds;
+
+/// Minimum time between two updates of the limiter while a joining node receives thousands of overrides.
+constexpr Duration apply_interval = milliseconds(20);
+/// Updating the limiter with 10,000 overrides takes 5 ms, and requests wait for it. So a single change is
+/// applied at once, and frequent changes are applied together, so that they take a twentieth of the time.
+constexpr Duration apply_interval_per_entry = std::chrono::microseconds(10);
+// Up to here always at once, because a client of this node waits for the effect.
+constexpr std::size_t few_entries = 256;
+constexpr std::size_t corrections_max = 1'000;
+constexpr Duration refused_notice_interval = seconds(10);
+
+std::uint64_t refused(const OverrideCounts& counts) {
+  return counts.refused_full + counts.refused_clock + counts.refused_flawed + counts.refused_unknown;
+}
+
+}  // namespace
+
+RuntimeOverrides::RuntimeOverrides(const OverrideTable::Options& options, std::string node_name,
+                                   const KeyedHash& hash, const Membership& membership, Outbox& outbox,
+                                   Limiter& limiter, SecretCallers& secrets)
+    : self_(options.self),
+      node_name_(std::move(node_name)),
+      membership_(membership),
+      limiter_(limiter),
+      secrets_(secrets),
+      overrides_{{options, hash}, {self_, overrides_.table, membership, outbox}},
+      corrections_{{{.self = self_, .entries_max = corrections_max}, hash},
+                   {self_, corrections_.table, membership, outbox, OverrideSync::Topic::corrections}} {}
+
+Result<OverrideView> RuntimeOverrides::set(const RuntimeOverride& what, std::optional<WallTime> expires_at,
+                                           std::string_view set_by, Instant now, WallTime wall,
+                                           Effects& effects) {
+  const RuntimeOverride stored =
+      peer_without_secrets() != nullptr && !names_fingerprint(what) ? what : stored_form(what, secrets_);
+  OverrideEntry entry{
+      .what = stored, .expires_at = expires_at, .set_by = std::string(set_by), .set_on = node_name_};
+  auto set = overrides_.table.set(entry, wall);
+  if (!set) return tl::unexpected(set.error());
+  bool had_twins = false;
+  for (const RuntimeOverride& twin : twins_of(what, overrides_.table, secrets_))
+    if (!same_subject(twin, stored) && clear_form(twin, set_by, now, wall, effects) != nullptr)
+      had_twins = true;
+  // Twins are one entry in a saved file, so this one needs a later stamp than their tombstones.
+  if (had_twins) set = overrides_.table.set(std::move(entry), wall);
+  if (!set) return tl::unexpected(set.error());
+  applied_.stale = applied_.at_once = true;
+  OverrideView view = shown_form(**set, secrets_);
+  notify_changed(**set, self_, effects);
+  overrides_.sync.push(overrides_.table.place(stored), now, effects);
+  return view;
+}
+
+bool RuntimeOverrides::clear(const RuntimeOverride& subject, std::string_view by, Instant now, WallTime wall,
+                             Effects& effects) {
+  bool any = false;
+  for (const RuntimeOverride& twin : twins_of(subject, overrides_.table, secrets_)) {
+    const OverrideEntry* cleared = clear_form(twin, by, now, wall, effects);
+    if (cleared != nullptr && !std::exchange(any, true)) notify_changed(*cleared, self_, effects);
+  }
+  return any;
+}
+
+const OverrideEntry* RuntimeOverrides::clear_form(const RuntimeOverride& subject, std::string_view by,
+                                                  Instant now, WallTime wall, Effects& effects) {
+  const OverrideEntry* cleared = overrides_.table.clear(subject, by, node_name_, wall);
+  if (cleared == nullptr) return nullptr;
+  applied_.stale = applied_.at_once = true;
+  overrides_.sync.push(overrides_.table.place(subject), now, effects);
+  return cleared;
+}
+
+const Peer* RuntimeOverrides::peer_without_secrets() const {
+  for (const auto& [origin, peer] : membership_.peers())
+    if (peer.live() && !peer.knows_secrets()) return &peer;
+  return nullptr;
+}
+
+Result<void> RuntimeOverrides::on_overrides(const wire::Overrides& message, const Address& from, Instant now,
+                                            WallTime wall, Effects& effects) {
+  const auto taken =
+      (message.corrections ? corrections_ : overrides_).sync.on_overrides(message, from, now, wall, effects);
+  if (!taken) return tl::unexpected(taken.error());
+  if (message.corrections) return {};
+  if (!taken->changed.empty()) applied_.stale = true;
+  for (const OverrideTable::Place place : taken->changed)
+    if (const OverrideEntry* entry = overrides_.table.find(place))
+      change_twin(*entry, overrides_.table, wall, secrets_);
+  if (taken->was_asked_for) {
+    news_.taken_in += taken->changed.size();
+    news_.taken_from = message.sender;
+  } else {
+    for (const OverrideTable::Place place : taken->changed)
+      if (const OverrideEntry* entry = overrides_.table.find(place))
+        notify_changed(*entry, message.sender, effects);
+  }
+  return {};
+}
+
+bool RuntimeOverrides::is_due(Instant now, WallTime wall) const {
+  if (applied_.stale) {
+    const std::size_t entries = overrides_.table.size();
+    const Duration many = apply_interval_per_entry * static_cast<std::int64_t>(entries);
+    Duration interval = many;
+    if (!applied_.at_once)
+      interval = std::max(apply_interval, many);
+    else if (entries <= few_entries)
+      interval = Duration::zero();
+    if (now - applied_.at >= interval) return true;
+  }
+  return (applied_.next_expiry && wall >= *applied_.next_expiry) ||
+         (applied_.last_expired && wall < *applied_.last_expired);  // the clock was set back
+}
+
+void RuntimeOverrides::apply(Instant now, WallTime wall) {
+  const OverrideTable::Holding holding = overrides_.table.holding(wall);
+  std::vector<RuntimeOverride> overrides;
+  overrides.reserve(holding.entries.size());
+  for (const OverrideEntry* entry : holding.entries) overrides.push_back(applied_form(entry->what));
+  limiter_.set_runtime_overrides(std::move(overrides));
+  secrets_.on_overrides();
+  if (holding.next_expiry && (!next_expiry_unreported_ || *holding.next_expiry < *next_expiry_unreported_))
+    next_expiry_unreported_ = holding.next_expiry;
+  applied_ = {.at = now, .next_expiry = holding.next_expiry, .last_expired = holding.last_expired};
+}
+
+void RuntimeOverrides::tend(Instant now, WallTime wall, WallTime ended_by, Effects& effects) {
+  corrections_.table.tend(now, wall, ended_by);
+  corrections_.sync.sweep();
+  const std::uint64_t digest = overrides_.table.digest();
+  overrides_.table.tend(now, wall, ended_by);
+  overrides_.sync.sweep();
+  if (overrides_.table.digest() != digest) applied_.stale = true;
+  apply_if_due(now, wall);
+  if (next_expiry_unreported_ && wall >= *next_expiry_unreported_) notify_expired(wall, effects);
+  if (news_.taken_in != 0) {
+    effects.notify(Notice{.kind = Notice::Kind::overrides_taken_in,
+                          .peer = news_.taken_from,
+                          .detail = static_cast<std::int64_t>(news_.taken_in)});
+    news_.taken_in = 0;
+  }
+  const std::uint64_t refused_now = refused(overrides_.table.refusals());
+  if (refused_now != news_.refused_reported && now - news_.refused_reported_at >= refused_notice_interval) {
+    effects.notify(Notice{.kind = Notice::Kind::overrides_refused,
+                          .detail = static_cast<std::int64_t>(refused_now - news_.refused_reported)});
+    news_.refused_reported = refused_now;
+    news_.refused_reported_at = now;
+  }
+}
+
+void RuntimeOverrides::notify_expired(WallTime wall, Effects& effects) {
+  const WallTime since = *next_expiry_unreported_;
+  next_expiry_unreported_.reset();
+  overrides_.table.visit_after(0, [&](OverrideTable::Place, const OverrideEntry& entry) {
+    if (entry.deleted || !entry.expires_at || *entry.expires_at < since) return true;
+    if (*entry.expires_at > wall) {
+      if (!next_expiry_unreported_ || *entry.expires_at < *next_expiry_unreported_)
+        next_expiry_unreported_ = entry.expires_at;
+      return true;
+    }
+    const OverrideView view = shown_form(entry, secrets_);
+    effects.notify(Notice{.kind = Notice::Kind::override_expired, .peer = self_, .changed = &view});
+    return true;
+  });
+}
+
+void RuntimeOverrides::notify_changed(const OverrideEntry& entry, OriginId told_by, Effects& effects) {
+  const OverrideView view = shown_form(entry, secrets_);
+  effects.notify(Notice{.kind = entry.deleted ? Notice::Kind::override_cleared : Notice::Kind::override_set,
+                        .peer = told_by,
+                        .changed = &view});
+}
+
+void RuntimeOverrides::record_correction(OverrideEntry entry, Instant now, WallTime wall, Effects& effects) {
+  const OverrideTable::Place place = corrections_.table.place(entry.what);
+  if (corrections_.table.set(std::move(entry), wall)) corrections_.sync.push(place, now, effects);
+}
+
+void RuntimeOverrides::save(wire::Encoder& encoder, const Gossip::Write& write) {
+  for (Shared* shared : {&overrides_, &corrections_}) {
+    if (std::exchange(shared->saved_digest, shared->table.digest()) == shared->table.digest()) continue;
+    wire::Overrides part{.sender = self_, .corrections = shared == &corrections_};
+    std::size_t bytes = wire::overrides_fixed_bytes;
+    const auto flush = [&] {
+      if (!part.entries.empty()) write(encoder.encode(part));
+      part.entries.clear();
+      bytes = wire::overrides_fixed_bytes;
+    };
+    shared->table.visit_after(0, [&](OverrideTable::Place place, const OverrideEntry& entry) {
+      // It may have a secret in full, for the sake of an older node.
+      OverrideEntry hidden = entry;
+      if (!names_fingerprint(entry.what)) hidden.what = stored_form(std::move(hidden.what), secrets_);
+      const bool differs = !same_subject(hidden.what, entry.what);
+      wire::OverrideEntry next = to_wire(differs && flaw_of(hidden) == OverrideFlaw::none ? hidden : entry);
+      const std::size_t more = wire::override_bytes(next);
+      if (bytes + more > wire::datagram_bytes_max || part.entries.size() == wire::overrides_per_packet_max)
+        flush();
+      bytes += more;
+      part.to = place;
+      part.entries.push_back(std::move(next));
+      return true;
+    });
+    flush();
+  }
+}
+
+Result<void> RuntimeOverrides::restore(const wire::Overrides& saved, WallTime wall) {
+  OverrideTable& table = (saved.corrections ? corrections_ : overrides_).table;
+  Result<void> outcome;
+  for (const wire::OverrideEntry& entry : saved.entries)
+    if (const auto joined = table.join(from_wire(entry), wall); !joined)
+      outcome = tl::unexpected(joined.error());
+  applied_.stale = true;
+  return outcome;
+}
+
+}  // namespace starling
