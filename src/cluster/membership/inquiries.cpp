@@ -52,9 +52,7 @@ void Membership::ask_others(const Peer& missed, Instant now, Due& due) {
   const std::size_t first = due.inquiries.size();
   std::uint64_t seen = 0;
   for (const auto& [origin, peer] : peers_) {
-    // Nodes with the first schema do not know this question. They report no interval either.
-    const bool asked = &peer != &missed && peer.state == PeerState::alive && peer.hears_us;
-    if (!asked || peer.interval == Duration::zero()) continue;
+    if (&peer == &missed || peer.state != PeerState::alive || !peer.hears_us) continue;
     const Due::Question question{
         .to = peer.heartbeat,
         .inquiry = {.sender = options_.self,

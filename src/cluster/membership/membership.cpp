@@ -17,10 +17,6 @@ constexpr int ticks_per_interval = 4;
 constexpr Duration tick_max = milliseconds(250);
 /// A longer pause between two ticks means that this process was stopped, and could not receive packets.
 constexpr Duration own_pause_min = milliseconds(1000);
-/// Limits for a peer with the first schema, which cannot be asked for an answer. That schema uses the same
-/// ones.
-constexpr int old_suspect_after_intervals = 4;
-constexpr Duration old_suspect_to_dead = milliseconds(2000);
 /// Minimum time between two answers to an address whose sender has not proven it.
 constexpr Duration reply_interval_min = milliseconds(50);
 /// For an address that does not answer, the pause doubles with each try after the first ones, up to this
@@ -57,15 +53,8 @@ Duration Membership::heartbeat_interval() const {
   return nodes_count() < small_cluster_nodes_max ? interval_small_cluster : interval_large_cluster;
 }
 
-Duration Membership::slowest_interval() const {
-  if (options_.heartbeat_interval) return *options_.heartbeat_interval;
-  return nodes_count() < small_cluster_nodes_max / 2 ? interval_small_cluster : interval_large_cluster;
-}
-
 Patience Membership::patience(const Peer& peer) const {
-  if (peer.interval != Duration::zero()) return patience_at(peer.interval);
-  const Duration suspect = old_suspect_after_intervals * slowest_interval();
-  return {.suspect = suspect, .dead = suspect + old_suspect_to_dead};
+  return patience_at(peer.interval != Duration::zero() ? peer.interval : heartbeat_interval());
 }
 
 void Membership::on_resolved(std::span<const Endpoint> listed, Instant now, Effects& effects,

@@ -18,8 +18,7 @@
 /// A node recognises itself by its origin (the random id of one run of the process), not by its address. If
 /// one of our own heartbeats comes back, the address that it was sent to is ours (`own_addresses.cpp`).
 ///
-/// The *neighborhood* is all nodes that the setting `neighborhood.host` names. The *first schema* is that of
-/// nodes from before version 0.1.0, whose heartbeats have fewer fields.
+/// The *neighborhood* is all nodes that the setting `neighborhood.host` names.
 #pragma once
 
 #include <cstdint>
@@ -185,10 +184,6 @@ class Membership {
   static Instant written_at(const wire::Heartbeat& heartbeat);
   /// False if the heartbeat was delayed, perhaps on purpose, for so long that its sender may be dead by now.
   bool is_timely(const wire::Heartbeat& heartbeat, Instant now) const;
-  /// The longest heartbeat interval that a peer with the first schema may use. Such a peer does not report
-  /// its interval, which depends on how many live nodes it counts. It may count more than this node, so the
-  /// long interval is assumed from 25 live nodes on, not from 50.
-  Duration slowest_interval() const;
   Patience patience(const Peer& peer) const;
   void update_peer_delay(Instant now);
   void find_region();

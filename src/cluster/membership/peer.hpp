@@ -77,7 +77,7 @@ struct Peer {
   Instant vouched_at;
   Instant last_answer;   ///< when it last proved that it receives our packets
   bool hears_us = true;  ///< `last_answer` is not older than `Patience::dead`
-  /// Between its heartbeats, as it reports; 0: not reported (first schema).
+  /// Between its heartbeats, as it reports; 0: not reported.
   Duration interval{};
   Instant next_inquiry;  ///< when to ask other peers about it again, while it is silent
   SentClocks inquiries;  ///< clocks of our last inquiries about it

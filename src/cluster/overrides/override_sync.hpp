@@ -19,8 +19,7 @@
 /// the peer's. As long as its own stays the same, it asks no peer with that digest for a while.
 ///
 /// A joining node has all overrides when, for each live peer, the two digests were equal once or the peer has
-/// sent a complete answer. Peers with the first schema (from before version 0.1.0) send no digest. They are
-/// not asked, and do not delay the join.
+/// sent a complete answer. A peer without a digest, as 0.1.0 for corrections, is not asked or waited for.
 ///
 /// The alternatives are worse. If tables were pushed, every peer would send thousands of entries to a joining
 /// node. If changes were only pulled, each would take a heartbeat. Deltas with acks, as for counters, would

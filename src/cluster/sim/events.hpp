@@ -64,7 +64,6 @@ class Slots {
   }
   void free(std::uint32_t slot) { free_.push_back(slot); }
   T& operator[](std::uint32_t slot) { return rows_[slot]; }
-  std::size_t used_count() const { return rows_.size() - free_.size(); }
 
  private:
   std::deque<T> rows_;

@@ -44,7 +44,6 @@ class Sealer {
 
  private:
   OriginId self_;
-  std::string cluster_;
   std::uint64_t cluster_tag_;
   bool seals_ = false;
   KeyId key_id_;

@@ -25,10 +25,6 @@ struct KongScope {
   std::string service;
   /// `route` and `service` may have a `*`: Kong's ingress controller makes several of one resource.
   bool has_patterns = false;
-
-  bool is_global() const {
-    return consumer.empty() && consumer_group.empty() && route.empty() && service.empty();
-  }
 };
 
 struct KongPlugin {

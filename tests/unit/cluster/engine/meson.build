@@ -4,7 +4,6 @@ unit_sources = files(
   'engine_test.cpp',
   'expiry_clock_test.cpp',
   'keys_test.cpp',
-  'mixed_versions_test.cpp',
   'overrides_test.cpp',
   'refunds_test.cpp',
   'repair_test.cpp',

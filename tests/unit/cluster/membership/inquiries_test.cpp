@@ -286,35 +286,6 @@ TEST_SUITE("membership.inquiries") {
     CHECK(sent >= 40);
   }
 
-  TEST_CASE("peers with the first schema, which know no inquiries, are not asked, and get its timeouts") {
-    Fixture f;
-    wire::Heartbeat old = f.from(other);
-    old.interval_ms = 0;
-    f.hear(at(2), old);
-    const wire::Heartbeat ours = f.compose(at(2));
-    old = f.from(other, &ours);
-    old.interval_ms = 0;
-    f.hear(at(2), old);
-    f.meet(witness_a, at(3));
-    // The one that knows questions is missed: there is nobody to ask.
-    for (int step = 0; step < 40; ++step) {
-      f.membership.on_sign_of_life(other, at(2).address, f.now, f.effects);
-      f.pass(milliseconds(50));
-      CHECK(f.inquiries.empty());
-    }
-    CHECK(f.state_of(witness_a) == PeerState::suspect);
-    // The old one is missed: the other can be asked all the same.
-    f.meet(witness_a, at(3));
-    bool asked = false;
-    for (int step = 0; step < 54; ++step) {
-      f.membership.on_sign_of_life(witness_a, at(3).address, f.now, f.effects);
-      f.pass(milliseconds(50));
-      asked = asked || !f.inquiries.empty();
-    }
-    CHECK(asked);
-    CHECK(f.state_of(other) == PeerState::suspect);
-  }
-
   TEST_CASE("after a pause of our own nobody is given up before there was time to ask") {
     Inquiring f(3);
     f.pass(milliseconds(100));
