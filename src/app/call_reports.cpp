@@ -50,10 +50,10 @@ void CallReports::on_datagram(std::span<const std::byte> bytes) {
 
 void CallReports::take(std::string_view line) {
   const auto report = find_call_report(line);
-  if (!report) return node_.report(Incident::reports_refused, 1, report.error());
+  if (!report) return node_.health().report(Incident::reports_refused, 1, report.error());
   if (report->lease.empty()) return;  // a request that no node has permitted, or that needs no lease
   if (node_.decide(report->request()).lease_end == LeaseEnd::unknown)
-    node_.report(
+    node_.health().report(
         Incident::reports_refused, 1,
         fmt::format("{}: expected a lease of this cluster, found {}", lease_name, in_quotes(report->lease)));
 }

@@ -126,8 +126,9 @@ tl::expected<void, std::string> FrontEnds::start() {
       return listening;
   if (auto listening = listen(admin_server_, settings_.admin_port, "admin", bounds_.admin); !listening)
     return listening;
-  node_.set_listeners(http_server_.local_endpoint(), grpc_server_.local_endpoint(),
-                      admin_server_.local_endpoint());
+  node_.health().facts().listeners = {.http = http_server_.local_endpoint(),
+                                      .grpc = grpc_server_.local_endpoint(),
+                                      .admin = admin_server_.local_endpoint()};
   return {};
 }
 

@@ -28,9 +28,9 @@ void NodeService::watch() {
     for (const auto& [reason, count] : front_end.errors)
       if (reason == "accept_failed") accept_failed += count;
   }
-  node_.observe(Incident::connections_refused, refused);
-  node_.observe(Incident::accept_failed, accept_failed);
-  node_.observe(Incident::forwarded_ignored, forwarded_ignored);
+  node_.health().observe(Incident::connections_refused, refused);
+  node_.health().observe(Incident::accept_failed, accept_failed);
+  node_.health().observe(Incident::forwarded_ignored, forwarded_ignored);
 }
 
 tl::expected<OverrideView, std::string> NodeService::set_override(const admin::OverrideChange& change) {
@@ -40,7 +40,8 @@ tl::expected<OverrideView, std::string> NodeService::set_override(const admin::O
   const std::vector<OverrideView> live = node_.runtime_overrides();
   const std::string said_otherwise = admin::OverrideReach(*rules, live).contradiction(view->what);
   if (!said_otherwise.empty())
-    node_.report(Incident::override_weak, 1, fmt::format("{}: {}", describe(view->what), said_otherwise));
+    node_.health().report(Incident::override_weak, 1,
+                          fmt::format("{}: {}", describe(view->what), said_otherwise));
   return view;
 }
 

@@ -29,9 +29,9 @@ class NodeService final : public CheckService, public admin::AdminService {
   /// `node` and `loop_meter` must outlive this object.
   NodeService(EngineDriver& node, const LoopMeter& loop_meter, Log log, Views views)
       : node_(node), loop_meter_(loop_meter), log_(std::move(log)), views_(std::move(views)) {
-    node_.set_watch([this] { watch(); });
+    node_.health().set_watch([this] { watch(); });
   }
-  ~NodeService() { node_.set_watch(nullptr); }
+  ~NodeService() { node_.health().set_watch(nullptr); }
   NodeService(const NodeService&) = delete;
   NodeService& operator=(const NodeService&) = delete;
 
@@ -51,7 +51,9 @@ class NodeService final : public CheckService, public admin::AdminService {
   std::string warning_about(const RuntimeOverride& what) const override { return node_.warning_about(what); }
   bool ready() const override { return node_.state() == EngineState::ready; }
   WallTime decided_at() const override { return node_.decided_at(); }
-  void on_failure(std::string_view what) override { node_.report(Incident::decisions_failed, 1, what); }
+  void on_failure(std::string_view what) override {
+    node_.health().report(Incident::decisions_failed, 1, what);
+  }
   std::string_view node_name() const override { return node_.name(); }
   void ask_peers() override { node_.ask_peers(); }
   NodeStatus status() const override { return node_.status(); }

@@ -20,7 +20,7 @@ Reloader::Reloader(Loop& loop, EngineDriver& node, Options options, ConfigTexts 
             if (pass_on) {
               if (!config.has_rules) config.rules.rules.clear();
               return [this, pass_on, rules = std::make_shared<RuleSet>(std::move(config.rules))] {
-                node_.on_files_accepted();
+                node_.health().on_files_accepted();
                 pass_on(std::move(*rules));
               };
             }
@@ -55,7 +55,7 @@ void Reloader::on_config(ConfigFile config, ConfigWatcher::Sequel sequel) {
 }
 
 void Reloader::on_bad_config(const ConfigProblems& problems) {
-  node_.reload_failed(problems.lines.front(), problems.is_missing);
+  node_.health().reload_failed(problems.lines.front(), problems.is_missing);
   for (const std::string& line : problems.lines) log_->error("reload refused, the old rules stay: {}", line);
   delete_in_background(loop_, nullptr);
 }

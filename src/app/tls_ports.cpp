@@ -36,7 +36,7 @@ void TlsPorts::look() {
 void TlsPorts::use(TlsContext context, TlsFiles contents) {
   context_ = std::move(context);
   contents_ = std::move(contents);
-  TlsStatus& status = node_.tls();
+  TlsStatus& status = node_.health().facts().tls;
   status.file = settings_.tls_cert_file;
   status.valid_from_s = context_.validity().from_s;
   status.valid_until_s = context_.validity().until_s;
@@ -45,7 +45,8 @@ void TlsPorts::use(TlsContext context, TlsFiles contents) {
 }
 
 void TlsPorts::on_problem(const std::string& problem) {
-  if (std::exchange(problem_, problem) == problem || problem.empty()) node_.tls().reload_error = problem;
+  if (std::exchange(problem_, problem) == problem || problem.empty())
+    node_.health().facts().tls.reload_error = problem;
 }
 
 std::size_t TlsPorts::handshakes_of(std::string_view front_end, std::size_t connections) const {
@@ -60,9 +61,9 @@ StreamListener::Acceptor* TlsPorts::before(std::string_view front_end, StreamLis
   const std::size_t handshakes = handshakes_of(front_end, connections);
   if (handshakes == 0) return nullptr;
   const auto on_failure = [this, front_end](const Endpoint& client, std::string_view why) {
-    node_.tls().last_failure =
+    node_.health().facts().tls.last_failure =
         fmt::format("from {} on the {} port: {}", client.address.to_string(), front_end, why);
-    node_.report(Incident::tls_failed, 1);
+    node_.health().report(Incident::tls_failed, 1);
   };
   // HTTP/2 on the HTTP port is gRPC. So it is only for clients that offer nothing else.
   const std::string_view protocols = front_end == "grpc"   ? alpn_http2

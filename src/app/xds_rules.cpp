@@ -50,7 +50,7 @@ XdsRules::XdsRules(Loop& loop, EngineDriver& node, const Settings& settings, xds
       of_files_(node.rules()),
       client_(std::make_shared<xds::Client>(std::move(options))),
       ticker_(loop, std::chrono::milliseconds(50), [this] { tick(); }) {
-  node_.xds() = {.server = settings.xds_server, .is_awaited = true};
+  node_.health().facts().xds = {.server = settings.xds_server, .is_awaited = true};
   if (settings.state_dir.empty()) return;
   path_ = xds::saved_rules_path(settings.state_dir, settings.cluster + " " + settings.xds_node_id);
   stand_in("disk", [path = path_] { return xds::read_saved_rules(path); });
@@ -68,7 +68,7 @@ void XdsRules::on_files(RuleSet rules) {
 
 void XdsRules::tick() {
   xds::Client::News news = client_->take_news();
-  XdsStatus& status = node_.xds();
+  XdsStatus& status = node_.health().facts().xds;
   status.is_connected = news.is_connected;
   status.error = std::move(news.error);
   status.refusal = std::move(news.refusal);
@@ -127,7 +127,7 @@ void XdsRules::combine() {
       }
       delete_in_background(loop_, std::make_shared<PreparedRules>(std::move(*rules)));
       if (!latest.made) return;
-      XdsStatus& status = node_.xds();
+      XdsStatus& status = node_.health().facts().xds;
       status.is_awaited = false;
       status.from = latest.from;
       status.version = latest.made->version;
@@ -145,7 +145,7 @@ void XdsRules::save() {
   save_at_ = never;
   saving_.start([this, path = path_, shared = latest_.shared]() -> BackgroundJob::Sequel {
     return [this, error = xds::save_rules(path, *shared)] {
-      node_.xds().save_error = error;
+      node_.health().facts().xds.save_error = error;
       if (!error.empty()) save_at_ = Loop::now() + settings_.state_interval;
     };
   });

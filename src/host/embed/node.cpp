@@ -75,7 +75,7 @@ Error Node::Impl::start() {
     return Error(program_text(started.error()));
   }
   caller = CallerCheck();
-  node->set_watch([this] { look(); });
+  node->health().set_watch([this] { look(); });
   return {};
 }
 
@@ -103,7 +103,7 @@ void Node::Impl::warn_of_other_rules() {
 }
 
 void Node::Impl::on_failure(std::string_view what) noexcept {
-  node->report(Incident::decisions_failed, 1, what);
+  node->health().report(Incident::decisions_failed, 1, what);
 }
 
 Status Node::Impl::status() const {
@@ -177,7 +177,7 @@ Error Node::replace_rules(std::string_view yaml) {
     if (!impl_->node) return Error("expected a running node, found one that is not started or has left");
     auto file = read_rules(yaml);
     if (!file) {
-      impl_->node->reload_failed(file.error().substr(0, file.error().find('\n')));
+      impl_->node->health().reload_failed(file.error().substr(0, file.error().find('\n')));
       return Error(std::move(file.error()));
     }
     for (const ConfigError& warning : file->warnings) impl_->log->warn("{}", warning.to_string());

@@ -10,6 +10,7 @@ health_sources = files(
   'key_standing.cpp',
   'link_advice.cpp',
   'missing_keys.cpp',
+  'monitor.cpp',
   'override_texts.cpp',
   'peer_advice.cpp',
   'peer_log.cpp',

@@ -1,11 +1,9 @@
 #include "node/engine_driver.hpp"
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 #include <sodium.h>
 
 #include <algorithm>
-#include <array>
 #include <new>
 #include <utility>
 
@@ -14,9 +12,7 @@
 #include "config/key_file.hpp"
 #include "config/node_name.hpp"
 #include "discovery/own_addresses.hpp"
-#include "health/incident_texts.hpp"
 #include "health/override_texts.hpp"
-#include "health/rule_advice.hpp"
 #include "node/engine_options.hpp"
 
 namespace starling {
@@ -24,16 +20,6 @@ namespace {
 
 /// Time for which an address stays listed while later DNS answers are incomplete and lack it.
 constexpr Duration listed_for = std::chrono::seconds(60);
-
-constexpr std::array<Duration, 12> decision_time_bounds{
-    std::chrono::nanoseconds(250),  std::chrono::nanoseconds(500), std::chrono::microseconds(1),
-    std::chrono::nanoseconds(2500), std::chrono::microseconds(5),  std::chrono::microseconds(10),
-    std::chrono::microseconds(25),  std::chrono::microseconds(50), std::chrono::microseconds(100),
-    std::chrono::microseconds(500), std::chrono::milliseconds(2),  std::chrono::milliseconds(10)};
-
-std::string to_text(OriginId origin) {
-  return fmt::format("{:016x}", origin.value);
-}
 
 std::uint64_t random_u64() {
   STARLING_CHECK(sodium_init() >= 0);  // also selects the fastest implementation for this processor
@@ -48,15 +34,16 @@ EngineDriver::EngineDriver(Loop& loop, Options options, Log log)
     : loop_(loop),
       options_(std::move(options)),
       log_(std::move(log)),
-      peer_log_(log_),
       name_(node_name_of(options_.settings)),
-      started_(Loop::now()),
       origin_{random_u64()},
       sync_socket_(loop, *this),
       heartbeat_socket_(loop, *this),
       timer_(loop, *this),
-      rules_since_(Loop::wall()),
-      decision_times_(decision_time_bounds) {}
+      monitor_(loop, options_.settings, sync_socket_, heartbeat_socket_, log_) {
+  monitor_.facts().name = name_;
+  monitor_.facts().settings = options_.setting_views;
+  monitor_.facts().rules_from = options_.rules_from;
+}
 
 EngineDriver::~EngineDriver() = default;
 
@@ -90,7 +77,7 @@ tl::expected<void, std::string> EngineDriver::start() {
   if (auto opened = open(sync_socket_, settings.sync_port, "sync-port"); !opened) return opened;
   if (auto opened = open(heartbeat_socket_, settings.heartbeat_port, "heartbeat-port"); !opened)
     return opened;
-  started_ = Loop::now();
+  const Instant started = Loop::now();
   // The tables are allocated at their full size, so that they never grow under load. More counters than the
   // machine has memory for fail here.
   try {
@@ -100,7 +87,7 @@ tl::expected<void, std::string> EngineDriver::start() {
                                                      .sync_port = sync_socket_.local_endpoint().port,
                                                      .has_neighborhood = !settings.neighbors.empty()});
     engine.keys = options_.keys;
-    engine_ = std::make_unique<Engine>(std::move(engine), options_.rules, started_);
+    engine_ = std::make_unique<Engine>(std::move(engine), options_.rules, started);
   } catch (const std::bad_alloc&) {
     return tl::unexpected(fmt::format("--max-counters: cannot reserve memory for {} counters; choose fewer",
                                       settings.max_counters));
@@ -131,17 +118,15 @@ tl::expected<void, std::string> EngineDriver::start() {
                                                              .seed = random_u64()},
                                            static_cast<Resolver::Listener&>(*this));
   log_->info({{"name", name_},
-              {"origin", to_text(origin_)},
+              {"origin", fmt::format("{:016x}", origin_.value)},
               {"cluster", settings.cluster},
               {"neighborhood",
                settings.neighborhood_host.empty() ? "none (a cluster of one)" : settings.neighborhood_host},
               {"rules", options_.rules.rules.size()},
               {"from", options_.rules_from}},
              "node");
-  if (settings.log_denials && log_->should_log(LogLevel::info))
-    denial_log_ = std::make_unique<DenialLog>(log_, settings.secret_keys);
-  compare_keys();
-  start_watch();
+  monitor_.start(*engine_, started, *this);
+  watch_timer_.emplace(loop_, std::chrono::seconds(1), [this] { monitor_.watch(saved(), *this); });
   const bool beyond_loopback = !settings.bind || !settings.bind->is_loopback();
   if (!options_.keys.keys.empty())
     log_->info({{"keys", to_text(options_.keys)}, {"from", settings.key_file}}, "gossip keys");
@@ -156,7 +141,8 @@ Decision EngineDriver::decide_by_hand(const Request& request) {
   const Instant now = Loop::now();
   wall_ = Loop::wall();
   const CountedDecision decision = engine_->decide(request, now, wall_, BeginsCall::no);
-  if (denial_log_) denial_log_->on_decision(request, decision, engine_->rules(), now, wall_);
+  if (DenialLog* log = monitor_.denial_log())
+    log->on_decision(request, decision, engine_->rules(), now, wall_);
   return decision;
 }
 
@@ -174,15 +160,7 @@ void EngineDriver::on_datagram(UdpSocket& socket, const Endpoint& from, std::spa
   engine_busy_ = true;
   heard_ = true;
   const WallTime wall = caught_up_by_ ? *caught_up_by_ : Loop::wall();
-  const auto outcome = engine_->on_datagram(from, port, bytes, Loop::now(), wall, *this);
-  if (!outcome) refused_.on_refused(outcome.error(), from, port, Loop::now());
-  if (outcome && port == Port::heartbeat) refused_.on_heartbeat(from);
-  // DNS also lists this node, so it receives its own heartbeats all the time.
-  if (!outcome && outcome.error().code != ErrorCode::from_self && log_->should_log(LogLevel::debug))
-    log_->debug({{"address", from.to_string()},
-                 {"reason", starling::name(outcome.error().code)},
-                 {"detail", outcome.error().detail}},
-                "dropped datagram");
+  monitor_.on_datagram(engine_->on_datagram(from, port, bytes, Loop::now(), wall, *this), from, port);
   engine_busy_ = false;
 }
 
@@ -198,7 +176,7 @@ void EngineDriver::before_sleep() {
     engine_busy_ = false;
   }
   const Instant deadline = engine_->next_deadline();
-  standstill_.on_turn(now, deadline);
+  monitor_.on_turn(now, deadline);
   timer_.arm(deadline);
 }
 
@@ -218,10 +196,6 @@ void EngineDriver::catch_up(WallTime wall) noexcept {
 }
 
 void EngineDriver::on_resolution(const Resolution& resolution) {
-  const bool asks_dns = std::any_of(options_.settings.neighbors.begin(), options_.settings.neighbors.end(),
-                                    [](const Neighbor& neighbor) { return !neighbor.address; });
-  if (!resolution.early && asks_dns) ++(resolution.found_all() ? dns_ok_ : dns_failed_);
-  if (!resolution.early) log_resolution(resolution);
   const Instant now = Loop::now();
   if (resolution.complete) last_listed_.clear();
   for (const Endpoint& endpoint : resolution.endpoints) last_listed_[endpoint] = now;
@@ -230,122 +204,11 @@ void EngineDriver::on_resolution(const Resolution& resolution) {
   // If there are too many, only the addresses of this answer stay.
   if (last_listed_.size() > endpoints_max)
     std::erase_if(last_listed_, [&](const auto& item) { return item.second != now; });
-  if (!resolution.early) {
-    last_resolution_.errors = resolution.errors;
-    last_resolution_.faults = resolution.faults;
-  }
-  last_resolution_.endpoints.clear();
-  for (const auto& [endpoint, when] : last_listed_) last_resolution_.endpoints.push_back(endpoint);
-  if (resolution.complete || !resolution.endpoints.empty()) last_resolved_ = now;
-  if (!last_resolved_) return;
-  engine_->on_resolved(last_resolution_.endpoints, now, *this,
-                       own_addresses(last_resolution_.endpoints, heartbeat_socket_.local_endpoint()));
-}
-
-void EngineDriver::log_resolution(const Resolution& resolution) {
-  const bool same_errors = logged_ && resolution.errors == logged_->errors;
-  const bool same_endpoints = logged_ && resolution.endpoints == logged_->endpoints;
-  logged_ = resolution;
-  if (!same_errors && !resolution.errors.empty())
-    report(Incident::dns_failed, resolution.errors.size(),
-           fmt::format("{}", fmt::join(resolution.errors, "; ")));
-  if (same_errors && same_endpoints) return;
-  std::vector<std::string> addresses;
-  for (const Endpoint& endpoint : resolution.endpoints) addresses.push_back(endpoint.to_string());
-  log_->info({{"host", options_.settings.neighborhood_host},
-              {"addresses", fmt::format("{}", fmt::join(addresses, ","))}},
-             "neighborhood");
-}
-
-void EngineDriver::notify(const Notice& notice) {
-  const auto about_peer = [&](LogLevel level, std::string_view what) {
-    peer_log_.say({.level = level,
-                   .what = what,
-                   .name = notice.name,
-                   .origin = to_text(notice.peer),
-                   .address = notice.endpoint},
-                  Loop::now());
-  };
-  switch (notice.kind) {
-    case Notice::Kind::peer_alive:
-      return about_peer(LogLevel::info, "peer alive");
-    case Notice::Kind::peer_suspect:
-      return about_peer(LogLevel::warn, "peer suspect: it has missed heartbeats");
-    case Notice::Kind::peer_dead:
-      return about_peer(LogLevel::warn, "peer dead: its counts stay until their windows end");
-    case Notice::Kind::peer_left:
-      return about_peer(LogLevel::info, "peer left");
-    case Notice::Kind::peer_forgotten:
-      return about_peer(LogLevel::debug, "peer forgotten");
-    case Notice::Kind::became_ready:
-      return log_->info("ready: received the counts of all peers");
-    case Notice::Kind::join_timed_out:
-      incidents_.add(Incident::joined_incomplete, 1, Loop::now());
-      if (last_listed_.empty())
-        return log_->warn({{"host", options_.settings.neighborhood_host}},
-                          "ready after --join-timeout, without peers: DNS lists no other node of the "
-                          "neighborhood yet; until it does, this node enforces each limit by itself");
-      return log_->warn(
-          "ready after --join-timeout without the counts of every peer; the missing ones are added when they "
-          "arrive");
-    case Notice::Kind::counter_table_full: {
-      const std::uint64_t refused = engine_->counts().counters_refused;
-      const std::uint64_t published_before = std::exchange(counters_refused_reported_, refused);
-      return log_->error(
-          {{"count", refused - published_before}, {"counters", notice.detail}},
-          "counter table full: some limits are not enforced until windows end; raise --max-counters");
-    }
-    case Notice::Kind::peer_table_full:
-      return report(Incident::peer_table_full, static_cast<std::uint64_t>(notice.detail));
-    case Notice::Kind::clock_skew:
-      return report(Incident::clock_skew, 1,
-                    fmt::format("peer={} address={} skew_ms={}", notice.name, notice.endpoint.to_string(),
-                                notice.detail));
-    case Notice::Kind::own_origin_from_afar:
-      return report(Incident::own_origin_from_afar, 1, fmt::format("via={}", to_text(notice.peer)));
-    case Notice::Kind::override_set:
-    case Notice::Kind::override_cleared:
-    case Notice::Kind::override_expired:
-    case Notice::Kind::overrides_taken_in:
-    case Notice::Kind::overrides_refused:
-      return log_override(notice);
-  }
-}
-
-void EngineDriver::log_override(const Notice& notice) {
-  const auto told = [&](std::string_view what) {
-    log_->info({{"rule", notice.changed->what.rule}, {"via", to_text(notice.peer)}}, "override {} {} {}",
-               what, describe(notice.changed->what), story_of(*notice.changed, Loop::wall()));
-  };
-  switch (notice.kind) {
-    case Notice::Kind::override_set:
-      return told("set");
-    case Notice::Kind::override_cleared:
-      return told("deleted");
-    case Notice::Kind::override_expired:
-      return told("expired");
-    case Notice::Kind::overrides_taken_in:
-      return log_->info({{"count", notice.detail}, {"via", to_text(notice.peer)}},
-                        "overrides received from a peer");
-    default:
-      log_->warn({{"count", notice.detail}}, "overrides from peers were refused: `starling status` says why");
-  }
-}
-
-void EngineDriver::report(Incident incident, std::uint64_t count, std::string_view detail) {
-  const Instant now = Loop::now();
-  incidents_.add(incident, count, now, detail);
-  log_due(incidents_, incident, *log_, now);
-}
-
-void EngineDriver::compare_keys() {
-  unmatched_.on_rules(engine_->shared_rules());
-  missing_keys_.on_rules(engine_->rules(), options_.settings.attributes);
-  if (!missing_keys_.keys().empty())
-    log_->warn(
-        "rules use keys that --attributes does not have: {}. Unless the gateway sends these keys, the rules "
-        "limit nothing (`match`) or count all callers as one (`by`)",
-        text_of(missing_keys_.keys()));
+  std::vector<Endpoint>& listed = monitor_.facts().neighborhood.addresses;
+  listed.clear();
+  for (const auto& [endpoint, when] : last_listed_) listed.push_back(endpoint);
+  if (monitor_.on_resolution(resolution, now))
+    engine_->on_resolved(listed, now, *this, own_addresses(listed, heartbeat_socket_.local_endpoint()));
 }
 
 tl::expected<OverrideView, std::string> EngineDriver::set_override(
@@ -367,7 +230,7 @@ tl::expected<OverrideView, std::string> EngineDriver::set_override(
   const bool is_known = what.rule.empty() || std::any_of(rules.begin(), rules.end(), [&](const Rule& rule) {
                           return rule.name == what.rule;
                         });
-  if (!is_known) report(Incident::override_orphaned, 1, shown(what.rule));
+  if (!is_known) monitor_.report(Incident::override_orphaned, 1, shown(what.rule));
   return std::move(*set);
 }
 
@@ -394,39 +257,19 @@ void EngineDriver::resolve_now() {
 }
 
 PreparedRules EngineDriver::replace_rules(PreparedRules rules, std::string from) {
-  on_files_accepted();
+  monitor_.on_files_accepted();
   return enforce(std::move(rules), std::move(from));
 }
 
 PreparedRules EngineDriver::enforce(PreparedRules rules, std::string from) {
   PreparedRules old = engine_->replace_rules(std::move(rules));
-  compare_keys();
-  options_.rules_from = std::move(from);
-  ++reloads_.ok;
-  last_reload_ = Loop::now();
-  rules_since_ = Loop::wall();
+  monitor_.on_rules(std::move(from));
   return old;
-}
-
-void EngineDriver::on_files_accepted() {
-  reload_error_.clear();
-  config_vanished_ = false;
-}
-
-void EngineDriver::reload_failed(std::string error, bool vanished) {
-  reload_error_ = std::move(error);
-  config_vanished_ = vanished;
-  ++reloads_.failed;
-  last_reload_ = Loop::now();
 }
 
 void EngineDriver::replace_keys(const wire::KeyRing& keys) {
   engine_->replace_keys(keys);
-  keys_.on_replaced(Loop::now());
-}
-
-void EngineDriver::keys_refused(std::string error) {
-  keys_.on_refused(std::move(error), Loop::now());
+  monitor_.keys().on_replaced(Loop::now());
 }
 
 void EngineDriver::begin_leave() {
@@ -434,20 +277,13 @@ void EngineDriver::begin_leave() {
 }
 
 void EngineDriver::finish_leave(Instant deadline) {
-  if (denial_log_) denial_log_->log_sum();
+  if (DenialLog* log = monitor_.denial_log()) log->log_sum();
   engine_->finish_leave(deadline);
 }
 
 void EngineDriver::finish_saving() {
   if (keeper_) keeper_->finish();
   keeper_.reset();
-}
-
-void EngineDriver::set_listeners(std::optional<Endpoint> http, std::optional<Endpoint> grpc,
-                                 std::optional<Endpoint> admin) {
-  http_ = http;
-  grpc_ = grpc;
-  admin_ = admin;
 }
 
 bool EngineDriver::hides(std::string_view rule, std::string_view key, std::string_view value) const {

@@ -6,7 +6,6 @@
 #pragma once
 
 #include <cstdint>
-#include <functional>
 #include <map>
 #include <memory>
 #include <string>
@@ -17,21 +16,10 @@
 #include "config/settings.hpp"
 #include "discovery/resolver.hpp"
 #include "engine/engine.hpp"
-#include "health/advice_log.hpp"
-#include "health/denial_log.hpp"
-#include "health/differing_rules.hpp"
-#include "health/incidents.hpp"
-#include "health/key_standing.hpp"
-#include "health/missing_keys.hpp"
-#include "health/node_counts.hpp"
-#include "health/peer_log.hpp"
-#include "health/refused_senders.hpp"
-#include "health/request_sample.hpp"
-#include "health/standstill.hpp"
-#include "health/status.hpp"
-#include "health/unmatched_requests.hpp"
+#include "health/monitor.hpp"
 #include "io/loop.hpp"
 #include "io/precise_timer.hpp"
+#include "io/ticker.hpp"
 #include "io/udp_socket.hpp"
 #include "log/log.hpp"
 #include "node/given_secrets.hpp"
@@ -75,14 +63,7 @@ class EngineDriver final : private Effects,
       now = Loop::now();
     }
     const CountedDecision decision = engine_->decide(request, now, wall);
-    if (decision.limits.empty() && request.lease.empty()) unmatched_.on_request(request, now);
-    missing_keys_.on_request(request);
-    sample_.on_decision(request, decision, now);
-    if (denial_log_) denial_log_->on_decision(request, decision, engine_->rules(), now, wall);
-    if (--decisions_to_sample_ == 0) {
-      decisions_to_sample_ = decisions_per_sample;
-      decision_times_.observe(Loop::now() - now);
-    }
+    monitor_.on_decision(request, decision, now, wall);
     return decision;
   }
   /// For an operator. It begins no call, and the advice does not take it for the request of a gateway.
@@ -99,25 +80,20 @@ class EngineDriver final : private Effects,
   // rarely checks.
   static constexpr std::uint32_t catch_up_after_min = 4;
   static constexpr std::uint32_t catch_up_after_max = 32;
-  /// One in this many decisions is timed. A prime number, so that a repeating pattern of requests is sampled
-  /// evenly.
-  static constexpr std::uint32_t decisions_per_sample = 61;
   std::vector<CounterView> counters(const Request& request) {
     return engine_->counters(request, Loop::wall());
   }
   TopView top(const TopQuery& query) { return engine_->top(query, Loop::now(), Loop::wall(), *this); }
   /// Asks all peers how they are doing. A later `status` has their answers.
   void ask_peers() { engine_->vitals().ask_all(Loop::now(), *this); }
-  NodeStatus status() const;
-  NodeCounts counts() const;
+  Monitor& health() { return monitor_; }
+  NodeStatus status() const { return monitor_.status(saved()); }
+  NodeCounts counts() const { return monitor_.counts(saved()); }
   std::vector<PeerView> peers() const { return engine_->peers(Loop::now()); }
   /// Equal to `PeerView::rules_digest` of the peers with the same rules.
   std::uint64_t rules_digest() const { return engine_->counts().rules_digest; }
   const std::string& name() const { return name_; }
-  EngineState state() const {
-    return xds_.is_awaited && engine_->state() == EngineState::ready ? EngineState::joining
-                                                                     : engine_->state();
-  }
+  EngineState state() const { return monitor_.state(); }
   /// True after a program that embeds the node has closed handles of it, as `uv_walk` with `uv_close` does:
   /// the node exchanges no counts any more. Call it after `start`.
   bool is_cut_off() const {
@@ -161,20 +137,11 @@ class EngineDriver final : private Effects,
   PreparedRules replace_rules(PreparedRules rules, std::string from);
   /// The hash for `PreparedRules`.
   KeyedHash rules_hash() const { return KeyedHash(options_.settings.cluster); }
-  /// `error`: one line for the operator. `vanished`: the configuration could not be read at all.
-  void reload_failed(std::string error, bool vanished = false);
 
   /// The key file has changed and is valid.
   void replace_keys(const wire::KeyRing& keys);
   /// The key file is invalid. `error` is one line for the operator. The old keys stay in force.
-  void keys_refused(std::string error);
-
-  /// Counts `count` more occurrences of an incident, for the log (with a bounded rate) and for the advice.
-  void report(Incident incident, std::uint64_t count, std::string_view detail = {});
-  /// For incidents that are counted elsewhere: `look` is called once a second and passes the totals to
-  /// `observe`.
-  void set_watch(std::function<void()> look) { look_ = std::move(look); }
-  void observe(Incident incident, std::uint64_t total) { incidents_.observe(incident, total, Loop::now()); }
+  void keys_refused(std::string error) { monitor_.keys().on_refused(std::move(error), Loop::now()); }
 
   /// Begins the shutdown: the node is no longer ready and sends all counts at once. It still answers
   /// requests.
@@ -186,9 +153,6 @@ class EngineDriver final : private Effects,
   /// Writes the last counts to --state-dir. Call it when the state is `left`.
   void finish_saving();
 
-  /// For the status. The process keeps them current.
-  TlsStatus& tls() { return tls_; }
-  XdsStatus& xds() { return xds_; }
   /// What peers get if they have older rules by xDS.
   void offer(std::shared_ptr<const SharedRules> rules) { engine_->rules_exchange().offer(std::move(rules)); }
   /// Asks a peer for newer ones. Returns them when they have arrived, else null.
@@ -197,16 +161,11 @@ class EngineDriver final : private Effects,
   }
   /// As `replace_rules`, but it says nothing about the files.
   PreparedRules enforce(PreparedRules rules, std::string from);
-  void on_files_accepted();
-
-  /// Addresses of the front ends, for the status.
-  void set_listeners(std::optional<Endpoint> http, std::optional<Endpoint> grpc,
-                     std::optional<Endpoint> admin);
 
  private:
   // Effects
   void send(Port via, const Endpoint& to, std::span<const std::byte> datagram) override;
-  void notify(const Notice& notice) override;
+  void notify(const Notice& notice) override { monitor_.notify(notice); }
   // Inputs
   void on_datagram(UdpSocket& socket, const Endpoint& from, std::span<const std::byte> bytes) override;
   void on_timer() override;
@@ -218,48 +177,24 @@ class EngineDriver final : private Effects,
   /// urgent counts and acks. Does nothing while the engine handles a datagram or a tick. An exception ends
   /// the process, as in callbacks of libuv.
   void catch_up(WallTime wall) noexcept;
-  void log_resolution(const Resolution& resolution);
-  void log_override(const Notice& notice);
-  void watch();
-  void observe_totals(const EngineCounts& counts, Instant now);
-  void update_figures(const EngineCounts& counts, Instant now);
-  Standstill::Clocks clocks() const;
-  /// Call this when new rules are in force: restarts the checks for rules that no request can match.
-  void compare_keys();
-  void start_watch();
+  SavedCounts saved() const { return keeper_ ? keeper_->status(Loop::now()) : SavedCounts{}; }
 
   Loop& loop_;
   Options options_;
   Log log_;
-  PeerLog peer_log_;
   std::string name_;
-  Instant started_;
   OriginId origin_;
   UdpSocket sync_socket_;
   UdpSocket heartbeat_socket_;
   PreciseTimer timer_;
   Handle<uv_prepare_t> before_sleep_;
-  Handle<uv_timer_t> watch_timer_;
+  std::optional<Ticker> watch_timer_;
   std::unique_ptr<Engine> engine_;
-  std::unique_ptr<StateKeeper> keeper_;    ///< null: counts are not saved
-  std::unique_ptr<DenialLog> denial_log_;  ///< null: denials are not logged
+  std::unique_ptr<StateKeeper> keeper_;  ///< null: counts are not saved
   std::unique_ptr<Resolver> resolver_;
-  Resolution last_resolution_;  // all addresses that count as listed, and the errors of the last lookups
-  std::optional<Resolution> logged_;
-  std::optional<Instant> last_resolved_;
   std::map<Endpoint, Instant> last_listed_;  // at most `endpoints_max`
-  std::string reload_error_;
-  bool config_vanished_ = false;
-  NodeStatus::Reloads reloads_;  // without the age, which `last_reload_` gives
-  std::optional<Instant> last_reload_;
-  WallTime rules_since_;
-  std::uint64_t dns_ok_ = 0;
-  std::uint64_t dns_failed_ = 0;
-  std::uint64_t counters_refused_reported_ = 0;
-  WallTime wall_{};         ///< as used by the last decision
-  Instant wall_read_at_{};  ///< initially long ago
-  DurationHistogram decision_times_;
-  std::uint32_t decisions_to_sample_ = decisions_per_sample;
+  WallTime wall_{};                          ///< as used by the last decision
+  Instant wall_read_at_{};                   ///< initially long ago
   std::uint32_t catch_up_after_ = catch_up_after_min;
   std::uint32_t decisions_to_catch_up_ = catch_up_after_min;
   bool caught_up_ = false;  ///< in this loop iteration
@@ -267,25 +202,7 @@ class EngineDriver final : private Effects,
   /// The engine handles a datagram or a tick. A log callback may ask for a decision meanwhile.
   bool engine_busy_ = false;
   std::optional<WallTime> caught_up_by_;  ///< the wall clock for datagrams that `catch_up` receives
-  Incidents incidents_;
-  RefusedSenders refused_;
-  RequestSample sample_;
-  KeyStanding keys_;
-  TlsStatus tls_;
-  XdsStatus xds_;
-  UnmatchedRequests unmatched_;
-  MissingKeys missing_keys_;
-  DifferingRules differing_rules_;
-  std::function<void()> look_;
-  Instant watched_at_{};
-  std::uint64_t decisions_at_watch_ = 0;
-  Standstill standstill_{{}};
-  wire::NodeFigures figures_;   // as of the last `watch`
-  std::vector<Advice> advice_;  // likewise
-  AdviceLog advice_log_{log_};
-  std::optional<Endpoint> http_;
-  std::optional<Endpoint> grpc_;
-  std::optional<Endpoint> admin_;
+  Monitor monitor_;
 };
 
 }  // namespace starling

@@ -1,6 +1,5 @@
 node_lib = static_library('starling_node', discovery_sources, config_sources, health_sources,
   'engine_driver.cpp',
-  'engine_driver_status.cpp',
   'engine_options.cpp',
   'given_secrets.cpp',
   'open_log.cpp',

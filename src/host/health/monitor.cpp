@@ -1,0 +1,340 @@
+#include "health/monitor.hpp"
+
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <cmath>
+
+#include "health/incident_texts.hpp"
+#include "health/override_texts.hpp"
+#include "health/rule_advice.hpp"
+
+namespace starling {
+namespace {
+
+constexpr std::array<Duration, 12> decision_time_bounds{
+    std::chrono::nanoseconds(250),  std::chrono::nanoseconds(500), std::chrono::microseconds(1),
+    std::chrono::nanoseconds(2500), std::chrono::microseconds(5),  std::chrono::microseconds(10),
+    std::chrono::microseconds(25),  std::chrono::microseconds(50), std::chrono::microseconds(100),
+    std::chrono::microseconds(500), std::chrono::milliseconds(2),  std::chrono::milliseconds(10)};
+
+std::string origin_text(OriginId origin) {
+  return fmt::format("{:016x}", origin.value);
+}
+
+}  // namespace
+
+Monitor::Monitor(Loop& loop, const Settings& settings, UdpSocket& sync_socket, UdpSocket& heartbeat_socket,
+                 Log log)
+    : loop_(loop),
+      settings_(settings),
+      sync_socket_(sync_socket),
+      heartbeat_socket_(heartbeat_socket),
+      log_(std::move(log)),
+      decision_times_(decision_time_bounds) {}
+
+void Monitor::start(Engine& engine, Instant started, Effects& effects) {
+  engine_ = &engine;
+  started_ = started;
+  if (settings_.log_denials && log_->should_log(LogLevel::info))
+    denial_log_ = std::make_unique<DenialLog>(log_, settings_.secret_keys);
+  compare_keys();
+  watched_at_ = Loop::now();
+  standstill_ = Standstill(clocks());
+  update_figures(engine_->counts(), watched_at_);
+  engine_->vitals().tend(facts_.figures, watched_at_, effects);
+}
+
+Standstill::Clocks Monitor::clocks() const {
+  return {.now = Loop::now(),
+          .cpu = Loop::cpu(),
+          .idle = loop_.counts_idle_time() ? std::optional(loop_.idle()) : std::nullopt,
+          .suspended = Loop::suspended()};
+}
+
+void Monitor::observe_totals(const EngineCounts& counts, Instant now) {
+  sync_socket_.ask_kernel();
+  heartbeat_socket_.ask_kernel();
+  const auto dropped = [&](ErrorCode code) { return counts.dropped[static_cast<std::size_t>(code)]; };
+  const auto both = [&](std::uint64_t UdpSocket::Counters::*field) {
+    return sync_socket_.counters().*field + heartbeat_socket_.counters().*field;
+  };
+  const std::pair<Incident, std::uint64_t> totals[] = {
+      {Incident::uncounted, counts.uncounted},
+      {Incident::truncated, counts.truncated},
+      {Incident::wrong_cluster, dropped(ErrorCode::wrong_cluster)},
+      {Incident::wrong_protocol, dropped(ErrorCode::wrong_protocol)},
+      {Incident::sealed, dropped(ErrorCode::sealed)},
+      {Incident::not_sealed, dropped(ErrorCode::not_sealed)},
+      {Incident::unknown_key, dropped(ErrorCode::unknown_key)},
+      {Incident::bad_seal, dropped(ErrorCode::bad_seal)},
+      {Incident::send_failed, both(&UdpSocket::Counters::send_failed)},
+      {Incident::send_dropped, both(&UdpSocket::Counters::send_dropped)},
+      {Incident::receive_dropped, both(&UdpSocket::Counters::receive_dropped)},
+      {Incident::overrides_full, counts.overrides.refused_full},
+      {Incident::overrides_clock, counts.overrides.refused_clock},
+      {Incident::overrides_flawed, counts.overrides.refused_flawed},
+      {Incident::overrides_unknown, counts.overrides.refused_unknown},
+      {Incident::log_lost, log_->stats().dropped},
+      {Incident::calls_unended, counts.calls.expired}};
+  for (const auto& [incident, total] : totals) incidents_.observe(incident, total, now);
+  if (const std::uint64_t total = unmatched_.mistakes(),
+      told = incidents_.view(Incident::unmatched, now).total;
+      total > told)
+    report(Incident::unmatched, total - told, describe_unmatched(unmatched_.views(now)));
+  if (look_) look_();
+}
+
+void Monitor::update_figures(const EngineCounts& counts, Instant now) {
+  const double seconds = std::chrono::duration<double>(now - std::exchange(watched_at_, now)).count();
+  const auto per_s = [&](std::uint64_t count) {
+    return seconds > 0 ? static_cast<std::uint64_t>(std::llround(static_cast<double>(count) / seconds)) : 0;
+  };
+  const std::uint64_t decisions = counts.allowed + counts.denied + counts.exceeded;
+  std::size_t memory_bytes = 0;
+  (void)uv_resident_set_memory(&memory_bytes);  // stays 0 without /proc
+  facts_.figures = {.uptime_ms = static_cast<std::uint64_t>((now - started_) / std::chrono::milliseconds(1)),
+                    .requests = sample_.requests(),
+                    .denied = counts.denied,
+                    .decisions_per_s = per_s(decisions - std::exchange(decisions_at_watch_, decisions)),
+                    .denied_per_s = per_s(counts.denied - facts_.figures.denied),
+                    .counters = counts.counters_used,
+                    .counters_max = counts.counters_max,
+                    .memory_bytes = memory_bytes,
+                    .to_do = codes_to_do(advice_)};
+}
+
+void Monitor::watch(const SavedCounts& saved, Effects& effects) {
+  const Instant now = Loop::now();
+  const EngineCounts counts = engine_->counts();
+  observe_totals(counts, now);
+  const Standstill::Found found = standstill_.look(clocks());
+  incidents_.add(Incident::stood_still,
+                 static_cast<std::uint64_t>(found.stood / std::chrono::milliseconds(1)), now);
+  if (found.is_overloaded) incidents_.add(Incident::loop_busy, 1, now);
+  refused_.tend(now);
+  const NodeStatus current = status(saved);
+  differing_rules_.look(current.peers, counts.rules_digest, now);
+  advice_ = advice_of(current);
+  update_figures(counts, now);
+  engine_->vitals().tend(facts_.figures, now, effects);
+  log_due(incidents_, *log_, now);
+  advice_log_.look(advice_, now);
+  peer_log_.tend(now);
+  if (denial_log_) denial_log_->tend(now, Loop::wall());
+}
+
+NodeStatus Monitor::status(const SavedCounts& saved) const {
+  const Instant now = Loop::now();
+  const auto ms_since = [&](Instant then) {
+    return std::chrono::duration_cast<std::chrono::milliseconds>(now - then).count();
+  };
+  NodeStatus status = facts_;
+  status.origin = engine_->origin();
+  status.counts_as = engine_->counts_as();
+  status.cluster = settings_.cluster;
+  status.uptime_ms = ms_since(started_);
+  status.state = state();
+  status.neighborhood.host = settings_.neighborhood_host;
+  if (last_resolved_) status.neighborhood.resolved_ms_ago = ms_since(*last_resolved_);
+  status.listeners.sync = sync_socket_.local_endpoint();
+  status.listeners.heartbeat = heartbeat_socket_.local_endpoint();
+  status.rules = engine_->shared_rules();
+  if (last_reload_) status.reloads.last_ms_ago = ms_since(*last_reload_);
+  status.keys = keys_.status(settings_.key_file, now);
+  status.counts = engine_->counts();
+  status.sync_socket = sync_socket_.counters();
+  status.heartbeat_socket = heartbeat_socket_.counters();
+  status.peers = engine_->peers(now);
+  status.log = log_->stats();
+  for (std::size_t i = 0; i < incidents_count; ++i)
+    status.incidents[i] = incidents_.view(static_cast<Incident>(i), now);
+  status.decisions_failed = status[Incident::decisions_failed].total;
+  status.refused = refused_.list();
+  status.unmatched = unmatched_.views(now);
+  status.unmatched_totals = unmatched_.totals();
+  status.rules_differ_for = differing_rules_.lasted(now);
+  status.missing_keys = missing_keys_.keys();
+  status.untold_keys_requests = missing_keys_.requests();
+  status.receive_buffer_bytes =
+      std::min(sync_socket_.receive_buffer_bytes(), heartbeat_socket_.receive_buffer_bytes());
+  status.software = build_version();
+  status.saved = saved;
+  status.only_learns = engine_->only_learns(now, Loop::wall());
+  status.listed_as = engine_->listed_as();
+  status.wall = Loop::wall();
+  status.is_waking = standstill_.is_waking(now);
+  status.figures.requests = sample_.requests();
+  status.last_request = sample_.last(now);
+  return status;
+}
+
+NodeCounts Monitor::counts(const SavedCounts& saved) const {
+  return NodeCounts{.name = facts_.name,
+                    .cluster = settings_.cluster,
+                    .state = state(),
+                    .engine = engine_->counts(),
+                    .decisions_failed = incidents_.view(Incident::decisions_failed, Loop::now()).total,
+                    .unmatched = unmatched_.totals(),
+                    .rules = engine_->rule_tallies(),
+                    .rules_count = engine_->rules().rules.size(),
+                    .window_s_smallest = engine_->counts().window_s_smallest,
+                    .peers = engine_->peers(Loop::now()),
+                    .sync_socket = sync_socket_.counters(),
+                    .heartbeat_socket = heartbeat_socket_.counters(),
+                    .log = log_->stats(),
+                    .dns_ok = dns_ok_,
+                    .dns_failed = dns_failed_,
+                    .reloads = facts_.reloads,
+                    .last_reload_ok = facts_.reload_error.empty(),
+                    .key_reloads = keys_.reloads(),
+                    .last_key_reload_ok = keys_.last_reload_ok(),
+                    .rules_since = rules_since_,
+                    .decisions = decision_times_,
+                    .saved = saved,
+                    .advice = advice_,
+                    .stood_still_ms = incidents_.view(Incident::stood_still, Loop::now()).total,
+                    .tls_failures = incidents_.view(Incident::tls_failed, Loop::now()).total,
+                    .tls_valid_until_s = facts_.tls.valid_until_s};
+}
+
+void Monitor::on_datagram(const Result<void>& outcome, const Endpoint& from, Port port) {
+  if (!outcome) refused_.on_refused(outcome.error(), from, port, Loop::now());
+  if (outcome && port == Port::heartbeat) refused_.on_heartbeat(from);
+  // DNS also lists this node, so it receives its own heartbeats all the time.
+  if (!outcome && outcome.error().code != ErrorCode::from_self && log_->should_log(LogLevel::debug))
+    log_->debug({{"address", from.to_string()},
+                 {"reason", starling::name(outcome.error().code)},
+                 {"detail", outcome.error().detail}},
+                "dropped datagram");
+}
+
+bool Monitor::on_resolution(const Resolution& resolution, Instant now) {
+  if (!resolution.early) {
+    const auto is_name = [](const Neighbor& neighbor) { return !neighbor.address; };
+    if (std::any_of(settings_.neighbors.begin(), settings_.neighbors.end(), is_name))
+      ++(resolution.found_all() ? dns_ok_ : dns_failed_);
+    log_resolution(resolution);
+    facts_.neighborhood.errors = resolution.errors;
+    facts_.neighborhood.faults = resolution.faults;
+  }
+  if (resolution.complete || !resolution.endpoints.empty()) last_resolved_ = now;
+  return last_resolved_.has_value();
+}
+
+void Monitor::log_resolution(const Resolution& resolution) {
+  const bool same_errors = logged_ && resolution.errors == logged_->errors;
+  const bool same_endpoints = logged_ && resolution.endpoints == logged_->endpoints;
+  logged_ = resolution;
+  if (!same_errors && !resolution.errors.empty())
+    report(Incident::dns_failed, resolution.errors.size(),
+           fmt::format("{}", fmt::join(resolution.errors, "; ")));
+  if (same_errors && same_endpoints) return;
+  std::vector<std::string> addresses;
+  for (const Endpoint& endpoint : resolution.endpoints) addresses.push_back(endpoint.to_string());
+  log_->info(
+      {{"host", settings_.neighborhood_host}, {"addresses", fmt::format("{}", fmt::join(addresses, ","))}},
+      "neighborhood");
+}
+
+void Monitor::notify(const Notice& notice) {
+  const auto about_peer = [&](LogLevel level, std::string_view what) {
+    peer_log_.say({.level = level,
+                   .what = what,
+                   .name = notice.name,
+                   .origin = origin_text(notice.peer),
+                   .address = notice.endpoint},
+                  Loop::now());
+  };
+  const auto told = [&](std::string_view what) {
+    log_->info({{"rule", notice.changed->what.rule}, {"via", origin_text(notice.peer)}}, "override {} {} {}",
+               what, describe(notice.changed->what), story_of(*notice.changed, Loop::wall()));
+  };
+  switch (notice.kind) {
+    case Notice::Kind::peer_alive:
+      return about_peer(LogLevel::info, "peer alive");
+    case Notice::Kind::peer_suspect:
+      return about_peer(LogLevel::warn, "peer suspect: it has missed heartbeats");
+    case Notice::Kind::peer_dead:
+      return about_peer(LogLevel::warn, "peer dead: its counts stay until their windows end");
+    case Notice::Kind::peer_left:
+      return about_peer(LogLevel::info, "peer left");
+    case Notice::Kind::peer_forgotten:
+      return about_peer(LogLevel::debug, "peer forgotten");
+    case Notice::Kind::became_ready:
+      return log_->info("ready: received the counts of all peers");
+    case Notice::Kind::join_timed_out:
+      incidents_.add(Incident::joined_incomplete, 1, Loop::now());
+      if (facts_.neighborhood.addresses.empty())
+        return log_->warn({{"host", settings_.neighborhood_host}},
+                          "ready after --join-timeout, without peers: DNS lists no other node of the "
+                          "neighborhood yet; until it does, this node enforces each limit by itself");
+      return log_->warn(
+          "ready after --join-timeout without the counts of every peer; the missing ones are added when they "
+          "arrive");
+    case Notice::Kind::counter_table_full: {
+      const std::uint64_t refused = engine_->counts().counters_refused;
+      const std::uint64_t published_before = std::exchange(counters_refused_reported_, refused);
+      return log_->error(
+          {{"count", refused - published_before}, {"counters", notice.detail}},
+          "counter table full: some limits are not enforced until windows end; raise --max-counters");
+    }
+    case Notice::Kind::peer_table_full:
+      return report(Incident::peer_table_full, static_cast<std::uint64_t>(notice.detail));
+    case Notice::Kind::clock_skew:
+      return report(Incident::clock_skew, 1,
+                    fmt::format("peer={} address={} skew_ms={}", notice.name, notice.endpoint.to_string(),
+                                notice.detail));
+    case Notice::Kind::own_origin_from_afar:
+      return report(Incident::own_origin_from_afar, 1, fmt::format("via={}", origin_text(notice.peer)));
+    case Notice::Kind::override_set:
+      return told("set");
+    case Notice::Kind::override_cleared:
+      return told("deleted");
+    case Notice::Kind::override_expired:
+      return told("expired");
+    case Notice::Kind::overrides_taken_in:
+      return log_->info({{"count", notice.detail}, {"via", origin_text(notice.peer)}},
+                        "overrides received from a peer");
+    case Notice::Kind::overrides_refused:
+      log_->warn({{"count", notice.detail}}, "overrides from peers were refused: `starling status` says why");
+  }
+}
+
+void Monitor::report(Incident incident, std::uint64_t count, std::string_view detail) {
+  const Instant now = Loop::now();
+  incidents_.add(incident, count, now, detail);
+  log_due(incidents_, incident, *log_, now);
+}
+
+void Monitor::compare_keys() {
+  unmatched_.on_rules(engine_->shared_rules());
+  missing_keys_.on_rules(engine_->rules(), settings_.attributes);
+  if (!missing_keys_.keys().empty())
+    log_->warn(
+        "rules use keys that --attributes does not have: {}. Unless the gateway sends these keys, the rules "
+        "limit nothing (`match`) or count all callers as one (`by`)",
+        text_of(missing_keys_.keys()));
+}
+
+void Monitor::on_files_accepted() {
+  facts_.reload_error.clear();
+  facts_.config_vanished = false;
+}
+
+void Monitor::reload_failed(std::string error, bool vanished) {
+  facts_.reload_error = std::move(error);
+  facts_.config_vanished = vanished;
+  ++facts_.reloads.failed;
+  last_reload_ = Loop::now();
+}
+
+void Monitor::on_rules(std::string from) {
+  compare_keys();
+  facts_.rules_from = std::move(from);
+  ++facts_.reloads.ok;
+  last_reload_ = Loop::now();
+  rules_since_ = Loop::wall();
+}
+
+}  // namespace starling

@@ -1,0 +1,112 @@
+/// What a node knows about its own health: it is told what happens, logs it, looks at the whole once a
+/// second, and makes the status and the counts for metrics. It changes no decision.
+#pragma once
+
+#include <functional>
+
+#include "discovery/resolver.hpp"
+#include "engine/engine.hpp"
+#include "health/advice_log.hpp"
+#include "health/denial_log.hpp"
+#include "health/key_standing.hpp"
+#include "health/node_counts.hpp"
+#include "health/peer_log.hpp"
+#include "health/standstill.hpp"
+
+namespace starling {
+
+class Monitor {
+ public:
+  /// The references must outlive this, and so must the engine.
+  Monitor(Loop& loop, const Settings& settings, UdpSocket& sync_socket, UdpSocket& heartbeat_socket, Log log);
+  void start(Engine& engine, Instant started, Effects& effects);
+  /// Call it once a second.
+  void watch(const SavedCounts& saved, Effects& effects);
+
+  /// The parts of the status that others keep current: names, listeners, neighborhood, TLS and xDS.
+  NodeStatus& facts() { return facts_; }
+  NodeStatus status(const SavedCounts& saved) const;
+  NodeCounts counts(const SavedCounts& saved) const;
+  EngineState state() const {
+    return facts_.xds.is_awaited && engine_->state() == EngineState::ready ? EngineState::joining
+                                                                           : engine_->state();
+  }
+
+  /// For the request of a gateway, which the engine has got at `now`.
+  void on_decision(const Request& request, const CountedDecision& decision, Instant now, WallTime wall) {
+    if (decision.limits.empty() && request.lease.empty()) unmatched_.on_request(request, now);
+    missing_keys_.on_request(request);
+    sample_.on_decision(request, decision, now);
+    if (denial_log_) denial_log_->on_decision(request, decision, engine_->rules(), now, wall);
+    if (--decisions_to_sample_ == 0) {
+      decisions_to_sample_ = decisions_per_sample;
+      decision_times_.observe(Loop::now() - now);
+    }
+  }
+  DenialLog* denial_log() { return denial_log_.get(); }  ///< null: denials are not logged
+  void on_datagram(const Result<void>& outcome, const Endpoint& from, Port port);
+  void on_turn(Instant now, Instant deadline) { standstill_.on_turn(now, deadline); }
+  void notify(const Notice& notice);
+  /// Returns false as long as no lookup has had a result.
+  bool on_resolution(const Resolution& resolution, Instant now);
+
+  void on_rules(std::string from);
+  void on_files_accepted();
+  /// `error`: one line for the operator. `vanished`: the configuration could not be read at all.
+  void reload_failed(std::string error, bool vanished = false);
+  KeyStanding& keys() { return keys_; }
+
+  /// Counts `count` more occurrences of an incident, for the log (with a bounded rate) and for the advice.
+  void report(Incident incident, std::uint64_t count, std::string_view detail = {});
+  /// For incidents that are counted elsewhere: `look` is called once a second and passes the totals to
+  /// `observe`.
+  void set_watch(std::function<void()> look) { look_ = std::move(look); }
+  void observe(Incident incident, std::uint64_t total) { incidents_.observe(incident, total, Loop::now()); }
+
+ private:
+  /// One in this many decisions is timed. A prime number, so that a repeating pattern of requests is sampled
+  /// evenly.
+  static constexpr std::uint32_t decisions_per_sample = 61;
+
+  void log_resolution(const Resolution& resolution);
+  void observe_totals(const EngineCounts& counts, Instant now);
+  void update_figures(const EngineCounts& counts, Instant now);
+  Standstill::Clocks clocks() const;
+  /// Call this when new rules are in force: restarts the checks for rules that no request can match.
+  void compare_keys();
+
+  Loop& loop_;
+  const Settings& settings_;
+  UdpSocket& sync_socket_;
+  UdpSocket& heartbeat_socket_;
+  Log log_;
+  Engine* engine_ = nullptr;
+  NodeStatus facts_;
+  Instant started_;
+  PeerLog peer_log_{log_};
+  std::unique_ptr<DenialLog> denial_log_;
+  std::optional<Resolution> logged_;
+  std::optional<Instant> last_resolved_;
+  std::optional<Instant> last_reload_;
+  WallTime rules_since_ = Loop::wall();
+  std::uint64_t dns_ok_ = 0;
+  std::uint64_t dns_failed_ = 0;
+  std::uint64_t counters_refused_reported_ = 0;
+  DurationHistogram decision_times_;
+  std::uint32_t decisions_to_sample_ = decisions_per_sample;
+  Incidents incidents_;
+  RefusedSenders refused_;
+  RequestSample sample_;
+  KeyStanding keys_;
+  UnmatchedRequests unmatched_;
+  MissingKeys missing_keys_;
+  DifferingRules differing_rules_;
+  std::function<void()> look_;
+  Instant watched_at_{};
+  std::uint64_t decisions_at_watch_ = 0;
+  Standstill standstill_{{}};
+  std::vector<Advice> advice_;  // as of the last `watch`
+  AdviceLog advice_log_{log_};
+};
+
+}  // namespace starling
