@@ -21,7 +21,6 @@
 #include "app/reloader.hpp"
 #include "app/service_reports.hpp"
 #include "app/xds_rules.hpp"
-#include "base/check.hpp"
 #include "config/config_source.hpp"
 #include "io/descriptors.hpp"
 #include "io/loop_meter.hpp"
@@ -117,9 +116,7 @@ class NodeProcess {
 };
 
 void NodeProcess::watch_signal(Handle<uv_signal_t>& handle, int number) {
-  auto initialised = std::make_unique<uv_signal_t>();
-  STARLING_CHECK(uv_signal_init(loop_.get(), initialised.get()) == 0);
-  handle = adopt(std::move(initialised), this);
+  handle = make_handle(uv_signal_init, loop_.get(), this);
   uv_signal_start(
       handle.get(),
       [](uv_signal_t* signal, int which) {
@@ -188,15 +185,8 @@ void NodeProcess::on_stop() {
   node_.begin_leave();
   // Idle clients get at most half of the time, because sending the counts to the peers needs some too.
   front_ends_.drain(settings_.drain_timeout / 2);
-  auto timer = std::make_unique<uv_timer_t>();
-  STARLING_CHECK(uv_timer_init(loop_.get(), timer.get()) == 0);
-  drain_timer_ = adopt(std::move(timer), this);
-  uv_timer_start(
-      drain_timer_.get(),
-      [](uv_timer_t* handle) {
-        if (auto* self = static_cast<NodeProcess*>(handle->data)) self->on_drain_poll();
-      },
-      0, drain_poll_ms);
+  drain_timer_ = make_handle(uv_timer_init, loop_.get(), this);
+  uv_timer_start(drain_timer_.get(), call_owner<&NodeProcess::on_drain_poll>, 0, drain_poll_ms);
 }
 
 void NodeProcess::on_drain_poll() {

@@ -5,21 +5,12 @@
 
 #include <cstdlib>
 #include <ctime>
-#include <memory>
-
-#include "base/check.hpp"
 
 namespace starling {
 namespace {
 
 constexpr std::uint64_t ready_poll_ms = 20;
 constexpr std::uint32_t refusals_max = 250;  ///< failed attempts to send READY=1, 20 ms apart: 5 s
-
-Handle<uv_timer_t> make_timer(Loop& loop, void* owner) {
-  auto timer = std::make_unique<uv_timer_t>();
-  STARLING_CHECK(uv_timer_init(loop.get(), timer.get()) == 0);
-  return adopt(std::move(timer), owner);
-}
 
 long long monotonic_us() {
   std::timespec now{};
@@ -35,7 +26,7 @@ ServiceReports::ServiceReports(Loop& loop, EngineDriver& node)
   begin_to_tell_ready();
   const auto period = manager_.sign_of_life_every();
   if (!period) return;
-  alive_timer_ = make_timer(loop, this);
+  alive_timer_ = make_handle(uv_timer_init, loop.get(), this);
   uv_timer_start(
       alive_timer_.get(),
       [](uv_timer_t* timer) {
@@ -46,13 +37,8 @@ ServiceReports::ServiceReports(Loop& loop, EngineDriver& node)
 
 void ServiceReports::begin_to_tell_ready() {
   refusals_ = 0;
-  ready_timer_ = make_timer(loop_, this);
-  uv_timer_start(
-      ready_timer_.get(),
-      [](uv_timer_t* timer) {
-        if (auto* self = static_cast<ServiceReports*>(timer->data)) self->tell_ready();
-      },
-      0, ready_poll_ms);
+  ready_timer_ = make_handle(uv_timer_init, loop_.get(), this);
+  uv_timer_start(ready_timer_.get(), call_owner<&ServiceReports::tell_ready>, 0, ready_poll_ms);
 }
 
 void ServiceReports::tell_ready() {

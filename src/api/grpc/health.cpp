@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <array>
-#include <memory>
 #include <optional>
 #include <protozero/pbf_reader.hpp>
 #include <protozero/pbf_writer.hpp>
@@ -49,9 +48,7 @@ constexpr CallStatus unreadable{Code::internal,
 
 Health::Health(Loop& loop, const CheckService& node, const HealthOptions& options)
     : node_(node), options_(options) {
-  auto timer = std::make_unique<uv_timer_t>();
-  uv_timer_init(loop.get(), timer.get());
-  timer_ = adopt(std::move(timer), this);
+  timer_ = make_handle(uv_timer_init, loop.get(), this);
 }
 
 ServingStatus Health::status() const {
@@ -101,10 +98,7 @@ CallStatus Health::Watch::open(std::string_view request, MessageSink& sink) {
   health.watchers_.emplace(&sink, watcher);
   if (health.watchers_.size() == 1) {
     const auto interval_ms = static_cast<std::uint64_t>(health.options_.poll_interval.count());
-    const auto on_timer = [](uv_timer_t* timer) {
-      if (auto* self = static_cast<Health*>(timer->data)) self->refresh();
-    };
-    uv_timer_start(health.timer_.get(), on_timer, interval_ms, interval_ms);
+    uv_timer_start(health.timer_.get(), call_owner<&Health::refresh>, interval_ms, interval_ms);
   }
   try {
     sink.send(health.message_);

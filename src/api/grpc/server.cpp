@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <iterator>
-#include <memory>
 #include <utility>
 
 #include "base/check.hpp"
@@ -17,11 +16,6 @@ constexpr double age_jitter = 0.1;
 /// How many connections are checked to find one to close. Bounded, so that a flood of new connections costs
 /// little.
 constexpr std::size_t eviction_looks_max = 64;
-
-template <class H>
-Server* server_of(const H* handle) {
-  return static_cast<Server*>(handle->data);
-}
 
 /// A quarter of the shortest timeout, within bounds.
 std::uint64_t sweep_interval_of(const ServerOptions& options) {
@@ -50,12 +44,8 @@ Server::Server(Loop& loop, const ServerOptions& options)
       sweep_interval_ms_(sweep_interval_of(options)) {
   context_.read_buffer.resize(std::max<std::size_t>(options.read_bytes_per_turn_max, 1));
   ignore_sigpipe();
-  auto sweep = std::make_unique<uv_timer_t>();
-  uv_timer_init(loop_.get(), sweep.get());
-  sweep_ = starling::adopt(std::move(sweep), this);
-  auto turns = std::make_unique<uv_idle_t>();
-  uv_idle_init(loop_.get(), turns.get());
-  turns_ = starling::adopt(std::move(turns), this);
+  sweep_ = make_handle(uv_timer_init, loop_.get(), this);
+  turns_ = make_handle(uv_idle_init, loop_.get(), this);
 }
 
 Server::~Server() = default;
@@ -115,11 +105,8 @@ void Server::adopt(Handle<ClientStream> stream, std::string_view received) {
     // anyway.
     if (draining_ || !make_room()) return;
   }
-  const auto on_sweep = [](uv_timer_t* handle) {
-    if (Server* self = server_of(handle)) self->on_sweep();
-  };
   if (uv_is_active(reinterpret_cast<uv_handle_t*>(sweep_.get())) == 0)
-    uv_timer_start(sweep_.get(), on_sweep, sweep_interval_ms_, sweep_interval_ms_);
+    uv_timer_start(sweep_.get(), call_owner<&Server::on_sweep>, sweep_interval_ms_, sweep_interval_ms_);
   Connection& connection = connections_.emplace_back(context_, static_cast<ConnectionOwner&>(*this),
                                                      uv_now(loop_.get()), draw_age_ms());
   connection.place.self = std::prev(connections_.end());
@@ -149,10 +136,7 @@ bool Server::make_room() {
 void Server::on_wants_turn(Connection& connection) {
   if (std::exchange(connection.place.wants_turn, true)) return;
   wanting_turn_.splice(wanting_turn_.end(), connections_, connection.place.self);
-  const auto on_idle = [](uv_idle_t* handle) {
-    if (Server* self = server_of(handle)) self->on_idle();
-  };
-  uv_idle_start(turns_.get(), on_idle);
+  uv_idle_start(turns_.get(), call_owner<&Server::on_idle>);
 }
 
 void Server::on_closed(Connection& connection) {

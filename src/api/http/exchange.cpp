@@ -44,9 +44,7 @@ void Exchange::start(std::unique_ptr<TlsSession> tls) {
   uv_update_time(loop_.get());
   deadline_ms_ = uv_now(loop_.get()) +
                  static_cast<std::uint64_t>(std::max<std::int64_t>(options_.total_timeout.count(), 1));
-  auto timer = std::make_unique<uv_timer_t>();
-  uv_timer_init(loop_.get(), timer.get());
-  timer_ = adopt(std::move(timer), this);
+  timer_ = make_handle(uv_timer_init, loop_.get(), this);
   arm(options_.total_timeout);
   connect_next();
 }
@@ -157,10 +155,7 @@ void Exchange::arm(std::chrono::milliseconds timeout) {
   const std::uint64_t now_ms = uv_now(loop_.get());
   const std::uint64_t left_ms = deadline_ms_ > now_ms ? deadline_ms_ - now_ms : 0;
   const auto wanted_ms = static_cast<std::uint64_t>(std::max<std::int64_t>(timeout.count(), 1));
-  const auto on_timer = [](uv_timer_t* handle) {
-    if (Exchange* self = exchange_of(handle)) self->on_timeout();
-  };
-  uv_timer_start(timer_.get(), on_timer, std::min(wanted_ms, left_ms), 0);
+  uv_timer_start(timer_.get(), call_owner<&Exchange::on_timeout>, std::min(wanted_ms, left_ms), 0);
 }
 
 int Exchange::on_header_piece(std::string_view piece, bool value) {

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <iterator>
-#include <memory>
 #include <utility>
 
 #include "io/sigpipe.hpp"
@@ -14,11 +13,6 @@ constexpr std::size_t read_bytes_max = std::size_t{64} * 1024;
 /// Maximum number of connections per list that are examined to find one to close. It limits the cost of a
 /// flood of new connections.
 constexpr std::size_t eviction_looks_max = 16;
-
-template <class H>
-Server* server_of(const H* handle) {
-  return static_cast<Server*>(handle->data);
-}
 
 }  // namespace
 
@@ -32,12 +26,8 @@ Server::Server(Loop& loop, Handler& handler, const ServerOptions& options)
                .response = {}} {
   context_.options.requests_per_turn_max = std::max<std::size_t>(options.requests_per_turn_max, 1);
   ignore_sigpipe();
-  auto timer = std::make_unique<uv_timer_t>();
-  uv_timer_init(loop_.get(), timer.get());
-  timer_ = adopt(std::move(timer), this);
-  auto turns = std::make_unique<uv_idle_t>();
-  uv_idle_init(loop_.get(), turns.get());
-  turns_ = adopt(std::move(turns), this);
+  timer_ = make_handle(uv_timer_init, loop_.get(), this);
+  turns_ = make_handle(uv_idle_init, loop_.get(), this);
 }
 
 Server::~Server() = default;
@@ -159,10 +149,7 @@ void Server::on_wait(Connection& connection, Wait wait, bool renewed) {
   waiting(wait).splice(waiting(wait).end(), waiting(place.wait), place.self);
   place.wait = wait;
   if (wait == Wait::turn) {
-    const auto on_idle = [](uv_idle_t* handle) {
-      if (Server* self = server_of(handle)) self->on_idle();
-    };
-    uv_idle_start(turns_.get(), on_idle);
+    uv_idle_start(turns_.get(), call_owner<&Server::on_idle>);
     return;
   }
   place.since_ms = uv_now(loop_.get());
@@ -209,10 +196,8 @@ void Server::arm(std::uint64_t deadline_ms) {
   if (timer_due_ms_ != 0 && timer_due_ms_ <= deadline_ms) return;
   timer_due_ms_ = deadline_ms;
   const std::uint64_t now_ms = uv_now(loop_.get());
-  const auto on_timer = [](uv_timer_t* handle) {
-    if (Server* self = server_of(handle)) self->on_timer();
-  };
-  uv_timer_start(timer_.get(), on_timer, deadline_ms > now_ms ? deadline_ms - now_ms : 0, 0);
+  uv_timer_start(timer_.get(), call_owner<&Server::on_timer>, deadline_ms > now_ms ? deadline_ms - now_ms : 0,
+                 0);
 }
 
 std::uint64_t Server::timeout_ms(Wait wait) const {

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <iterator>
-#include <memory>
 #include <utility>
 
 #include "io/sigpipe.hpp"
@@ -137,9 +136,7 @@ Server::Server(Loop& loop, Agent& agent, const ServerOptions& options)
       read_buffer_(read_bytes_max),
       sweeper_(loop, options.sweep_interval, [this] { sweep(); }) {
   ignore_sigpipe();
-  auto turns = std::make_unique<uv_idle_t>();
-  uv_idle_init(loop_.get(), turns.get());
-  turns_ = adopt(std::move(turns), this);
+  turns_ = make_handle(uv_idle_init, loop_.get(), this);
 }
 
 Server::~Server() = default;

@@ -10,15 +10,6 @@
 #include "config/config_source.hpp"
 
 namespace starling {
-namespace {
-
-Handle<uv_timer_t> make_timer(Loop& loop, void* owner) {
-  auto timer = std::make_unique<uv_timer_t>();
-  STARLING_CHECK(uv_timer_init(loop.get(), timer.get()) == 0);
-  return adopt(std::move(timer), owner);
-}
-
-}  // namespace
 
 struct DiskWatcher::Task {
   uv_work_t request{};
@@ -50,8 +41,8 @@ DiskWatcher::DiskWatcher(Loop& loop, Options options, Listener& listener)
     : loop_(loop),
       options_(std::move(options)),
       listener_(listener),
-      settle_timer_(make_timer(loop, this)),
-      look_timer_(make_timer(loop, this)) {}
+      settle_timer_(make_handle(uv_timer_init, loop.get(), this)),
+      look_timer_(make_handle(uv_timer_init, loop.get(), this)) {}
 
 DiskWatcher::~DiskWatcher() {
   if (looking_ == nullptr) return;
@@ -105,9 +96,7 @@ void DiskWatcher::on_done(Task& done) {
 }
 
 void DiskWatcher::watch(Directory directory) {
-  auto events = std::make_unique<uv_fs_event_t>();
-  STARLING_CHECK(uv_fs_event_init(loop_.get(), events.get()) == 0);
-  events_ = adopt(std::move(events), this);
+  events_ = make_handle(uv_fs_event_init, loop_.get(), this);
   const auto on_change = [](uv_fs_event_t* handle, const char* name, int, int) {
     if (auto* self = static_cast<DiskWatcher*>(handle->data)) self->on_event(name);
   };

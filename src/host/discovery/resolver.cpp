@@ -12,7 +12,6 @@
 #include <memory>
 #include <utility>
 
-#include "base/check.hpp"
 #include "discovery/search_list.hpp"
 #include "io/socket_address.hpp"
 
@@ -103,9 +102,7 @@ Resolver::Resolver(Loop& loop, Options options, Listener& listener)
       listener_(listener),
       random_(options_.seed),
       started_(Loop::now()) {
-  auto timer = std::make_unique<uv_timer_t>();
-  STARLING_CHECK(uv_timer_init(loop_.get(), timer.get()) == 0);
-  timer_ = adopt(std::move(timer), this);
+  timer_ = make_handle(uv_timer_init, loop_.get(), this);
   arm(Duration::zero());
 }
 
@@ -123,12 +120,7 @@ void Resolver::resolve_now() {
 void Resolver::arm(Duration delay) {
   const auto ms = std::max<std::int64_t>(0, std::chrono::ceil<milliseconds>(delay).count());
   uv_update_time(loop_.get());  // otherwise the delay starts at the beginning of the loop iteration
-  uv_timer_start(
-      timer_.get(),
-      [](uv_timer_t* timer) {
-        if (auto* self = static_cast<Resolver*>(timer->data)) self->on_timer();
-      },
-      static_cast<std::uint64_t>(ms), 0);
+  uv_timer_start(timer_.get(), call_owner<&Resolver::on_timer>, static_cast<std::uint64_t>(ms), 0);
 }
 
 void Resolver::on_timer() {

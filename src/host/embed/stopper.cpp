@@ -3,22 +3,14 @@
 #include <memory>
 #include <utility>
 
-#include "base/check.hpp"
 #include "io/after_closing.hpp"
 
 namespace starling::embed {
 
 Stopper::Stopper(Loop& loop, std::function<bool()> has_left, std::function<void()> on_closed)
     : loop_(loop), has_left_(std::move(has_left)), on_closed_(std::move(on_closed)) {
-  auto timer = std::make_unique<uv_timer_t>();
-  STARLING_CHECK(uv_timer_init(loop_.get(), timer.get()) == 0);
-  timer_ = adopt(std::move(timer), this);
-  uv_timer_start(
-      timer_.get(),
-      [](uv_timer_t* handle) {
-        if (auto* self = static_cast<Stopper*>(handle->data)) self->on_poll();
-      },
-      0, poll_ms);
+  timer_ = make_handle(uv_timer_init, loop_.get(), this);
+  uv_timer_start(timer_.get(), call_owner<&Stopper::on_poll>, 0, poll_ms);
 }
 
 Stopper::~Stopper() {

@@ -13,6 +13,7 @@
 
 #include <memory>
 
+#include "base/check.hpp"
 #include "io/after_closing.hpp"
 
 namespace starling {
@@ -44,6 +45,21 @@ template <class H>
 Handle<H> adopt(std::unique_ptr<H> initialised, void* owner) {
   initialised->data = owner;
   return Handle<H>(initialised.release());
+}
+
+/// For a handle whose `init` cannot fail, such as a timer.
+template <class H>
+Handle<H> make_handle(int (*init)(uv_loop_t*, H*), uv_loop_t* loop, void* owner) {
+  auto handle = std::make_unique<H>();
+  STARLING_CHECK(init(loop, handle.get()) == 0);
+  return adopt(std::move(handle), owner);
+}
+
+/// A callback for libuv that calls `method` of the handle's owner, unless that is destroyed.
+template <auto method, class H>
+void call_owner(H* handle) {
+  const auto call = [&]<class Owner>(void (Owner::*)()) { (static_cast<Owner*>(handle->data)->*method)(); };
+  if (handle->data != nullptr) call(method);
 }
 
 }  // namespace starling

@@ -1,7 +1,6 @@
 #include "io/loop_meter.hpp"
 
 #include <array>
-#include <memory>
 
 #include "base/check.hpp"
 
@@ -20,12 +19,8 @@ constexpr std::array<Duration, 13> bounds{microseconds(10),       microseconds(2
 
 LoopMeter::LoopMeter(Loop& loop) : loop_(loop), busy_(bounds) {
   STARLING_CHECK(uv_loop_configure(loop_.get(), UV_METRICS_IDLE_TIME) == 0);
-  auto prepare = std::make_unique<uv_prepare_t>();
-  STARLING_CHECK(uv_prepare_init(loop_.get(), prepare.get()) == 0);
-  turns_ = adopt(std::move(prepare), this);
-  uv_prepare_start(turns_.get(), [](uv_prepare_t* handle) {
-    if (auto* self = static_cast<LoopMeter*>(handle->data)) self->on_turn();
-  });
+  turns_ = make_handle(uv_prepare_init, loop_.get(), this);
+  uv_prepare_start(turns_.get(), call_owner<&LoopMeter::on_turn>);
   uv_unref(reinterpret_cast<uv_handle_t*>(turns_.get()));
 }
 

@@ -6,7 +6,6 @@
 #include <chrono>
 #include <cstdint>
 #include <functional>
-#include <memory>
 #include <utility>
 
 #include "io/handle.hpp"
@@ -18,9 +17,7 @@ class Ticker {
  public:
   Ticker(Loop& loop, std::chrono::milliseconds interval, std::function<void()> tick)
       : tick_(std::move(tick)) {
-    auto timer = std::make_unique<uv_timer_t>();
-    uv_timer_init(loop.get(), timer.get());
-    timer_ = adopt(std::move(timer), this);
+    timer_ = make_handle(uv_timer_init, loop.get(), this);
     const auto on_timer = [](uv_timer_t* handle) {
       if (auto* self = static_cast<Ticker*>(handle->data)) self->tick_();
     };

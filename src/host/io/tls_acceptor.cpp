@@ -22,9 +22,7 @@ TlsAcceptor::TlsAcceptor(Loop& loop, const TlsContext& context, StreamListener::
       next_(next),
       options_(std::move(options)),
       sweeper_(loop, std::chrono::milliseconds(500), [this] { sweep(); }) {
-  auto turns = std::make_unique<uv_idle_t>();
-  uv_idle_init(loop.get(), turns.get());
-  turns_ = adopt(std::move(turns), this);
+  turns_ = make_handle(uv_idle_init, loop.get(), this);
 }
 
 void TlsAcceptor::on_connection(Handle<ClientStream> stream) {
@@ -55,9 +53,7 @@ void TlsAcceptor::await_input(Pending& pending) {
 void TlsAcceptor::on_readable(Pending& pending) {
   uv_read_stop(&pending.stream->stream);
   readable_.splice(readable_.end(), waiting_, pending.self);
-  uv_idle_start(turns_.get(), [](uv_idle_t* handle) {
-    if (auto* self = static_cast<TlsAcceptor*>(handle->data)) self->step();
-  });
+  uv_idle_start(turns_.get(), call_owner<&TlsAcceptor::step>);
 }
 
 void TlsAcceptor::give_up(Pending& pending, std::string_view why) {

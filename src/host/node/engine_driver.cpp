@@ -104,12 +104,8 @@ tl::expected<void, std::string> EngineDriver::start() {
   }
   engine_->begin_join(Loop::now());
 
-  auto prepare = std::make_unique<uv_prepare_t>();
-  STARLING_CHECK(uv_prepare_init(loop_.get(), prepare.get()) == 0);
-  before_sleep_ = adopt(std::move(prepare), this);
-  uv_prepare_start(before_sleep_.get(), [](uv_prepare_t* handle) {
-    if (auto* self = static_cast<EngineDriver*>(handle->data)) self->before_sleep();
-  });
+  before_sleep_ = make_handle(uv_prepare_init, loop_.get(), this);
+  uv_prepare_start(before_sleep_.get(), call_owner<&EngineDriver::before_sleep>);
   if (!settings.neighbors.empty())
     resolver_ = std::make_unique<Resolver>(loop_,
                                            Resolver::Options{.neighbors = settings.neighbors,

@@ -9,7 +9,6 @@
 #include <thread>
 #include <utility>
 
-#include "base/check.hpp"
 #include "base/shown_text.hpp"
 #include "config/config_permissions.hpp"
 #include "io/background.hpp"
@@ -110,18 +109,12 @@ void StateKeeper::read_file(const std::string& path) {
 }
 
 void StateKeeper::wake_after(milliseconds delay) {
-  uv_timer_start(
-      timer_.get(),
-      [](uv_timer_t* handle) {
-        if (auto* self = static_cast<StateKeeper*>(handle->data)) self->on_timer();
-      },
-      static_cast<std::uint64_t>(delay.count()), turn_every_ms);
+  uv_timer_start(timer_.get(), call_owner<&StateKeeper::on_timer>, static_cast<std::uint64_t>(delay.count()),
+                 turn_every_ms);
 }
 
 void StateKeeper::start() {
-  auto timer = std::make_unique<uv_timer_t>();
-  STARLING_CHECK(uv_timer_init(loop_.get(), timer.get()) == 0);
-  timer_ = adopt(std::move(timer), this);
+  timer_ = make_handle(uv_timer_init, loop_.get(), this);
   wake_after(options_.interval);
 }
 
