@@ -11,8 +11,10 @@ import tempfile
 import unittest
 
 from harness import binary, free_of_settings, main, patience, skip
-from harness.node import die_with_parent
-from cluster.network import find, why_not
+
+# isort: split
+from cluster.network import why_not
+from launch.process import die_with_parent, find
 
 script = pathlib.Path(__file__).resolve().parents[2] / "scripts/chaos"
 run_s_max = 110

@@ -12,9 +12,22 @@ import subprocess
 import sys
 import time
 
-from harness import (HTTP_PORT, Clients, CountWatch, NetworkCase, binary, free_of_settings, long_window, main, patience, skip,
-                     wait_equal, wait_until, why_not)
-from harness.node import die_with_parent
+from harness import (
+    HTTP_PORT,
+    Clients,
+    CountWatch,
+    NetworkCase,
+    binary,
+    free_of_settings,
+    long_window,
+    main,
+    patience,
+    skip,
+    wait_equal,
+    wait_until,
+    why_not,
+)
+from launch.process import die_with_parent
 
 limit = 300                     # of a principal, in a window that no test outlives
 over_admission_max = 0.2        # of a limit; measured are 0.003. Nodes that told every 500 ms would be at 0.33, deaf ones at 4

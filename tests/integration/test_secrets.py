@@ -6,7 +6,7 @@ from urllib.parse import urlencode
 
 from harness import ClusterCase, main, wait_equal, wait_until
 from harness.case import long_window
-from harness.web import request
+from launch.web import request
 
 MARK = "MADEUP"  # in every key
 KEY, PRO, OTHER, SESSION = f"sk-{MARK}-0123", f"sk-pro-{MARK}-4567", f"sk-{MARK}-89ab", f"s={MARK}, t=1"

@@ -21,8 +21,8 @@ sys.path.append(str(tree / "scripts/lib"))
 
 from app_server import AppServer, app_port
 from bench.flood import allow_many_files, flood
-from harness import ClusterCase, Session, request, skip, wait_until  # noqa: E402
-from harness.node import die_with_parent  # noqa: E402
+from harness import ClusterCase, Session, request, skip, wait_until
+from launch.process import die_with_parent
 
 examples = tree / "scripts/gateways/envoy"
 gateway_port, admin_port = 8000, 9901

@@ -8,7 +8,7 @@ import subprocess
 from urllib.parse import urlencode
 
 from harness import request, wait_until
-from harness.node import die_with_parent
+from launch.process import die_with_parent
 
 port = 9190
 rate_window = "6s"

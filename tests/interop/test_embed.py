@@ -21,8 +21,17 @@ import unittest
 tree = pathlib.Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(tree / "tests/integration"))
 
-from harness import ClusterCase, Session, main, patience, request, skip, wait_equal, wait_until  # noqa: E402
-from harness.node import die_with_parent  # noqa: E402
+from harness import (
+    ClusterCase,
+    Session,
+    main,
+    patience,
+    request,
+    skip,
+    wait_equal,
+    wait_until,
+)
+from launch.process import die_with_parent
 
 sources = tree / "tests/interop/embed"
 build = pathlib.Path(os.environ.get("STARLING_BUILD") or tree / "build")

@@ -17,8 +17,8 @@ import threading
 tree = pathlib.Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(tree / "tests/integration"))
 
-from harness import ClusterCase, main, patience, skip, wait_until  # noqa: E402
-from harness.node import die_with_parent  # noqa: E402
+from harness import ClusterCase, main, patience, skip, wait_until
+from launch.process import die_with_parent
 
 grpc_port = 8081
 answer_deadline_s = 20

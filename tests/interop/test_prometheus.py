@@ -12,8 +12,17 @@ from urllib.parse import urlencode
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "integration"))
 
-from harness import ADMIN_PORT, ClusterCase, long_window, main, request, skip, wait_equal, wait_until  # noqa: E402
-from harness.node import die_with_parent  # noqa: E402
+from harness import (
+    ADMIN_PORT,
+    ClusterCase,
+    long_window,
+    main,
+    request,
+    skip,
+    wait_equal,
+    wait_until,
+)
+from launch.process import die_with_parent
 
 prometheus_host, prometheus_port = 200, 9091
 decisions = "starling_decisions_total"

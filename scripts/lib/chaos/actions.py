@@ -10,7 +10,7 @@ from chaos.bounds import links_cut
 from chaos.rules import bad_rules_text, principal, pushed
 from chaos.rules import kinds as kinds_of_callers
 from chaos.site import ledger_view, moved_by
-from cluster.process import last_lines
+from launch.process import last_lines
 
 exit_s_max = 20.0
 errand_s_max = 20.0

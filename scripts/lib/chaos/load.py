@@ -6,7 +6,7 @@ import subprocess
 
 from chaos.rules import kinds, window_s
 from chaos.site import check_port, endpoint
-from cluster.process import last_lines, spawn
+from launch.process import last_lines, spawn
 
 connections = 6             # to each node, for each kind of caller
 priority = -5               # nice value, so that other work on this machine disturbs less

@@ -17,7 +17,7 @@ from chaos.rules import kinds, principal, window_s
 from chaos.site import Site, ledger_view, moved_by
 from chaos.watch import Watch, sample_pause_s
 from cluster.network import Network
-from harness import patience
+from launch.waiting import patience
 
 quiet_windows = 2
 warm_up_s = 20.0

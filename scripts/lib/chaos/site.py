@@ -13,9 +13,9 @@ import struct
 import threading
 
 from chaos.rules import rules_text
-from cluster.dns import DnsServer
 from cluster.network import middle_host, run
 from harness.node import Node
+from launch.dns import DnsServer
 
 check_port = 8080
 moved_by = 100

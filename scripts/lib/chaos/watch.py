@@ -8,7 +8,7 @@ import time
 
 from chaos.rules import kinds, principal
 from chaos.site import ledger_view
-from harness import patience
+from launch.waiting import patience
 
 ready_pause_s, answer_pause_s, status_pause_s, sample_pause_s = 0.02, 0.2, 1.0, 1.0
 answer_s_max = 5.0          # for a running node; multiplied by STARLING_TEST_PATIENCE for slow machines and sanitizers

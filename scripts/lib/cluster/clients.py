@@ -8,8 +8,8 @@ import subprocess
 import sys
 
 from cluster.gateway import gateway_port
-from cluster.process import last_lines, spawn
 from cluster.service import cluster_ip, service_port
+from launch.process import last_lines, spawn
 
 program = pathlib.Path(__file__).resolve().parent / "load.py"
 principal = "load"

@@ -9,9 +9,9 @@ import os
 import pathlib
 import re
 
-from cluster.network import find, middle_host
-from cluster.process import last_lines, spawn
+from cluster.network import middle_host
 from cluster.service import cluster_ip, service_port
+from launch.process import find, last_lines, spawn
 
 gateway_host = 1
 gateway_port, backend_port = 8000, 9000

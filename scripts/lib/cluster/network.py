@@ -23,8 +23,9 @@ import contextlib
 import ctypes
 import json
 import os
-import shutil
 import subprocess
+
+from launch.process import find
 
 middle_host = 253
 network, routed_network = "10.77.0", "10.78.0"
@@ -32,7 +33,6 @@ hosts_max = 250
 
 _libc = ctypes.CDLL(None, use_errno=True)
 _clone_newnet = 0x40000000
-_system_path = os.pathsep.join([os.environ.get("PATH", ""), "/usr/sbin", "/sbin"])
 
 # All hosts get permanent neighbour entries (address -> MAC address). Entries that the kernel learns by broadcasts go into one
 # table for the whole machine. About 30 hosts that all exchange packets fill it (gc_thresh3: 1,024 entries), and then no new
@@ -52,11 +52,6 @@ table bridge faults {
 
 class Unavailable(Exception):
     """This machine, or the rights of this user, do not allow such a network."""
-
-
-def find(program):
-    """The path of a program, also searched in the folders that only root has in PATH; or None."""
-    return shutil.which(program, path=_system_path)
 
 
 def why_not():

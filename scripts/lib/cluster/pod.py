@@ -14,7 +14,7 @@ import random
 import signal
 import time
 
-from cluster.process import exited, see_file, spawn
+from launch.process import exited, see_file, spawn
 
 notice_s_max = 1.0        # until a kubelet detects that a container has ended (it checks once a second)
 restart_pause_s = 10.0    # before each restart except the first, which comes at once

@@ -11,8 +11,8 @@ from functools import partial
 
 from chaos.links import Links
 from cluster.network import Network
-from harness import wait_until
 from harness.node import Node
+from launch.waiting import wait_until
 
 regions = ((1, 2, 3), (4, 5, 6), (7, 8, 9))
 hosts = [host for region in regions for host in region]

@@ -13,16 +13,17 @@ import time
 
 from cluster import gateway as cluster_gateway
 from cluster.deployment import Deployment
-from cluster.dns import DnsServer
-from cluster.forward import Forwards, address as forwards_at
+from cluster.forward import Forwards
+from cluster.forward import address as forwards_at
 from cluster.gateway import Gateway
 from cluster.keep import born
 from cluster.network import Network, middle_host
 from cluster.phases import Phases
 from cluster.place import Place
-from cluster.process import last_lines
 from cluster.report import print_table
 from cluster.service import Services
+from launch.dns import DnsServer
+from launch.process import last_lines
 
 dns_port, dns_ttl_s = 53, 5
 ready_deadline_s = 120.0

@@ -10,17 +10,21 @@ Run a test file alone:   python3 tests/integration/test_leave.py [BINARY] [unitt
 The binary is the first argument if it is an executable file, else $STARLING_BINARY, else build/src/app/starling.
 """
 
+from . import shared  # noqa: F401  first, because it makes scripts/lib importable
+
+# isort: split
+from launch.dns import DnsServer
+from launch.waiting import patience, wait_equal, wait_until
+from launch.web import Answer, Session, request
+
 from .case import ClusterCase, binary, free_of_settings, long_window, main, skip
 from .clients import Clients
-from .dns import DnsServer
 from .exposition import Page
 from .namespaces import Network, NetworkCase, why_not
 from .node import ADMIN_PORT, HEARTBEAT_PORT, HTTP_PORT, SYNC_PORT, Node, NodeEnded
 from .relay import Relay
 from .subnet import Subnet
-from .waiting import patience, wait_equal, wait_until
 from .watch import CountWatch
-from .web import Answer, Session, request
 
 __all__ = [
     "ADMIN_PORT", "Answer", "Clients", "ClusterCase", "CountWatch", "DnsServer", "HEARTBEAT_PORT", "HTTP_PORT", "Network",

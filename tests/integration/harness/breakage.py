@@ -12,8 +12,9 @@ import re
 import threading
 import time
 
+from launch.waiting import wait_equal, wait_until
+
 from .namespaces import NetworkCase, service
-from .waiting import wait_equal, wait_until
 
 libc = ctypes.CDLL(None, use_errno=True)
 deadline_s = 45

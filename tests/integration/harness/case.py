@@ -9,10 +9,11 @@ import tempfile
 import time
 import unittest
 
-from .dns import DnsServer
+from launch.dns import DnsServer
+from launch.waiting import patience, wait_equal
+
 from .node import Node
 from .subnet import Subnet
-from .waiting import patience, wait_equal
 
 tree = pathlib.Path(__file__).resolve().parents[3]
 dns_host = 253

@@ -7,8 +7,9 @@ after it has connected, and a connection never outlives a life, so every answer 
 import http.client
 import threading
 
+from launch.waiting import patience
+
 from .node import NodeEnded
-from .waiting import patience
 
 reconnect_pause_s = 0.02
 finish_deadline_s = 60.0

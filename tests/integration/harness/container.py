@@ -8,8 +8,8 @@ import ctypes
 import os
 import subprocess
 
-from .node import die_with_parent
-from .waiting import patience
+from launch.process import die_with_parent
+from launch.waiting import patience
 
 node_uid = 65532
 

@@ -4,7 +4,7 @@ messages and the ends of streams, and leaves headers unread. Real clients are in
 import socket
 import struct
 
-from .waiting import patience
+from launch.waiting import patience
 
 GRPC_PORT = 8081
 RATE_LIMIT = "/envoy.service.ratelimit.v3.RateLimitService/ShouldRateLimit"

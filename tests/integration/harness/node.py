@@ -6,11 +6,11 @@ import signal
 import subprocess
 from urllib.parse import urlencode
 
-from . import shared  # noqa: F401
-from cluster.process import die_with_parent
+from launch.process import die_with_parent
+from launch.waiting import patience, wait_until
+from launch.web import Session, request
+
 from .exposition import Page
-from .waiting import patience, wait_until
-from .web import Session, request
 
 HTTP_PORT, ADMIN_PORT, SYNC_PORT, HEARTBEAT_PORT = 8080, 9090, 4290, 4291
 exit_deadline_s = 20.0

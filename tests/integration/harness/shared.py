@@ -1,4 +1,4 @@
-"""What the tests have in common with `scripts/cluster` is in `scripts/lib/cluster`; importing this makes it importable."""
+"""What the tests have in common with the scripts is in `scripts/lib`; importing this makes it importable."""
 
 import pathlib
 import sys

@@ -8,7 +8,7 @@ import signal
 import struct
 import termios
 
-from .waiting import wait_until
+from launch.waiting import wait_until
 
 
 class Terminal:

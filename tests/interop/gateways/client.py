@@ -2,8 +2,7 @@
 
 import http.client
 
-from harness.waiting import patience
-from harness.web import Answer
+from harness import Answer, patience
 
 timeout_s = 10.0
 

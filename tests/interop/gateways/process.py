@@ -6,8 +6,8 @@ import shutil
 import subprocess
 
 from harness import skip
-from harness.node import die_with_parent
-from harness.waiting import patience
+from launch.process import die_with_parent
+from launch.waiting import patience
 
 end_deadline_s = 10.0
 tree = pathlib.Path(__file__).resolve().parents[3]

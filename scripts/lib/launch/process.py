@@ -3,13 +3,20 @@
 import asyncio
 import ctypes
 import os
+import shutil
 import signal
 import subprocess
 
+_system_path = os.pathsep.join([os.environ.get("PATH", ""), "/usr/sbin", "/sbin"])
 _libc = ctypes.CDLL(None, use_errno=True)
 _pr_set_pdeathsig = 1
 _clone_newns = 0x00020000
 _ms_bind, _ms_rec, _ms_private = 4096, 16384, 1 << 18
+
+
+def find(program):
+    """The path of a program, also searched in the folders that only root has in PATH; or None."""
+    return shutil.which(program, path=_system_path)
 
 
 def die_with_parent():

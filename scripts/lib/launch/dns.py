@@ -1,14 +1,10 @@
-"""Runs a real DNS server (dnsmasq) whose names can be changed while it runs.
-
-Used as the cluster's DNS by `scripts/cluster`, and by the integration tests.
-"""
+"""Runs a real DNS server (dnsmasq) whose names can be changed while it runs."""
 
 import os
 import signal
 import time
 
-from cluster.network import find
-from cluster.process import spawn
+from launch.process import find, spawn
 
 dns_port = 5391
 load_deadline_s = 20.0

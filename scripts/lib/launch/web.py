@@ -4,7 +4,7 @@ import http.client
 import json
 from urllib.parse import urlencode
 
-from .waiting import patience
+from launch.waiting import patience
 
 timeout_s = 5.0
 
