@@ -11,8 +11,16 @@ import socket
 import subprocess
 import threading
 
-from harness import ADMIN_PORT, HTTP_PORT, ClusterCase, long_window, main, patience, wait_until
-from harness.node import SYNC_PORT
+from harness import (
+    ADMIN_PORT,
+    HTTP_PORT,
+    ClusterCase,
+    long_window,
+    main,
+    patience,
+    wait_until,
+)
+from launch.node import SYNC_PORT
 
 
 class PipedNode:
@@ -22,8 +30,7 @@ class PipedNode:
         self.node = node
         self.reader, writer = os.pipe()
         node.close()
-        node._process = subprocess.Popen(node._command, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=writer,
-                                         env=node._environment, preexec_fn=node._before_exec)
+        node.start(stdout=subprocess.DEVNULL, stderr=writer)
         os.close(writer)
 
     def read(self):

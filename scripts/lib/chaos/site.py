@@ -14,8 +14,8 @@ import threading
 
 from chaos.rules import rules_text
 from cluster.network import middle_host, run
-from harness.node import Node
 from launch.dns import DnsServer
+from launch.node import Node
 
 check_port = 8080
 moved_by = 100
@@ -47,14 +47,6 @@ class Slot:
 
     def pid(self):
         return self.node.pid()
-
-
-class ChaosNode(Node):
-    def pid(self):
-        return self._process.pid
-
-    def poll(self):
-        return self._process.poll()
 
 
 class Site:
@@ -99,8 +91,8 @@ class Site:
                     "neighborhood_host": peers_name + ".", "dns_servers": self._dns_at(), **self._flags, **self._odd.get(slot.number, {})}
         settings = {key: str(value).replace("{number}", str(slot.number)) for key, value in settings.items()}
         host = slot.host
-        slot.node = ChaosNode(self._binary, self.network.host(host), slot.name, str(self.directory / f"{slot.name}.log"), environment,
-                              settings, lambda: self.network.enter(host))
+        slot.node = Node(self._binary, self.network.host(host), slot.name, str(self.directory / f"{slot.name}.log"), environment,
+                         settings, before_exec=lambda: self.network.enter(host))
         slot.node.start()
 
     def move(self, slot):

@@ -11,7 +11,7 @@ from functools import partial
 
 from chaos.links import Links
 from cluster.network import Network
-from harness.node import Node
+from launch.node import Node
 from launch.waiting import wait_until
 
 regions = ((1, 2, 3), (4, 5, 6), (7, 8, 9))
@@ -35,7 +35,8 @@ def running(binary: pathlib.Path, delay_ms: float, admission: str) -> Iterator[C
         (folder / "rules.yaml").write_text(
             f'rules: [{{name: each, match: {{principal: "*"}}, admission: {admission}, limits: [{{requests: {limit}, per: 1s}}]}}]')
         settings = {"config": folder / "rules.yaml", "neighborhood_host": ",".join(map(network.host, hosts))}
-        nodes = [Node(str(binary), network.host(host), f"n{host}", folder / f"{host}.log", {}, settings, partial(network.enter, host)) for host in hosts]
+        nodes = [Node(str(binary), network.host(host), f"n{host}", folder / f"{host}.log", {}, settings, before_exec=partial(network.enter, host))
+                 for host in hosts]
         for node in nodes:
             stack.callback(node.start().close)
         for node in nodes:

@@ -14,6 +14,7 @@ from . import shared  # noqa: F401  first, because it makes scripts/lib importab
 
 # isort: split
 from launch.dns import DnsServer
+from launch.node import ADMIN_PORT, HEARTBEAT_PORT, HTTP_PORT, SYNC_PORT, NodeEnded
 from launch.waiting import patience, wait_equal, wait_until
 from launch.web import Answer, Session, request
 
@@ -21,7 +22,7 @@ from .case import ClusterCase, binary, free_of_settings, long_window, main, skip
 from .clients import Clients
 from .exposition import Page
 from .namespaces import Network, NetworkCase, why_not
-from .node import ADMIN_PORT, HEARTBEAT_PORT, HTTP_PORT, SYNC_PORT, Node, NodeEnded
+from .node import Node
 from .relay import Relay
 from .subnet import Subnet
 from .watch import CountWatch

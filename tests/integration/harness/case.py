@@ -84,7 +84,7 @@ class ClusterCase(unittest.TestCase):
         settings.setdefault("log_level", "debug")
         log_path = log_path or str(self.directory / f"{len(self._nodes) + 1}-{name}.log")
         made = Node(program or binary(), self.subnet.host(number), name, log_path,
-                    {**free_of_settings(), **(environment or {})}, settings, lambda: self.subnet.enter(number))
+                    {**free_of_settings(), **(environment or {})}, settings, before_exec=lambda: self.subnet.enter(number))
         self._nodes.append(made)
         self.addCleanup(made.close)
         return made.start()

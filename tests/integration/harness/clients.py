@@ -7,9 +7,8 @@ after it has connected, and a connection never outlives a life, so every answer 
 import http.client
 import threading
 
+from launch.node import NodeEnded
 from launch.waiting import patience
-
-from .node import NodeEnded
 
 reconnect_pause_s = 0.02
 finish_deadline_s = 60.0

@@ -11,7 +11,7 @@ import select
 import socket
 import threading
 
-from .node import HEARTBEAT_PORT, SYNC_PORT
+from launch.node import HEARTBEAT_PORT, SYNC_PORT
 
 recorded_max = 4000
 

@@ -7,7 +7,7 @@ truth:  no node shows more for an origin than that origin admitted (needs `ceili
 import http.client
 import threading
 
-from .node import NodeEnded
+from launch.node import NodeEnded
 
 violations_shown = 10
 

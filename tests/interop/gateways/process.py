@@ -6,7 +6,7 @@ import shutil
 import subprocess
 
 from harness import skip
-from launch.process import die_with_parent
+from launch import process
 from launch.waiting import patience
 
 end_deadline_s = 10.0
@@ -35,32 +35,13 @@ def first_line_of(*command):
     return (said.stdout + said.stderr).strip().partition("\n")[0]
 
 
-class Process:
+class Process(process.Process):
     def __init__(self, command, log_path, environment=None):
-        self.log_path = log_path
-        with open(log_path, "ab") as log:
-            self._process = subprocess.Popen([str(part) for part in command], stdin=subprocess.DEVNULL, stdout=log, stderr=log,
-                                             env={**os.environ, **(environment or {})}, preexec_fn=die_with_parent)
+        super().__init__("the proxy", command, log_path, environment={**os.environ, **(environment or {})})
+        self.start()
 
     def check_running(self):
-        assert self._process.poll() is None, f"expected the proxy to run, it ended with {self._process.poll()}:\n{self.log()}"
-
-    def log(self):
-        with open(self.log_path, encoding="utf-8", errors="replace") as log:
-            return log.read()
-
-    def signal(self, number):
-        self._process.send_signal(number)
-
-    def kill(self):
-        """A crash."""
-        self._process.kill()
-        self._process.wait()
+        assert self.running(), f"expected the proxy to run, it ended with {self.poll()}:\n{self.log()}"
 
     def close(self):
-        self._process.terminate()
-        try:
-            self._process.wait(end_deadline_s * patience())
-        except subprocess.TimeoutExpired:
-            self._process.kill()
-            self._process.wait()
+        process.stop_all([self], end_deadline_s * patience())
