@@ -11,7 +11,8 @@ import subprocess
 from statistics import median
 
 from bench.figures import amount, between, figure, spread, table
-from bench.processes import BenchError, before_exec
+from bench.processes import BenchError
+from launch.process import die_with_parent
 
 programs = (("ninja", "ninja-build"),)
 built = ("core_bench", "gossip_bench")
@@ -97,7 +98,7 @@ def _build(build_dir, name):
 
 def _run(command, check=True):
     result = subprocess.run([str(word) for word in command], stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False,
-                            preexec_fn=before_exec)
+                            preexec_fn=die_with_parent)
     if check and result.returncode != 0:
         raise BenchError(f"expected {command[0]} to exit 0, found {result.returncode}: {(result.stderr or result.stdout).strip()[-300:]}")
     return result

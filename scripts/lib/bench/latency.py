@@ -9,7 +9,8 @@ import subprocess
 
 from bench.figures import figure, quantile, table
 from bench.nodes import Nodes
-from bench.processes import BenchError, before_exec
+from bench.processes import BenchError
+from launch.process import die_with_parent
 
 limit = 4             # limit of each new caller: so low that with two nodes each hit is sent at once
 peek_pause_us = 50
@@ -46,7 +47,7 @@ def measure(options, folder, progress):
             for node in (a, b):
                 load += ["--target", f"{node.address}:8080"]
             with subprocess.Popen([str(word) for word in load], stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE,
-                                  preexec_fn=before_exec) as process:
+                                  preexec_fn=die_with_parent) as process:  # noqa: PLW1509  a system call, which takes no lock
                 try:
                     raw["loaded"].append(_run(probe))
                     if process.poll() is not None:
@@ -59,7 +60,7 @@ def measure(options, folder, progress):
 def _run(command):
     try:
         result = subprocess.run([str(word) for word in command], stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False,
-                                preexec_fn=before_exec, timeout=run_s_max)
+                                preexec_fn=die_with_parent, timeout=run_s_max)
     except subprocess.TimeoutExpired:
         raise BenchError(f"expected count_delay to end within {run_s_max:g} s, it did not; does a node hang?") from None
     if result.returncode != 0:

@@ -6,7 +6,6 @@ Redis runs the usual limiter in Lua (INCR, and EXPIRE by the first request) for 
 own memory.
 """
 
-import json
 import pathlib
 import threading
 
@@ -83,7 +82,7 @@ def _holds_all(node, count):
 
 def _origins(node, caller):
     """The number of nodes that counted in each of the caller's counters."""
-    return [len(each["components"]) for each in json.loads(node.get(f"/v1/counters?principal={caller}")[1])["counters"]]
+    return [len(each["components"]) for each in node.counters(principal=caller)]
 
 
 def _redis(folder, count, progress):

@@ -2,19 +2,19 @@
 
 import contextlib
 import http.client
-import json
 import os
 import pathlib
 import re
-import subprocess
 import time
 
-from bench.processes import BenchError, before_exec
+import launch.node
+from bench.processes import BenchError
+from launch.process import last_lines
+from launch.web import Session
 from loadtest.cluster import LoadtestError, free_network
 
 admin_port, http_port = 9090, 8080
 answer_s_max = 20.0
-stop_s_max = 12.0
 _sample = re.compile(r"^([a-zA-Z_:][\w:]*)(\{.*\})? (\S+)$")
 
 
@@ -26,38 +26,24 @@ def network(count):
         raise BenchError(str(problem)) from None
 
 
-class Node:
+class Node(launch.node.Node):
     """One node process. It starts at once; `wait` waits for a state."""
 
     def __init__(self, binary, address, folder, neighborhood="", config=None, **settings):
-        self.address = address
-        self._log_path = pathlib.Path(folder) / f"{address}.log"
-        command = [binary, "node", "--bind", address, "--node-name", address, "--cluster", "bench", "--log-level", "warn"]
-        command += ["--neighborhood-host", neighborhood] if neighborhood else []
-        command += ["--config", config] if config else []
-        for name, value in settings.items():
-            command += ["--" + name.replace("_", "-"), value]
-        with open(self._log_path, "ab") as log:
-            self._process = subprocess.Popen([str(word) for word in command], stdin=subprocess.DEVNULL, stdout=log, stderr=log, env={},
-                                             preexec_fn=before_exec)
+        usual = {"cluster": "bench", "log_level": "warn", "neighborhood_host": neighborhood, "config": config}
+        super().__init__(binary, address, address, pathlib.Path(folder) / f"{address}.log", {},
+                         {name: value for name, value in usual.items() if value} | settings)
+        self.start()
 
-    def get(self, path):
-        """Sends a GET request to the admin API; returns (status, body)."""
-        with contextlib.closing(http.client.HTTPConnection(self.address, admin_port, timeout=answer_s_max)) as connection:
-            connection.request("GET", path)
-            answer = connection.getresponse()
-            return answer.status, answer.read()
+    def get(self, target, port=admin_port):
+        """Waits longer than a test does, because a benchmark may keep every core busy."""
+        with Session(self.address, port, answer_s_max) as session:
+            return session.request(target)
 
     def metrics(self):
         """Returns {name or name{labels}: value} from /metrics."""
-        found = (_sample.match(line) for line in self.get("/metrics")[1].decode().splitlines())
+        found = (_sample.match(line) for line in self.get("/metrics").body.decode().splitlines())
         return {each[1] + (each[2] or ""): float(each[3]) for each in found if each}
-
-    def ready(self):
-        return self.get("/readyz")[0] == 200
-
-    def peers(self):
-        return json.loads(self.get("/v1/peers")[1])["peers"]
 
     def alive_count(self):
         """Number of live nodes that this node sees, including itself."""
@@ -68,8 +54,8 @@ class Node:
         its log."""
         ends = time.monotonic() + within_s
         while True:
-            if self._process.poll() is not None:
-                raise BenchError(f"expected the node at {self.address} to run, it ended with {self._process.returncode}: {self._said()}")
+            if not self.running():
+                raise BenchError(f"expected the node at {self.address} to run, it ended with {self.poll()}: {self._said()}")
             with contextlib.suppress(OSError, http.client.HTTPException):
                 if condition(self):
                     return
@@ -77,32 +63,12 @@ class Node:
                 raise BenchError(f"expected {what} of the node at {self.address} within {within_s:g} s, it did not come: {self._said()}")
             time.sleep(0.02)
 
-    def cpu_s(self):
-        """CPU time since its start, of all threads, including those that have ended."""
-        return time.clock_gettime(~self._process.pid << 3 | 2)  # clock_getcpuclockid(3), CPUCLOCK_SCHED
-
     def resident_bytes(self):
-        fields = pathlib.Path(f"/proc/{self._process.pid}/statm").read_text(encoding="ascii").split()
+        fields = pathlib.Path(f"/proc/{self.pid()}/statm").read_text(encoding="ascii").split()
         return int(fields[1]) * os.sysconf("SC_PAGE_SIZE")
 
-    def terminate(self):
-        if self._process.poll() is None:
-            self._process.terminate()
-
-    def stop(self):
-        self.terminate()
-        try:
-            self._process.wait(stop_s_max)
-        except subprocess.TimeoutExpired:
-            self._process.kill()
-            self._process.wait()
-
-    def kill(self):
-        self._process.kill()
-        self._process.wait()
-
     def _said(self):
-        return " / ".join(self._log_path.read_text(encoding="utf-8", errors="replace").strip().splitlines()[-3:]) or "it said nothing"
+        return " / ".join(last_lines(self.log_path, 3)) or "it said nothing"
 
 
 class Nodes:

@@ -2,85 +2,65 @@
 them at the end."""
 
 import contextlib
-import ctypes
 import json
 import os
 import pathlib
 import re
-import shutil
-import signal
 import socket
 import subprocess
 import time
 
+from launch.process import Process, die_with_parent, find, stop_all
+
 ready_s_max = 10.0
 stop_s_max = 12.0
-_prctl = ctypes.CDLL(None).prctl
-_pr_set_pdeathsig = 1
 
 
 class BenchError(Exception):
     """A failure that is printed as one line, without a traceback."""
 
 
-def before_exec():
-    _prctl(_pr_set_pdeathsig, signal.SIGKILL)  # the servers end even if the benchmark is killed
-
-
 def need(programs):
     """`programs` are pairs (program, Debian package); raises an error for the first one that is not installed."""
-    path = os.pathsep.join([os.environ.get("PATH", ""), "/usr/sbin", "/sbin"])
     for program, package in programs:
-        if not shutil.which(program, path=path):
+        if not find(program):
             raise BenchError(f"expected {program}, found none; apt-get install {package}")
 
 
-class Server:
+class Server(Process):
     """A server on `core`, or on any core if there is none; it is ready when `listens` (address, port) accepts connections."""
 
     def __init__(self, command, core, listens, log_path):
         self.listens = listens
-        self._log_path = log_path
         with contextlib.closing(socket.socket()) as probe:
             if probe.connect_ex(listens) == 0:
                 raise BenchError(f"expected nobody at {listens[0]}:{listens[1]}, found a server; is another benchmark running?")
-        with open(log_path, "wb") as log:
-            pinned = ["taskset", "-c", str(core)] if core is not None else []
-            self._process = subprocess.Popen([*pinned, *map(str, command)], stdin=subprocess.DEVNULL,
-                                             stdout=log, stderr=log, preexec_fn=before_exec)
+        pinned = ["taskset", "-c", core] if core is not None else []
+        super().__init__(str(command[0]), [*pinned, *command], log_path)
+        pathlib.Path(log_path).unlink(missing_ok=True)  # an error must not quote the server before this one
+        self.start()
         self._wait_ready()
 
     def _wait_ready(self):
         give_up = time.monotonic() + ready_s_max
-        while time.monotonic() < give_up and self._process.poll() is None:
+        while time.monotonic() < give_up and self.running():
             with contextlib.closing(socket.socket()) as probe:
                 if probe.connect_ex(self.listens) == 0:
                     return
             time.sleep(0.02)
-        said = pathlib.Path(self._log_path).read_text(encoding="utf-8", errors="replace").strip().splitlines()[-3:]
+        said = self.log().strip().splitlines()[-3:]
         self.stop()
         raise BenchError(f"expected a server at {self.listens[0]}:{self.listens[1]} within {ready_s_max:g} s, found none: "
                          + " / ".join(said))
 
-    def cpu_s(self):
-        """CPU time since its start, of all threads, including those that have ended."""
-        cpu_clock = ~self._process.pid << 3 | 2  # as clock_getcpuclockid(3) makes it: CPUCLOCK_SCHED of a process
-        return time.clock_gettime(cpu_clock)
-
     def stop(self):
-        if self._process.poll() is None:
-            self._process.terminate()
-            try:
-                self._process.wait(stop_s_max)
-            except subprocess.TimeoutExpired:
-                self._process.kill()
-                self._process.wait()
+        stop_all([self], stop_s_max)
 
 
 def run_client(command, core):
     """Runs a client program; returns its standard output."""
     result = subprocess.run(["taskset", "-c", str(core), *map(str, command)], stdin=subprocess.DEVNULL, capture_output=True,
-                            text=True, check=False, preexec_fn=before_exec)
+                            text=True, check=False, preexec_fn=die_with_parent)
     if result.returncode != 0:
         raise BenchError(f"expected {' '.join(map(str, command))} to exit 0, found {result.returncode}: "
                          f"{(result.stderr or result.stdout).strip()[-300:]}")

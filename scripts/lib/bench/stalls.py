@@ -14,7 +14,8 @@ import time
 from bench import crowd
 from bench.figures import amount, figure, table
 from bench.nodes import Node, Nodes
-from bench.processes import BenchError, before_exec
+from bench.processes import BenchError
+from launch.process import die_with_parent
 
 crowd_count, rules_count = 1_000_000, 10_000
 load_callers, connections = 200, 20
@@ -107,7 +108,7 @@ def _everything(nodes, config, many, callers):
 def _round(load, nodes, event):
     before = [_turns(node) for node in nodes]
     with subprocess.Popen([str(word) for word in load], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE,
-                          preexec_fn=before_exec) as process:
+                          preexec_fn=die_with_parent) as process:  # noqa: PLW1509  a system call, which takes no lock
         time.sleep(lead_s)
         came_of_it = event()
         said, complaint = process.communicate()

@@ -7,7 +7,8 @@ import pathlib
 import subprocess
 
 from bench.figures import amount, figure, table
-from bench.processes import BenchError, before_exec
+from bench.processes import BenchError
+from launch.process import die_with_parent
 
 cluster = pathlib.Path(__file__).resolve().parents[2] / "cluster"
 limit, window_s, load = 1000, 5, 2
@@ -25,7 +26,7 @@ def measure(options, folder, progress):
     command = [cluster, nodes, "--phase", "steady", "--gateway", "none", "--limit", f"{limit}/{window_s}s", "--load", f"{load}x", "--windows",
                windows, "--build-dir", options.build_dir.resolve(), "-o", "json", "--quiet"]
     result = subprocess.run([str(word) for word in command], stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False,
-                            preexec_fn=before_exec)
+                            preexec_fn=die_with_parent)
     try:
         return json.loads(result.stdout)
     except ValueError:

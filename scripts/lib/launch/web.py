@@ -25,7 +25,7 @@ class Answer:
 class Session:
     """One keep-alive connection."""
 
-    def __init__(self, address, port):
+    def __init__(self, address, port, timeout_s=timeout_s):
         self._connection = http.client.HTTPConnection(address, port, timeout=timeout_s * patience())
 
     def connect(self):

@@ -1,13 +1,12 @@
 """The cluster that scripts/loadtest loads: reads the state of its nodes, and starts a local cluster for the length of a test."""
 
-import ctypes
+import contextlib
 import http.client
 import json
 import os
 import pathlib
 import random
 import re
-import shutil
 import signal
 import socket
 import subprocess
@@ -17,12 +16,15 @@ import urllib.error
 import urllib.parse
 import urllib.request
 
+import launch.node
+from launch.dns import DnsServer, dns_port
+from launch.process import last_lines, stop_all
+
 answer_s_max = 5.0
 settle_s_max = 30.0          # for the nodes of a local cluster to find each other, and for a node to restart
 restart_s_max = 60.0
 body_bytes_max = 8 * 1024 * 1024
 check_port, grpc_port, admin_port = 8080, 8081, 9090
-dns_port = 5391
 peers_name = "starling-peers.loadtest.svc.cluster.local"
 metric_line = re.compile(r"^([a-zA-Z_:][\w:]*)(?:\{(.*)\})? (\S+)")
 
@@ -192,75 +194,53 @@ class LocalCluster:
         return self
 
     def __exit__(self, *_):
-        for process in self._processes.values():
-            process.terminate()
-        for process in self._processes.values():
-            try:
-                process.wait(timeout=15)
-            except subprocess.TimeoutExpired:
-                process.kill()
-                process.wait()
+        stop_all(self._processes.values(), 15)
         self._processes = {}
         self._folder.cleanup()
 
     def restart(self, _, number):
         """Restarts a node as a rolling update does: SIGTERM, wait, start, wait until ready."""
         process = self._processes[f"node-{number}"]
-        process.send_signal(signal.SIGTERM)
-        try:
-            process.wait(timeout=restart_s_max)
-        except subprocess.TimeoutExpired:
-            raise LoadtestError(f"expected node-{number} to stop within {restart_s_max:g} s, it runs on") from None
+        process.signal(signal.SIGTERM)
+        if not process.ends_within(restart_s_max):
+            raise LoadtestError(f"expected node-{number} to stop within {restart_s_max:g} s, it runs on")
         self._start_node(number)
         wait_until(f"node-{number} to be ready again", self.nodes[number - 1].ready, restart_s_max)
 
     def _start_dns(self):
-        hosts = self.directory / "hosts"
-        hosts.write_text("".join(f"{node.host} {peers_name}\n" for node in self.nodes), encoding="ascii")
-        program = shutil.which("dnsmasq") or "/usr/sbin/dnsmasq"
-        log = self._start("dnsmasq", [program, "--no-daemon", "--conf-file=/dev/null", "--log-facility=-", "--no-resolv", "--no-hosts",
-                                      f"--addn-hosts={hosts}", "--local=/cluster.local/", f"--listen-address={self._network}.253",
-                                      "--bind-interfaces", f"--port={dns_port}"])
-        wait_until("the DNS server to answer", lambda: self._alive_process("dnsmasq") and "started, version" in log.read_text())
+        with self._starting("dnsmasq"):
+            self._processes["dnsmasq"] = dns = DnsServer(f"{self._network}.253", self.directory, log_queries=False)
+            dns.set(peers_name, [node.host for node in self.nodes])
 
     def _start_node(self, number):
-        node = self.nodes[number - 1]
-        self._start(f"node-{number}", [self._binary, "node", "--bind", node.host, "--node-name", f"node-{number}", "--cluster", "loadtest",
-                                       "--neighborhood-host", f"{peers_name}.", "--dns-servers", f"{self._network}.253:{dns_port}",
-                                       "--config", self._rules])
-        node.pid = self._processes[f"node-{number}"].pid
+        node, name = self.nodes[number - 1], f"node-{number}"
+        settings = {"cluster": "loadtest", "neighborhood_host": f"{peers_name}.", "dns_servers": self._processes["dnsmasq"].server,
+                    "config": self._rules}
+        self._processes[name] = process = launch.node.Node(self._binary, node.host, name, self.directory / f"{name}.log", {}, settings)
+        with self._starting(name):  # after Ctrl-C the nodes are still asked for their counts
+            node.pid = process.start(start_new_session=True).pid()
 
-    def _start(self, name, command):
-        """Starts a node with an empty environment, so that the caller's STARLING_* variables have no effect."""
-        path = self.directory / f"{name}.log"
-        with open(path, "ab") as log:
-            try:
-                self._processes[name] = subprocess.Popen([str(part) for part in command], stdin=subprocess.DEVNULL, stdout=log,
-                                                         stderr=log, env={}, start_new_session=True, preexec_fn=die_with_parent)
-            except OSError as problem:
-                raise LoadtestError(f"{command[0]}: expected a program, found: {problem.strerror}; run scripts/install-deps and "
-                                    "scripts/build") from None
-        return path
+    @contextlib.contextmanager
+    def _starting(self, name):
+        try:
+            yield
+        except OSError as problem:
+            raise LoadtestError(f"{problem.filename}: expected a program, found: {problem.strerror}; run scripts/install-deps and "
+                                "scripts/build") from None
+        except AssertionError:
+            raise self._ended(name) from None
 
     def _alive(self, number):
-        return self._alive_process(f"node-{number}")
+        if not self._processes[f"node-{number}"].running():
+            raise self._ended(f"node-{number}")
+        return True
 
-    def _alive_process(self, name):
-        if self._processes[name].poll() is None:
-            return True
-        lines = (self.directory / f"{name}.log").read_text(encoding="utf-8", errors="replace").splitlines()
-        raise LoadtestError(f"expected {name} to run, it has ended: {lines[-1] if lines else 'without a word'}")
+    def _ended(self, name):
+        lines = last_lines(self.directory / f"{name}.log")
+        return LoadtestError(f"expected {name} to run, it has ended: {lines[-1] if lines else 'without a word'}")
 
     def _peers(self, node):
         return sum(peer["state"] == "alive" for peer in ask_json(f"{node.admin}/v1/peers")[1]["peers"])
-
-
-_prctl = ctypes.CDLL(None).prctl
-
-
-def die_with_parent():
-    """Call this in the child before exec, so that no process outlives a load test that is killed."""
-    _prctl(1, signal.SIGKILL)
 
 
 def free_network(count):
