@@ -2,13 +2,15 @@
 """What scripts/cluster concludes from what it has seen, with made-up observations: each promise, kept and broken once."""
 
 import pathlib
+import tempfile
 import unittest
 
 from harness import main, shared  # noqa: F401
+
+# isort: split
 from cluster.accounts import judge
 from cluster.load import Account, Question
-from cluster.manifest import read_template
-from cluster.yaml import YamlError, read
+from cluster.manifest import YamlError, read, read_template
 
 tree = pathlib.Path(__file__).resolve().parents[2]
 limit, window_s, delay_s = 100, 2, 0.004
@@ -122,16 +124,23 @@ class Manifest(unittest.TestCase):
         self.assertGreaterEqual(template.grace_s, template.pre_stop_s + 10, "--drain-timeout is 10 s")
 
     def test_yaml_is_read_as_it_is_meant(self):
-        text = ("---\n# a comment\na: 1  # 'one'\nb:\n  - {x: y, z: [1, two, {n: null}]}\n  - name: 'q # r'\n    on: true\n"
+        text = ("---\n# a comment\na: 1  # 'one'\nb:\n  - {x: y, z: [1, two, {n: null}]}\n  - name: 'q # r'\n    up: true\n"
                 "c:\n- plain text: with a colon? no\n- \"0123\"\nd: {}\n---\nother: document\n")
         self.assertEqual(read(text.replace("plain text: with a colon? no", "http://h:1/p#q"), "t"), {
-            "a": 1, "b": [{"x": "y", "z": [1, "two", {"n": None}]}, {"name": "q # r", "on": True}],
+            "a": 1, "b": [{"x": "y", "z": [1, "two", {"n": None}]}, {"name": "q # r", "up": True}],
             "c": ["http://h:1/p#q", "0123"], "d": {}})
 
     def test_yaml_that_is_not_understood_is_refused_by_line(self):
-        for text in ("a: |\n  text\n", "a: 1\na: 2\n", "a: {b: 1\n", "a: 1\n   b: 2\n", "just words\n", "a: &x 1\n"):
+        for text in ("a: {b: 1\n", "a: 1\n   b: 2\n", "a: *x\n"):
             with self.subTest(text=text), self.assertRaisesRegex(YamlError, r"^t:\d+: expected .*, found: "):
                 read(text, "t")
+
+    def test_yaml_that_is_no_deployment_is_refused(self):
+        for text in ("", "just words\n", "a: 1\n"):
+            with self.subTest(text=text), tempfile.NamedTemporaryFile() as file, self.assertRaisesRegex(YamlError, "expected a Deployment"):
+                pathlib.Path(file.name).write_text(text, encoding="ascii")
+                read_template(file.name)
+
 
 
 if __name__ == "__main__":

@@ -5,8 +5,14 @@ are ignored: here a pod is a process in its own namespaces.
 """
 
 import dataclasses
+import sys
+from typing import Any
 
-from cluster.yaml import YamlError, read
+debians_packages = "/usr/lib/python3/dist-packages"
+
+
+class YamlError(Exception):
+    """Its text says what was expected and found, and where."""
 
 
 @dataclasses.dataclass
@@ -33,6 +39,23 @@ class PodTemplate:
     surge_max: int
     unavailable_max: int
     replicas: int
+
+
+def read(text: str, name: str) -> Any:
+    """Returns the first document of `text`."""
+    sys.path.append(debians_packages)  # the python3 in PATH may not be Debian's; PyYAML runs on any, without its part in C
+    try:
+        import yaml  # here, so that --help and --stop work without it
+    except ImportError:
+        raise YamlError("expected PyYAML (Debian package python3-yaml), found none; install it") from None
+    finally:
+        sys.path.pop()
+    try:
+        return next(yaml.safe_load_all(text), None)
+    except yaml.MarkedYAMLError as problem:
+        raise YamlError(f"{name}:{problem.problem_mark.line + 1}: expected YAML, found: {problem.problem}") from None
+    except yaml.YAMLError as problem:
+        raise YamlError(f"{name}: expected YAML, found: {str(problem).splitlines()[0]}") from None
 
 
 def read_template(path):
