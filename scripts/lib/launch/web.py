@@ -12,6 +12,7 @@ timeout_s = 5.0
 class Answer:
     def __init__(self, response):
         self.status = response.status
+        self.reason = response.reason
         self.headers = response.headers
         self.body = response.read()
 

@@ -1,0 +1,250 @@
+"""The cluster of scripts/demo, which checks the arguments, installs and builds, and then calls: demo.py BUILD run|running|stop ...
+
+The pid and start time of each process are kept in a file, so that --stop only ever stops what the demo started.
+"""
+
+import contextlib
+import os
+import pathlib
+import shutil
+import signal
+import socket
+import subprocess
+import sys
+import time
+from collections.abc import Callable, Iterator
+
+from cluster.keep import born
+from launch.dns import DnsServer, dns_port
+from launch.node import (
+    ADMIN_PORT,
+    GRPC_PORT,
+    HEARTBEAT_PORT,
+    HTTP_PORT,
+    SYNC_PORT,
+    Node,
+)
+from launch.process import Path, Process, find, last_lines
+from launch.waiting import Timeout, wait_until
+from launch.web import Answer, request
+
+scripts = pathlib.Path(__file__).resolve().parents[1]
+peers_name = "starling-peers.demo.svc.cluster.local"
+addresses, dns_address = ("127.0.0.1", "127.0.0.2", "127.0.0.3"), "127.0.0.9"
+over_admission_percent_max = 5
+settle_s_max = 20  # for one node to find its peers and become ready
+stop_s_max = 12    # a node drains for at most 10 s
+gateway_port, backend_port = 8000, 9000  # as scripts/gateways/nginx/site.conf has them
+gateway_url = f"http://127.0.0.1:{gateway_port}/"
+caller, caller_limit, caller_window = "alice", 5, "10s"  # a low limit, so that a denial comes soon
+
+
+class Failed(AssertionError):
+    """Why a step failed."""
+
+
+def running(state: pathlib.Path) -> list[int]:
+    lines = (state / "pids").read_text().splitlines() if (state / "pids").exists() else []
+    return [int(pid) for pid, since, _ in map(str.split, lines) if str(born(pid)) == since]
+
+
+def stop(state: pathlib.Path) -> None:
+    def signal_all(number: int) -> None:
+        for pid in running(state):
+            with contextlib.suppress(OSError):
+                os.kill(pid, number)
+
+    signal_all(signal.SIGTERM)
+    try:
+        wait_until("all to stop", lambda: not running(state), stop_s_max)
+    except Timeout:
+        print(f"demo: something did not stop within {stop_s_max} s and was killed", file=sys.stderr)
+        signal_all(signal.SIGKILL)
+    if state.exists():
+        shutil.rmtree(state)
+
+
+def busy_ports(with_gateway: bool) -> Iterator[str]:
+    wanted = [(dns_address, dns_port, kind) for kind in ("udp", "tcp")]
+    wanted += [(address, port, kind) for address in addresses for port, kind in
+               ((SYNC_PORT, "udp"), (HEARTBEAT_PORT, "udp"), (HTTP_PORT, "tcp"), (GRPC_PORT, "tcp"), (ADMIN_PORT, "tcp"))]
+    wanted += [("127.0.0.1", port, "tcp") for port in (gateway_port, backend_port) if with_gateway]
+    for address, port, kind in wanted:
+        with socket.socket(socket.AF_INET, socket.SOCK_STREAM if kind == "tcp" else socket.SOCK_DGRAM) as probe:
+            probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, kind == "tcp")
+            try:
+                probe.bind((address, port))
+                if kind == "tcp":
+                    probe.listen()
+            except OSError as problem:
+                yield f"{address}:{port}/{kind} ({problem.strerror})"
+
+
+def write_nginx(folder: pathlib.Path) -> None:
+    """The files that users copy, adapted to the demo's nodes, for a single process that writes only into `folder`."""
+    shutil.copytree(scripts / "gateways/nginx", folder)
+    site = (folder / "site.conf").read_text()
+    for old, new in (("server 127.0.0.1:8080;", "".join(f"server {each}:8080; " for each in addresses)), ("/etc/nginx/starling/", f"{folder}/")):
+        if old not in site:
+            raise Failed(f"expected '{old}' in scripts/gateways/nginx/site.conf, found none; adapt the demo to the file")
+        site = site.replace(old, new)
+    (folder / "site.conf").write_text(site)
+    paths = "".join(f"  {each}_temp_path {folder}/temp-{each};\n" for each in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
+    (folder / "nginx.conf").write_text(
+        f"daemon off;\nmaster_process off;\npid {folder}/pid;\nerror_log stderr notice;\nevents {{ worker_connections 512; }}\n"
+        f"http {{\n  access_log off;\n  default_type text/plain;\n{paths}  include {folder}/site.conf;\n}}\n")
+
+
+def ask_nginx(key: str) -> Answer:
+    return request("127.0.0.1", gateway_port, "/", headers={"X-Api-Key": key})
+
+
+class Demo:
+    def __init__(self, build: pathlib.Path, steps_count: str, requests: str, window: str, load: str, seconds: str, gateway: str,
+                 keep: str) -> None:
+        self._build, self._state, self._starling = build, build / "demo", build / "src/app/starling"
+        self._requests, self._window, self._load, self._seconds = requests, window, load, seconds
+        self._gateway, self._keep = bool(gateway), keep == "true"
+        self._step, self._steps_count, self._step_text = 2, steps_count, ""
+        self._log_of_step: Path = ""
+
+    def run(self) -> None:
+        with contextlib.ExitStack() as cleanup:
+            try:
+                self._next_step("check that the addresses and ports are free")
+                if busy := ", ".join(busy_ports(self._gateway)):
+                    raise Failed(f"expected free ports, found in use: {busy}; see who has them with 'ss -lntup', stop that (a demo "
+                                 "left by --keep: scripts/demo --stop) and run the demo again")
+                self._state.mkdir(exist_ok=True)
+                cleanup.callback(stop, self._state)
+                self._start_cluster()
+                self._send_load()
+                if self._gateway:
+                    self._run_gateway()
+            except (AssertionError, OSError) as problem:
+                if lines := last_lines(self._log_of_step):
+                    print(f"--- last lines of {os.path.basename(self._log_of_step)}", *lines, "---", sep="\n", file=sys.stderr)
+                sys.exit(f"demo: step {self._step}/{self._steps_count} failed ({self._step_text}): {problem}")
+            self._next_step("leave the cluster running" if self._keep else "stop the nodes and remove the demo's files")
+            if self._keep:
+                cleanup.pop_all()
+                self._tell_how_to_talk()
+
+    def _start_cluster(self) -> None:
+        rules = f'rules:\n  - name: demo\n    match: {{principal: "*"}}\n    limits: [{{requests: {self._requests}, per: {self._window}}}]\n'
+        settings = {"cluster": "demo", "neighborhood_host": f"{peers_name}.", "dns_servers": f"{dns_address}:{dns_port}",
+                    "config": self._state / "rules.yaml"}
+        if self._gateway:
+            rules += (f"    overrides:\n      - match: {{principal: {caller}}}\n"
+                      f"        limits: [{{requests: {caller_limit}, per: {caller_window}}}]\n")
+            settings |= {"attributes": "principal=X-Api-Key|@client_ip", "trusted_hops": 1}
+        (self._state / "rules.yaml").write_text(rules)
+        one, two, three = nodes = [Node(self._starling, address, f"node-{number}", self._state / f"node-{number}.log", {}, settings)
+                                   for number, address in enumerate(addresses, 1)]
+
+        self._next_step(f"start the DNS server on {dns_address}:{dns_port} with {peers_name}")
+        dns = DnsServer(dns_address, self._state, log_queries=False, outlives=self._keep)
+        self._record(dns)
+        dns.set(peers_name, addresses)
+
+        self._next_step(f"start nodes 1 and 2 ({one.address}, {two.address})")
+        self._start(two, one)
+        self._wait(one, "nodes 1 and 2 to see each other", lambda: one.alive_peers() and two.alive_peers())
+        self._wait(one, "nodes 1 and 2 to be ready", lambda: one.ready() and two.ready())
+
+        self._next_step(f"start node 3 ({three.address})")
+        began = time.monotonic()
+        self._start(three)
+        self._wait(three, "all three nodes to see two alive peers", lambda: all(len(node.alive_peers()) >= 2 for node in nodes))
+        print(f"all three nodes see each other alive {1000 * (time.monotonic() - began):.0f} ms after the start of the third")
+        self._wait(three, "all three nodes to be ready", lambda: all(node.ready() for node in nodes))
+        print("\n$ starling peers --server http://127.0.0.1:9090")
+        if subprocess.call([self._starling, "peers", "--server", "http://127.0.0.1:9090"]) != 0:
+            raise Failed("starling peers failed")
+        print()
+
+    def _send_load(self) -> None:
+        self._next_step(f"send {self._load} requests/s to all three for {self._seconds} s; the limit is {self._requests} per {self._window}")
+        self._log_of_step = self._state / "node-1.log"
+        # Unlike subprocess.call, this waits after Ctrl-C, so that the counts so far are printed before the nodes stop.
+        with subprocess.Popen([scripts / "loadtest", "--rate", self._load, "--seconds", self._seconds, "--principal", "demo",
+                               "--build-dir", self._build, "--over-admission-max", str(over_admission_percent_max), "-o", "wide",
+                               *(f"http://{address}:{HTTP_PORT}" for address in addresses)]) as load:
+            if load.wait() != 0:
+                raise Failed(f"expected every full window to admit from {self._requests} to {over_admission_percent_max} % more; see above")
+
+    def _run_gateway(self) -> None:
+        self._next_step(f"start nginx on {gateway_url} in front of the three nodes, and a backend behind it")
+        folder, pages = self._state / "nginx", self._state / "backend"
+        write_nginx(folder)
+        pages.mkdir()
+        (pages / "index.html").write_text("Hello from the backend: the rate limit let you pass.\n")
+        backend = Process("backend", [sys.executable, "-m", "http.server", "--bind", "127.0.0.1", "--directory", pages, backend_port],
+                          self._state / "backend.log")
+        nginx = Process("nginx", [find("nginx") or "nginx", "-p", folder, "-e", "stderr", "-c", folder / "nginx.conf"],
+                        self._state / "nginx.log", environment={})
+        self._start(backend, nginx)
+        self._wait(nginx, "nginx to answer with the backend's page", lambda: ask_nginx("demo-start").status == 200)
+
+        self._next_step(f"ask through nginx as {caller}, who may ask {caller_limit} times per {caller_window}, until it denies")
+        answers = [ask_nginx(caller)]
+        while answers[-1].status == 200 and len(answers) < 4 * caller_limit:
+            answers.append(ask_nginx(caller))
+        last = answers[-1]
+        print(f"$ curl -i -H 'X-Api-Key: {caller}' {gateway_url}    # again and again:", *(each.status for each in answers))
+        print(f"\nHTTP/1.1 {last.status} {last.reason}", *map(": ".join, last.headers.items()), "", last.body.decode(), sep="\n")
+        if (answers[0].status, last.status) != (200, 429):
+            raise Failed("expected some 200 and then a 429, found otherwise; see above")
+
+    def _tell_how_to_talk(self) -> None:
+        print(f"""
+The cluster runs on. Next steps:
+  look at it            http://127.0.0.1:9090/ in a browser
+  watch the nodes       {self._starling} peers --server http://127.0.0.1:9090 --watch
+  load it, with a plot  scripts/loadtest --pattern even,burst --plot load.png
+Talk to it:
+  curl -i 'http://127.0.0.1:8080/v1/check?principal=alice'
+  curl -s 'http://127.0.0.2:8080/v1/check?principal=alice&explain=1'
+  {self._starling} status --server http://127.0.0.3:9090
+  {self._starling} check --server http://127.0.0.2:9090 principal=alice""")
+        if self._gateway:
+            print(f"Ask through nginx ({caller} may {caller_limit} times per {caller_window}, others as often as the limit says):\n"
+                  f"  curl -i -H 'X-Api-Key: {caller}' {gateway_url}")
+        print(f"Logs: {self._state}/node-1.log, node-2.log, node-3.log{', nginx.log' if self._gateway else ''}\nStop it: scripts/demo --stop")
+
+    def _next_step(self, text: str) -> None:
+        self._step, self._step_text, self._log_of_step = self._step + 1, text, ""
+        print(f"[{self._step}/{self._steps_count}] {text}", file=sys.stderr)
+
+    def _start(self, *processes: Process) -> None:
+        for process in processes:  # each in its own session, so that Ctrl-C reaches only the demo
+            self._record(process.start(start_new_session=True, outlives=self._keep))
+
+    def _record(self, process: Process) -> None:
+        self._log_of_step = process.log_path
+        with open(self._state / "pids", "a", encoding="ascii") as pids:
+            print(process.pid(), born(process.pid()) or "gone", process.name, file=pids)
+
+    def _wait(self, process: Process, what: str, condition: Callable[[], object]) -> None:
+        try:
+            wait_until(what, lambda: not process.running() or condition(), settle_s_max)
+        except Timeout:
+            raise Failed(f"expected {what} within {settle_s_max} s, it did not come") from None
+        if not process.running():
+            raise Failed(f"expected {process.name} to run, it has ended")
+
+
+def main(build: pathlib.Path, action: str, *arguments: str) -> None:
+    for each in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
+        if signal.getsignal(each) != signal.SIG_IGN:  # as under nohup
+            signal.signal(each, lambda number, _: sys.exit(128 + number))
+    if action == "run":
+        Demo(build, *arguments).run()
+    elif action == "stop":
+        stop(build / "demo")
+    else:
+        sys.exit(0 if running(build / "demo") else 1)
+
+
+if __name__ == "__main__":
+    main(pathlib.Path(sys.argv[1]), *sys.argv[2:])
