@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <map>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "app/node_process.hpp"
@@ -28,6 +29,20 @@
 
 namespace {
 
+/// Position and title of a setting's group in --help: the first group that lists a part of its name.
+std::pair<int, std::string> group_of(const starling::SettingSpec& spec) {
+  const auto has = [&](auto... parts) { return ((spec.name.find(parts) != std::string_view::npos) || ...); };
+  if (has("tls-")) return {6, "TLS"};
+  if (has("xds-")) return {7, "Rules by xDS"};
+  if (has("config", "bind", "neighborhood", "key-file", "attributes", "hops", "state-dir"))
+    return {0, "Common"};
+  if (has("-port", "-listen", "grpc-", "admin-")) return {1, "Ports and sockets"};
+  if (has("headers", "client-")) return {2, "Requests and answers"};
+  if (has("log-", "secret")) return {3, "Logs and secrets"};
+  if (has("cluster", "node-", "dns-", "resolve-")) return {4, "Cluster"};
+  return {5, "Timing and memory"};
+}
+
 /// Text of a setting for --help, with its environment variables and its default.
 std::string describe(const starling::SettingSpec& spec) {
   std::string environment(spec.environment);
@@ -39,13 +54,16 @@ std::string describe(const starling::SettingSpec& spec) {
 CLI::App* add_node_command(CLI::App& app, std::map<std::string, std::string>& flags) {
   CLI::App* node = app.add_subcommand(
       "node", "Run a node until SIGTERM; SIGHUP resolves the neighborhood and reloads the configuration");
-  for (const starling::SettingSpec& spec : starling::setting_specs()) {
+  std::vector specs(starling::setting_specs().begin(), starling::setting_specs().end());
+  std::ranges::stable_sort(specs, {}, group_of);
+  for (const starling::SettingSpec& spec : specs) {
     std::string names = fmt::format("--{}", spec.name);
     if (!spec.dotted_name.empty()) names += fmt::format(",--{}", spec.dotted_name);
     node->add_option_function<std::string>(
-            names, [&flags, &spec](const std::string& text) { flags[std::string(spec.name)] = text; },
+            names, [&flags, spec](const std::string& text) { flags[std::string(spec.name)] = text; },
             describe(spec))
-        ->type_name(std::string(spec.value_name));
+        ->type_name(std::string(spec.value_name))
+        ->group(group_of(spec).second);
   }
   node->footer(
       "Each setting is a flag, an environment variable and, except --config, a key under `settings:` in the "

@@ -106,6 +106,12 @@ class Settings(ClusterCase):
                    for flag, variables, default in rows}
         self.assertEqual(written, told)
 
+    def test_help_and_manual_have_the_same_groups_with_the_common_flags_first(self):
+        told = re.findall(r"^(?:([A-Z][\w ]+):$|  (--[a-z0-9-]+))", self.starling("node", "--help").stdout, re.MULTILINE)
+        written = re.findall(r"^(?:## (.+)\n\n\| flag|\| `(--\S+)`)", manual.read_text(encoding="utf-8"), re.MULTILINE)
+        self.assertEqual(written[:2], [("Common", ""), ("", "--config")])
+        self.assertEqual(told[told.index(written[0]):], written)
+
 
 if __name__ == "__main__":
     main()
