@@ -107,6 +107,15 @@ class Page(PageCase):
         self.assertTrue(page.run("return document.querySelectorAll('#chart path.series').length > 0"))
         self.assertTrue(page.run("return window.stays"))
 
+    def test_both_tables_write_amounts_and_windows_alike(self):
+        node = self.node(1, config=self.rules(
+            'rules: [{name: money, match: {user: "*"}, limits: [{usd: 2500.25, per: 300d}]}]\n')).wait_ready()
+        node.check(user="alice", hits=12_500_000)
+        page = self.look(node)
+        page.wait_text("#callers", "n1 12.5")
+        for table in ("#rules", "#callers"):
+            page.wait_text(table, "2,500.25 usd per 300d")
+
     def test_overrides_learning_and_where_values_come_from(self):
         node = self.node(1, config=self.rules(
             'rules:\n  - {name: quiet, match: {principal: "*"}, limits: [{requests: 1, per: 1h}], learning: true}\n'

@@ -9,7 +9,8 @@ const amount = (number, unit = "requests") => (["requests", "tokens", "bytes"].i
 const limitText = (row) => {
   if (row.window_s === 0) return `${whole(row.limit)} at once`;
   const unit = (row.unit ?? "requests") === "requests" ? "" : ` ${row.unit}`;
-  return `${amount(row.limit, row.unit)}${unit} per ${row.per ?? duration(row.window_s * 1000)}`;
+  const [suffix, length] = Object.entries({ w: 604_800, d: 86_400, h: 3600, m: 60, s: 1 }).find(([, each]) => row.window_s % each === 0); // as in rules
+  return `${amount(row.limit, row.unit)}${unit} per ${row.per ?? row.window_s / length + suffix}`;
 };
 
 class CallersTable {
@@ -89,7 +90,7 @@ class CallersTable {
     setText(limit, row.limit === null ? "–" : limitText(row));
     usage.firstElementChild.put(row.limit === null ? 0 : share(row.used, row.limit), "");
     setText(denied, row.denied_here === 0 && row.learned_here > 0 ? `${whole(row.learned_here)} (learning)` : whole(row.denied_here));
-    const words = row.shares.map((each) => `${each.node === null ? `${each.origin.slice(0, 6)}…` : shown(each.node, 24)} ${whole(each.hits)}`);
+    const words = row.shares.map((each) => `${each.node === null ? `${each.origin.slice(0, 6)}…` : shown(each.node, 24)} ${amount(each.hits, row.unit)}`);
     if (row.nodes > row.shares.length) words.push(`${whole(row.nodes - row.shares.length)} more`);
     setName(shares.firstElementChild, words.join(", "), 400);
   }

@@ -47,7 +47,7 @@ function factsOfStatus(status) {
   const { neighborhood, listeners, reloads } = status;
   const pairs = [
     ["Gossip", `counts ${listeners.sync}, heartbeats ${listeners.heartbeat}`],
-    ["Neighborhood", neighborhood.host === "" ? "none: a single node" : shown(neighborhood.host, 200)],
+    ["Neighborhood", neighborhood.host === "" ? "none: a single node" : shown(neighborhood.host.replace(/,\s*/g, ", "), 200)],
     ["Rules from", `${shown(status.rules_from, 200)}, domain ${shown(status.domain)}`],
   ];
   if (reloads.ok + reloads.failed > 0) pairs.push(["Reloads", `${whole(reloads.ok)} successful, ${whole(reloads.failed)} failed`]);

@@ -4,7 +4,7 @@ const rulesShownMax = 100;
 
 function limitsText(limits, atOnce) {
   if (atOnce !== undefined && limits !== "unlimited") return [...limits.length > 0 ? [limitsText(limits)] : [], `${whole(atOnce)} at once`].join(", ");
-  return limits === "unlimited" ? limits : limits.map((limit) => `${limit.amount ?? whole(limit.requests)} per ${limit.per}`).join(", ");
+  return limits === "unlimited" ? limits : limits.map((limit) => `${limit.amount?.replace(/^\d+/, whole) ?? whole(limit.requests)} per ${limit.per}`).join(", ");
 }
 
 function matchText(match) {
