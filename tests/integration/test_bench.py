@@ -22,7 +22,7 @@ from bench import book, core, crowd, figures, front_step, idle, latency, memory,
 from bench.processes import BenchError
 
 tree = pathlib.Path(__file__).resolve().parents[2]
-known = {"machine": "a machine, 2 cores", "commit": "0123456789", "committed": "2026-01-02", "changed": False, "build_type": "release",
+known = {"machine": "a machine, 2 cores", "commit": "0123456789", "committed": "2026-01-02", "changed": False, "flags": "-O2",
          "measured": "2026-01-03 04:05 UTC", "idle_pct": 99, "noisy": False}
 
 
@@ -268,13 +268,36 @@ class Book(unittest.TestCase):
         for name in steps.modules:
             for edge in ("begin", "end"):
                 self.assertEqual(page.count(book.mark.format(edge, name)), 1, name)
+
+    def test_the_manual_is_the_extract_of_the_record(self):
         manual = (tree / "docs/benchmarks.md").read_text(encoding="utf-8")
-        for name in ("all", "frontends --write"):
-            self.assertEqual(manual.count(book.mark.format("begin", name)), 1, name)
+        for name, text in book.extract((tree / "tests/bench/README.md").read_text(encoding="utf-8")).items():
+            self.assertEqual(manual.count(f"{book.mark.format('begin', name)}\n{text}\n{book.mark.format('end', name)}"), 1, name)
+        with self.assertRaisesRegex(BenchError, "run scripts/bench rivals --write"):
+            book.extract("")
+
+    def test_a_new_measurement_changes_its_row_and_its_conditions_in_the_manual(self):
+        copy = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        for page in ("tests/bench/README.md", "docs/benchmarks.md"):
+            (copy / page).parent.mkdir(parents=True)
+            (copy / page).write_bytes((tree / page).read_bytes())
+        rounds = [{"alone": 0.25, "shares": [0.5], "alive": 101, "packets": [5.0], "resident_bytes": [2**20]}]
+        steps.write(copy, "idle", {"about": known, "summary": idle.summarize({"peers": 100, "seconds": 10, "rounds": rounds})})
+        old, new = ((top / "docs/benchmarks.md").read_text(encoding="utf-8").splitlines() for top in (tree, copy))
+        row, conditions = (line for line, before in zip(new, old, strict=True) if line != before)
+        self.assertIn("| 50 % | alone: 25 % |", row)
+        self.assertIn("commit 0123456789", conditions)
+
+    def test_the_flags_are_those_that_the_compiler_got_for_the_program(self):
+        folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.assertIsNone(book.build_flags(folder))
+        commands = ["c++ -O0 -o tests/a.o", "c++ -Wall -O2 -D_GLIBCXX_ASSERTIONS -fsanitize=address -o src/app/a.o"]
+        (folder / "compile_commands.json").write_text(json.dumps([{"command": each} for each in commands], indent=2), encoding="ascii")
+        self.assertEqual(book.build_flags(folder), "-O2 -D_GLIBCXX_ASSERTIONS -fsanitize=address")
 
     def test_a_part_says_what_it_is_about_and_whether_others_were_there(self):
         quiet = book.part("idle", known, "text")
-        self.assertIn("commit 0123456789 of 2026-01-02, build type release; measured 2026-01-03 04:05 UTC.", quiet)
+        self.assertIn("commit 0123456789 of 2026-01-02, built with -O2; measured 2026-01-03 04:05 UTC.", quiet)
         self.assertNotIn("Others", quiet)
         noisy = book.part("idle", known | {"noisy": True, "idle_pct": 40, "changed": True}, "text")
         self.assertIn("Others used 60 % of the machine", noisy)

@@ -1,11 +1,12 @@
-"""Writes the results of scripts/bench into tests/bench/README.md, a part for each step between two marks, and the headline
-into docs/benchmarks.md.
+"""Writes the results of scripts/bench into tests/bench/README.md, a part for each step between two marks. The tables of
+docs/benchmarks.md are an extract of that page, so the two agree whichever steps were measured last.
 
 Each part names the machine, the commit, the time of the measurement, and whether other processes used the machine meanwhile.
 """
 
 import datetime
 import os
+import re
 import shutil
 import subprocess
 import textwrap
@@ -16,6 +17,20 @@ from bench.processes import BenchError, machine
 mark = "<!-- {}: scripts/bench {} -->"
 idle_share_min = 0.9
 columns_max = 130
+# The rows of docs/benchmarks.md: step, title, and a pattern for the node's figure and its reference in the step's part.
+_cells = r" \|[^|]*\| ([^|]*) \| (?!with headers)([^|]*) \|"
+extracted = (
+    ("rivals", "gRPC checks, 50 connections", "gRPC, 50 x 1" + _cells),
+    ("rivals", "gRPC checks, 10 connections with 10 streams each", "gRPC, 10 x 10" + _cells),
+    ("rivals", "p99 of a gRPC check at 5,000/s", "p99 at 5,000/s" + _cells),
+    ("frontends", "HTTP checks a second, beside Redis with `INCR` in Lua", r"HTTP .* the same client \| (.*?) \| (.*?) \|"),
+    ("tls", "CPU for a gRPC check", "without TLS, 50 x 1: CPU a request" + _cells),
+    ("tls", "the same with TLS", "with TLS, 50 x 1: CPU a request" + _cells),
+    ("latency", "p99 until an idle peer has a count, on loopback", r"nodes idle, p99 \|.*?\| (.*?) \|()"),
+    ("memory", "resident memory of an empty node", r"beyond\sthe\s(\S+\sMiB)()"),
+    ("memory", "each of a million counters, counted on three nodes", "3 origins, 1,000,000 counters" + _cells),
+    ("idle", "CPU of an idle node with 100 peers, of a core", "100 live peers, of a core" + _cells),
+)
 
 
 def about(tree, build_dir, idle):
@@ -29,24 +44,24 @@ def about(tree, build_dir, idle):
     return {"machine": machine(), "commit": git("rev-parse", "--short=10", "HEAD") or "unknown", "committed": git("log", "-1", "--format=%cs"),
             "changed": bool(git("status", "--porcelain", "--untracked-files=no", "--", "src", "include", "protocol", "tests", "scripts",
                                 "meson.build", ":!tests/bench/README.md", ":!tests/bench/growth.png")),
-            "measured": datetime.datetime.now(datetime.timezone.utc).strftime("%Y-%m-%d %H:%M UTC"), "build_type": _build_type(build_dir),
+            "measured": datetime.datetime.now(datetime.UTC).strftime("%Y-%m-%d %H:%M UTC"), "flags": build_flags(build_dir),
             "idle_pct": round(100 * idle), "noisy": idle < idle_share_min}
 
 
-def _build_type(build_dir):
+def build_flags(build_dir):
+    """The compiler's flags that matter for speed. Meson's `buildtype` says "debug" for the optimised default."""
     try:
-        words = (build_dir / "meson-info/intro-buildoptions.json").read_text(encoding="utf-8")
+        command = re.search(r'"command": .* -o src/app/.*', (build_dir / "compile_commands.json").read_text(encoding="utf-8"))
     except OSError:
-        return "unknown"
-    at = words.find('"name": "buildtype", "value": "')
-    return words[at + 31:].split('"')[0] if at >= 0 else "unknown"
+        return None
+    return command and " ".join(re.findall(r" (-O\w|-D_GLIBCXX_\w+|-(?:flto|fsanitize|march)\S*)", command[0]))
 
 
 def about_line(known):
     changed = " with changes that are not committed" if known["changed"] else ""
     noisy = f" **Others used {100 - known['idle_pct']} % of the machine when it began.**" if known["noisy"] else ""
-    return (f"{known['machine']}; commit {known['commit']} of {known['committed']}{changed}, build type {known['build_type']}; measured "
-            f"{known['measured']}.{noisy}")
+    return (f"{known['machine']}; commit {known['commit']} of {known['committed']}{changed}, "
+            f"built with {known.get('flags') or 'unknown flags'}; measured {known['measured']}.{noisy}")
 
 
 def flow(text):
@@ -71,6 +86,32 @@ def headline(abouts, figures):
     judged = [made for made in figures if made["met"] is not None]
     met = sum(made["met"] for made in judged)
     return flow(f"{met} of {len(judged)} goals met. {about_line(known)}\n\n{table(judged)}")
+
+
+def extract(record):
+    """The parts of docs/benchmarks.md by their marks. `record`: the text of tests/bench/README.md."""
+    def find(step, pattern):
+        found = re.findall(pattern, record.partition(mark.format("begin", step))[2].partition(mark.format("end", step))[0])
+        if not found:
+            raise BenchError(f"expected '{pattern}' in tests/bench/README.md, found none; run scripts/bench {step} --write")
+        return found
+
+    def conditions(step):
+        return find(step, r"(?s)`scripts/bench .*?(?=\n\n)")[0].replace("\n", " ")
+    rows = ["| what | Starling | others, in the same run | step |", "|---|---|---|---|"]
+    for step, title, pattern in extracted:
+        ours, others = zip(*find(step, pattern), strict=True)
+        rows.append(f"| {title} | {' '.join(ours[0].split())} | {'<br>'.join(others)} | `{step}` |")
+    ways = [row for row in find("gateways", r"(?s)\| gateway \|.*?(?=\n\n)")[0].splitlines() if "| files of " not in row]
+    steps = dict.fromkeys([step for step, *_ in extracted] + ["gateways"])
+    return {"node": "\n".join(rows), "gateways": "\n".join(ways), "conditions": "\n".join(f"- {conditions(step)}" for step in steps)}
+
+
+def write(tree, step, text):
+    record = tree / "tests/bench/README.md"
+    replace(record, step, text)
+    for name, extracted_text in extract(record.read_text(encoding="utf-8")).items():
+        replace(tree / "docs/benchmarks.md", name, extracted_text)
 
 
 def replace(path, step, text):

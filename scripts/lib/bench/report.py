@@ -7,6 +7,8 @@ time per request does not depend on the client. So both ratios are shown, and th
 
 from statistics import median
 
+from bench.figures import spread
+
 busy_share_min = 0.95
 
 # (row, name of its results, reference, goal in %, or None if the reference is only shown).
@@ -29,10 +31,6 @@ latencies = (
     ("gRPC ShouldRateLimit", "grpc@half"), ("bare nghttp2 and libuv, same rate", "bare-grpc@half"),
     ("Redis, INCR and EXPIRE in Lua", "redis@half"),
 )
-
-
-def spread(values):
-    return {"median": median(values), "least": min(values), "most": max(values)}
 
 
 def compare(ours, theirs):
@@ -70,12 +68,11 @@ def percent(values):
 
 
 def markdown(report):
-    lines = [f"`scripts/bench frontends`: {report['machine']}; server and client on a core each, {report['connections']} connections "
-             f"with one request under way on each, {report['callers']:,} callers (h2load: one), medians of {report['rounds']} round(s) of "
-             f"{report['seconds']:g} s, in brackets the least and the most. The bare servers do nothing but parse (llhttp, nghttp2) and "
-             "send the node's answer as a constant. A ratio of CPU time is what the other side spends on a request, of what the node "
-             "spends; of the two ratios the worse one is judged."
-             + (f" **Others used {100 - report['idle_pct']:.0f} % of the machine when it began.**" if report["noisy"] else ""),
+    lines = [(f"Server and client on a core each, {report['connections']} connections "
+              f"with one request under way on each, {report['callers']:,} callers (h2load: one), medians of {report['rounds']} round(s) of "
+              f"{report['seconds']:g} s, in brackets the least and the most. The bare servers do nothing but parse (llhttp, nghttp2) and "
+              "send the node's answer as a constant. A ratio of CPU time is what the other side spends on a request, of what the node "
+              "spends; of the two ratios the worse one is judged."),
              "",
              "| | requests/s | of the other's | ratio | CPU µs a request | of the other's | ratio | goal |",
              "|---|---|---|---|---|---|---|---|"]

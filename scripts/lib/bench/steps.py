@@ -75,11 +75,8 @@ def run(name, options, known, progress):
 
 
 def write(tree, name, found):
-    """Writes the step's part of tests/bench/README.md, and the plot."""
-    part = book.part(name, found["about"], found["summary"]["text"])
-    book.replace(tree / "tests/bench/README.md", name, part)
-    if name == "frontends":   # this step also has a table in docs/benchmarks.md
-        book.replace(tree / "docs/benchmarks.md", "frontends --write", part)
+    """Writes the step's part of both pages, and the plot."""
+    book.write(tree, name, book.part(name, found["about"], found["summary"]["text"]))
     if found["summary"].get("growth"):
         plot(found["summary"]["growth"], tree / "tests/bench/growth.png")
 
