@@ -65,7 +65,7 @@ spec:
           lifecycle:
             preStop:
               sleep: {seconds: 5}  # delays SIGTERM until gateways no longer use this pod. Needs Kubernetes 1.30 or later
-          # A node needs 11 MiB when idle, and 108 MiB with a million counters of three nodes. The memory limit is enough for more
+          # A node needs about 110 MiB with a million counters of three nodes (docs/benchmarks.md). The memory limit is enough for more
           # nodes; raise it only with --max-counters. There is no CPU limit, because throttling delays answers to gateways.
           resources:
             requests: {cpu: 100m, memory: 256Mi}
