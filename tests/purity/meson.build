@@ -16,3 +16,4 @@ test('purity_public_docs', purity_python,
   suite: 'purity')
 test('purity_links', purity_python, args: [files('links.py'), meson.project_source_root()], env: purity_env, suite: 'purity')
 test('purity_lint', purity_python, args: [files('lint_test.py'), '-v'], env: purity_env, suite: 'purity', timeout: 120)
+test('purity_script_imports', purity_python, args: [files('script_imports.py')], env: purity_env, suite: 'purity')
