@@ -10,15 +10,15 @@ endif
 # What a program can embed, and then the rest of the binary.
 groups = [
   ['', ['base']],
-  ['limits', ['counter', 'calendar', 'rules', 'usage', 'limiter', 'yaml', 'rules_file', 'frontend']],
-  ['cluster', ['wire', 'membership', 'gossip', 'overrides', 'names', 'top', 'engine']],
+  ['limits', ['counter', 'calendar', 'rules', 'usage', 'limiter', 'yaml', 'rules_file']],
+  ['cluster', ['wire', 'membership', 'gossip', 'overrides', 'callers', 'top', 'engine']],
   ['host', ['io', 'log', 'discovery', 'config', 'health', 'node', 'embed']],
 ]
 if has_binary
   groups += [
     ['limits', ['import']],
     ['cluster', ['sim']],
-    ['api', ['http', 'grpc', 'check', 'spoe', 'admin', 'metrics', 'xds']],
+    ['api', ['frontend', 'http', 'grpc', 'check', 'spoe', 'admin', 'metrics', 'xds']],
     ['', ['cli', 'app', 'install']],
   ]
 endif

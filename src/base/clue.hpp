@@ -1,5 +1,5 @@
 /// A fact about a secret value that only a node which sees the value can compute, such as the hash from which
-/// the keys of a caller's counters follow. It tells nothing of the value (`names/secret_callers.hpp`).
+/// the keys of a caller's counters follow. It tells nothing of the value (`callers/secret_callers.hpp`).
 #pragma once
 
 #include <cstdint>

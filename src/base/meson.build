@@ -9,6 +9,8 @@ build_lib = static_library('starling_build', build_cpp, include_directories: [in
 
 base_lib = static_library('starling_base', 'amount_text.cpp', 'base64.cpp', 'check.cpp', 'endpoint.cpp', 'json_text.cpp', 'keyed_hash.cpp', 'shown_text.cpp',
   'fingerprint.cpp',
+  'attribute_map.cpp',
+  'header_families.cpp',
   'secret_keys.cpp',
   'text_buffer.cpp',
   'visible_text.cpp',

@@ -5,9 +5,9 @@
 #include <string>
 #include <vector>
 
+#include "base/attribute_map.hpp"
 #include "check/check_api.hpp"
 #include "engine_service.hpp"
-#include "frontend/attribute_map.hpp"
 #include "http/body_reader.hpp"
 #include "http/head_parser.hpp"
 #include "http/head_scanner.hpp"

@@ -23,9 +23,9 @@
 #include <string_view>
 #include <tl/expected.hpp>
 
+#include "base/attribute_map.hpp"
 #include "check/client_address.hpp"
 #include "check/original_request.hpp"
-#include "frontend/attribute_map.hpp"
 #include "http/query.hpp"
 
 namespace starling::check {

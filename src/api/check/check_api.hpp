@@ -33,11 +33,11 @@
 #include <string_view>
 #include <utility>
 
+#include "base/header_families.hpp"
 #include "check/attribute_sources.hpp"
 #include "check/given_addresses.hpp"
 #include "check/status_counts.hpp"
 #include "frontend/check_service.hpp"
-#include "frontend/header_families.hpp"
 #include "frontend/policy_names.hpp"
 #include "frontend/rate_limit_headers.hpp"
 #include "http/handler.hpp"

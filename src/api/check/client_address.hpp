@@ -21,8 +21,8 @@
 #include <optional>
 #include <string_view>
 
+#include "base/attribute_map.hpp"
 #include "base/endpoint.hpp"
-#include "frontend/attribute_map.hpp"
 #include "http/handler.hpp"
 #include "rules/network.hpp"
 

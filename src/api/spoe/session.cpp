@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "frontend/trimmed.hpp"
+#include "base/trimmed.hpp"
 
 namespace starling::spoe {
 namespace {

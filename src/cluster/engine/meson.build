@@ -1,4 +1,4 @@
-engine_lib = static_library('starling_engine', overrides_sources, names_sources, top_sources,
+engine_lib = static_library('starling_engine', overrides_sources, callers_sources, top_sources,
   'engine.cpp',
   'engine_corrections.cpp',
   'engine_saving.cpp',

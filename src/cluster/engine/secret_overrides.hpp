@@ -7,8 +7,8 @@
 
 #include <vector>
 
+#include "callers/secret_callers.hpp"
 #include "engine/view.hpp"
-#include "names/secret_callers.hpp"
 #include "overrides/override_table.hpp"
 
 namespace starling {

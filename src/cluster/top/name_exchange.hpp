@@ -23,10 +23,10 @@
 
 #include "base/effects.hpp"
 #include "base/result.hpp"
+#include "callers/name_book.hpp"
+#include "callers/secret_callers.hpp"
 #include "gossip/outbox.hpp"
 #include "membership/membership.hpp"
-#include "names/name_book.hpp"
-#include "names/secret_callers.hpp"
 
 namespace starling {
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <bit>
 
-#include "names/principal_text.hpp"
+#include "callers/principal_text.hpp"
 #include "usage/sliding_window.hpp"
 
 namespace starling {

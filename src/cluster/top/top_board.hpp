@@ -17,11 +17,11 @@
 #include <vector>
 
 #include "base/effects.hpp"
+#include "callers/name_book.hpp"
 #include "counter/counter_table.hpp"
 #include "gossip/gossip.hpp"
 #include "limiter/limiter.hpp"
 #include "membership/membership.hpp"
-#include "names/name_book.hpp"
 #include "top/denied_sketch.hpp"
 #include "top/name_exchange.hpp"
 #include "top/top_scan.hpp"

@@ -17,8 +17,8 @@
 #include <vector>
 
 #include "base/time.hpp"
+#include "callers/name_book.hpp"
 #include "counter/counter_table.hpp"
-#include "names/name_book.hpp"
 #include "top/top_view.hpp"
 #include "usage/refunds.hpp"
 

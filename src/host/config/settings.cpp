@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "base/shown_text.hpp"
-#include "frontend/trimmed.hpp"
+#include "base/trimmed.hpp"
 #include "rules/duration_text.hpp"
 
 namespace starling {

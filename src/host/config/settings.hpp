@@ -16,12 +16,12 @@
 #include <tl/expected.hpp>
 #include <vector>
 
+#include "base/attribute_map.hpp"
 #include "base/endpoint.hpp"
+#include "base/header_families.hpp"
 #include "base/secret_keys.hpp"
 #include "base/time.hpp"
 #include "discovery/neighborhood.hpp"
-#include "frontend/attribute_map.hpp"
-#include "frontend/header_families.hpp"
 #include "io/unix_address.hpp"
 #include "log/log_level.hpp"
 #include "rules_file/config_file.hpp"

@@ -12,7 +12,7 @@ embed_dep = declare_dependency(link_with: embed_lib, dependencies: [node_dep])
 
 # What `meson install` gives to programs that embed: the headers, one archive, one pkg-config file.
 starling_lib = static_library('starling',
-  link_whole: [embed_lib, node_lib, log_lib, io_lib, frontend_lib, engine_lib, gossip_lib, rules_file_lib, wire_lib,
+  link_whole: [embed_lib, node_lib, log_lib, io_lib, engine_lib, gossip_lib, rules_file_lib, wire_lib,
                limiter_lib, calendar_lib, counter_lib, yaml_lib, base_lib, build_lib],
   install: true)
 

@@ -3,7 +3,7 @@
 #include <bit>
 #include <utility>
 
-#include "names/principal_text.hpp"
+#include "callers/principal_text.hpp"
 #include "rules/duration_text.hpp"
 
 namespace starling {

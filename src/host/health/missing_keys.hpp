@@ -14,7 +14,7 @@
 #include <string_view>
 #include <vector>
 
-#include "frontend/attribute_map.hpp"
+#include "base/attribute_map.hpp"
 #include "rules/rules.hpp"
 
 namespace starling {

@@ -1,4 +1,6 @@
 unit_sources = files('duration_histogram_test.cpp',
   'fingerprint_test.cpp',
+  'attribute_map_test.cpp',
+  'header_families_test.cpp',
   'secret_keys_test.cpp', 'endpoint_test.cpp', 'ids_test.cpp', 'json_text_test.cpp', 'keyed_hash_test.cpp',
   'random_test.cpp', 'shown_text_test.cpp', 'text_buffer_test.cpp', 'utf8_test.cpp', 'visible_text_test.cpp', 'zeroed_array_test.cpp')

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "frontend/attribute_map.hpp"
+#include "base/attribute_map.hpp"
 
 using namespace starling;
 using namespace starling::check;

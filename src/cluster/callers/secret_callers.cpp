@@ -1,10 +1,10 @@
-#include "names/secret_callers.hpp"
+#include "callers/secret_callers.hpp"
 
 #include <algorithm>
 #include <limits>
 #include <utility>
 
-#include "names/principal_text.hpp"
+#include "callers/principal_text.hpp"
 #include "rules/matching.hpp"
 
 namespace starling {

@@ -1,10 +1,10 @@
-#include "names/key_patterns.hpp"
+#include "callers/key_patterns.hpp"
 
 #include <doctest/doctest.h>
 
 namespace starling {
 
-TEST_SUITE("names.key_patterns") {
+TEST_SUITE("callers.key_patterns") {
   TEST_CASE("a stand-in fits the same patterns as its value") {
     const std::array texts{"sk-*", "sk-pro-*", "*-eu", "sk-*-x-*", "pk-*", "10.0.0.0/8", "10.1.0.0/16"};
     KeyPatterns patterns;

@@ -22,9 +22,9 @@
 #include <string>
 #include <string_view>
 
+#include "base/header_families.hpp"
 #include "base/text_buffer.hpp"
 #include "base/time.hpp"
-#include "frontend/header_families.hpp"
 #include "frontend/header_sink.hpp"
 #include "frontend/policy_names.hpp"
 #include "frontend/ranked_limits.hpp"

@@ -19,9 +19,9 @@
 #include <string_view>
 #include <vector>
 
+#include "base/header_families.hpp"
 #include "base/text_buffer.hpp"
 #include "base/time.hpp"
-#include "frontend/header_families.hpp"
 #include "frontend/header_sink.hpp"
 #include "frontend/policy_names.hpp"
 #include "frontend/rate_limit_headers.hpp"

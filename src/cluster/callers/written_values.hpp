@@ -14,8 +14,8 @@
 #include <string_view>
 
 #include "base/fingerprint.hpp"
+#include "callers/key_patterns.hpp"
 #include "limiter/limiter.hpp"
-#include "names/key_patterns.hpp"
 
 namespace starling {
 

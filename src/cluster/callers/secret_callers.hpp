@@ -29,9 +29,9 @@
 #include "base/keyed_hash.hpp"
 #include "base/secret_keys.hpp"
 #include "base/time.hpp"
+#include "callers/name_book.hpp"
+#include "callers/written_values.hpp"
 #include "limiter/limiter.hpp"
-#include "names/name_book.hpp"
-#include "names/written_values.hpp"
 
 namespace starling {
 

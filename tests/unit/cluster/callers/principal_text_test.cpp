@@ -1,4 +1,4 @@
-#include "names/principal_text.hpp"
+#include "callers/principal_text.hpp"
 
 #include <doctest/doctest.h>
 
@@ -17,7 +17,7 @@ std::string written(const Rule* rule, const Entries& entries) {
 
 }  // namespace
 
-TEST_SUITE("names.principal_text") {
+TEST_SUITE("callers.principal_text") {
   TEST_CASE("it has the entries that tell callers apart, by key, and no others") {
     const Rule each = rule("r", {matcher("ip", "10.*"), matcher("path", "/login"), matcher("user", "*")}, {});
     CHECK(written(&each, {{"user", "alice"}, {"path", "/login"}, {"ip", "10.0.0.1"}, {"x", "y"}}) ==

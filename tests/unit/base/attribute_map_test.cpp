@@ -1,4 +1,4 @@
-#include "frontend/attribute_map.hpp"
+#include "base/attribute_map.hpp"
 
 #include <doctest/doctest.h>
 
@@ -40,7 +40,7 @@ std::string text_of(const AttributeMap& map) {
 
 }  // namespace
 
-TEST_SUITE("frontend.attribute_map") {
+TEST_SUITE("base.attribute_map") {
   TEST_CASE("keys have headers and facts as sources, in their order") {
     CHECK(text_of(map_of("principal=X-User|X-Api-Key|@client_ip,route=@path")) ==
           "principal=X-User|X-Api-Key|@client_ip;route=@path;");

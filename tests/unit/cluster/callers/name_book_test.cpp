@@ -1,4 +1,4 @@
-#include "names/name_book.hpp"
+#include "callers/name_book.hpp"
 
 #include <doctest/doctest.h>
 
@@ -23,7 +23,7 @@ bool has(const NameBook& book, std::uint64_t key) {
 
 }  // namespace
 
-TEST_SUITE("names.name_book") {
+TEST_SUITE("callers.name_book") {
   TEST_CASE("a name comes back as it was noted, and what was not noted is not known") {
     NameBook book(4);
     CHECK_FALSE(book.find(CounterKey{1}));

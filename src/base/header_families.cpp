@@ -1,4 +1,4 @@
-#include "frontend/header_families.hpp"
+#include "base/header_families.hpp"
 
 #include <fmt/format.h>
 
@@ -6,7 +6,7 @@
 #include <array>
 
 #include "base/shown_text.hpp"
-#include "frontend/trimmed.hpp"
+#include "base/trimmed.hpp"
 
 namespace starling {
 namespace {

@@ -1,7 +1,5 @@
 frontend_lib = static_library('starling_frontend',
-  'attribute_map.cpp',
   'call_report.cpp',
-  'header_families.cpp',
   'http_date.cpp',
   'policy_names.cpp',
   'ranked_limits.cpp',

@@ -1,4 +1,4 @@
-#include "names/written_values.hpp"
+#include "callers/written_values.hpp"
 
 #include "rules/matching.hpp"
 

@@ -1,7 +1,5 @@
 unit_sources = files(
-  'attribute_map_test.cpp',
   'call_report_test.cpp',
-  'header_families_test.cpp',
   'http_date_test.cpp',
   'policy_names_test.cpp',
   'ranked_limits_test.cpp',

@@ -1,4 +1,4 @@
-#include "names/secret_callers.hpp"
+#include "callers/secret_callers.hpp"
 
 #include <doctest/doctest.h>
 
@@ -34,7 +34,7 @@ RuntimeOverride unlimited_for(const Net& net, std::string_view value) {
 
 }  // namespace
 
-TEST_SUITE("names.secret_callers") {
+TEST_SUITE("callers.secret_callers") {
   TEST_CASE("clues survive lost packets and the node that made them, and then nothing is sent") {
     Net net(one_limit(10, 3600));
     auto& first = add_with_secrets(net);

@@ -1,4 +1,4 @@
-#include "frontend/attribute_map.hpp"
+#include "base/attribute_map.hpp"
 
 #include <fmt/format.h>
 
@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "base/shown_text.hpp"
-#include "frontend/trimmed.hpp"
+#include "base/trimmed.hpp"
 
 namespace starling {
 namespace {

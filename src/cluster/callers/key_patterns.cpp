@@ -1,4 +1,4 @@
-#include "names/key_patterns.hpp"
+#include "callers/key_patterns.hpp"
 
 #include <algorithm>
 #include <iterator>

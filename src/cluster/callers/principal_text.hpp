@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "base/secret_keys.hpp"
-#include "names/name_book.hpp"
+#include "callers/name_book.hpp"
 #include "rules/rules.hpp"
 
 namespace starling {

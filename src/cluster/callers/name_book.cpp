@@ -1,4 +1,4 @@
-#include "names/name_book.hpp"
+#include "callers/name_book.hpp"
 
 #include <absl/hash/hash.h>
 

@@ -1,4 +1,4 @@
-#include "names/principal_text.hpp"
+#include "callers/principal_text.hpp"
 
 #include "rules/matching.hpp"
 

@@ -1,4 +1,4 @@
-#include "names/clue_exchange.hpp"
+#include "callers/clue_exchange.hpp"
 
 #include <algorithm>
 #include <utility>

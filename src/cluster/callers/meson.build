@@ -1,4 +1,4 @@
-names_sources = files(
+callers_sources = files(
   'clue_exchange.cpp',
   'key_patterns.cpp',
   'name_book.cpp',
