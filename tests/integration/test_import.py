@@ -9,7 +9,7 @@ import unittest
 from harness import binary, free_of_settings, main
 
 done, failed, usage = 0, 1, 2
-examples = pathlib.Path(__file__).resolve().parents[1] / "unit" / "import" / "examples"
+examples = pathlib.Path(__file__).resolve().parents[1] / "unit" / "limits" / "import" / "examples"
 
 
 class Import(unittest.TestCase):

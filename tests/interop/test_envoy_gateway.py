@@ -19,12 +19,11 @@ import sys
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "integration"))
 
 import as_ratelimit
+import yaml
 from envoy_proxy import App, envoy_binary, need_envoy
 from harness import main, skip, wait_equal, wait_until, why_not
 from harness.breakage import BreakageCase, checked, libc, repeating
 from harness.certificates import Authority
-
-import yaml
 
 examples = pathlib.Path(__file__).resolve().parents[2] / "k8s/envoy-gateway"
 service = "envoy-ratelimit.envoy-gateway-system.svc.cluster.local"

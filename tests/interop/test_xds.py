@@ -13,10 +13,9 @@ from harness import HTTP_PORT, ClusterCase, main, request, skip, wait_equal, wai
 from harness.certificates import Authority
 
 try:
+    import grpc
     import rls_messages as rls
     from xds_server import XdsServer, config_type, descriptor, response
-
-    import grpc
 except ImportError:
     skip("no module grpc; Debian's packages python3-grpcio and python3-protobuf bring it")
 

@@ -5,10 +5,9 @@ import contextlib
 import queue
 import threading
 
+import grpc
 from harness.grpc import field, varint
 from rls_messages import DiscoveryRequest
-
-import grpc
 
 config_type = "type.googleapis.com/ratelimit.config.ratelimit.v3.RateLimitConfig"
 YEAR = 6

@@ -11,7 +11,6 @@ import subprocess
 import sys
 import time
 
-from cluster import gateway as cluster_gateway
 from cluster.deployment import Deployment
 from cluster.forward import Forwards
 from cluster.forward import address as forwards_at
@@ -24,6 +23,8 @@ from cluster.report import print_table
 from cluster.service import Services
 from launch.dns import DnsServer
 from launch.process import last_lines
+
+from cluster import gateway as cluster_gateway
 
 dns_port, dns_ttl_s = 53, 5
 ready_deadline_s = 120.0
