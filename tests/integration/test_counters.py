@@ -31,7 +31,9 @@ class Counters(ClusterCase):
         wait_equal("a new beginning", lambda: self.nodes[1].check(principal="alice").status, 200)
         self.assertIn("19 of 20", self.counters("set", "--rule", "each", "--used", "19", "principal=alice", node=1))
         wait_until("the count on the other node", lambda: "19 of 20" in self.counters("show", "principal=alice"))
-        self.assertEqual([node.check(principal="alice").status for node in self.nodes], [200, 429])
+        self.assertEqual(self.nodes[0].check(principal="alice").status, 200)
+        wait_until("the last hit on the other node", lambda: "20 of 20" in self.counters("show", "principal=alice", node=1))
+        self.assertEqual(self.nodes[1].check(principal="alice").status, 429)
 
         for node in (0, 1):
             wait_until("the latest change", lambda at=node: "19 requests" in self.counters("changes", node=at))
