@@ -2,6 +2,8 @@
 /// may lose, reorder or look at. Heartbeats are handed over by hand: nothing happens but what a test does.
 #pragma once
 
+#include <doctest/doctest.h>
+
 #include <algorithm>
 #include <deque>
 #include <functional>
