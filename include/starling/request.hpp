@@ -99,12 +99,13 @@ constexpr std::string_view name(Period period) {
   return period_names[static_cast<std::size_t>(period)];
 }
 
-/// What a call has cost, for the limits that its lease names.
+/// An amount that is reported after a call.
 struct CallCost {
-  std::optional<LimitUnit> unit =
-      {};                  ///< only for limits in this unit; unset: for those that no other cost is for
+  /// For all limits in this unit. Unset: for limits that no other cost is for; with a lease, a cost without a
+  /// unit counts only in rules with `expected_cost`.
+  std::optional<LimitUnit> unit = {};
   std::uint64_t hits = 0;  ///< money in millionths
-  bool is_refund = false;  ///< `hits` are given back to the limits that counted the request when it was asked
+  bool is_refund = false;  ///< `hits` are given back; with a lease, only by the rules that gave it
 };
 
 /// A request to be allowed or denied.
@@ -118,8 +119,11 @@ struct Request {
   /// `Decision::lease` of a call that has ended, which ends it here, at any node. It is no new request then:
   /// descriptors only report costs or give hits back. A lease counts once, however often it is sent.
   std::string_view lease = {};
-  /// With a lease: costs that no descriptor reports. The lease says which limits count them.
+  /// With a lease: costs that no descriptor reports. The lease says which limits count them. Without a lease,
+  /// with `is_report`: the costs of the callers that the descriptors name, instead of their `hits`.
   std::span<const CallCost> costs = {};
+  /// True: the call is over, so its costs count whatever `count_denied` says.
+  bool is_report = false;
 };
 
 /// Why a limit does not allow a request.
@@ -216,6 +220,19 @@ inline constexpr std::uint32_t no_override = 0xFFFF'FFFF;
 /// Maximum number of descriptors that are evaluated; the rest are ignored (`Decision::truncated`).
 inline constexpr std::size_t descriptors_per_request_max = 64;
 
+/// What a limit bounds.
+enum class LimitKind : std::uint8_t {
+  fixed,      ///< hits in a window of fixed length, which may slide
+  calendar,   ///< hits in a calendar period
+  at_once,    ///< calls at the same time
+  unlimited,  ///< nothing
+};
+
+/// True if limits of this kind count hits for a time.
+constexpr bool has_window(LimitKind kind) {
+  return kind == LimitKind::fixed || kind == LimitKind::calendar;
+}
+
 /// The result of one limit of one rule.
 struct LimitStatus {
   /// Name of the rule, valid until the rules are replaced; empty if the request sets the limit.
@@ -239,7 +256,7 @@ struct LimitStatus {
   std::uint64_t used = 0;
   std::uint64_t remaining = 0;  ///< hits that are left, as far as this node knows
   /// Time until the window ends, in milliseconds, at least 1. If a sliding window denies: time until enough
-  /// old hits have left the window.
+  /// old hits have left the window. If the request is denied while hits are left: a short time to wait.
   std::uint64_t reset_ms = 0;
   bool allowed = true;  ///< false: this limit does not allow the request
   /// Why this limit does not allow the request; or would not, if no other rule with `quota_mode` had room.
@@ -257,6 +274,22 @@ struct LimitStatus {
   Period period = Period::none;          ///< the calendar period that the window is
   /// Clients are not told to retry after a longer wait than this, in seconds; 0: they are always told.
   std::uint32_t retry_after_max_s = 0;
+
+  /// What `unlimited`, `window_s` and `period` say together.
+  constexpr LimitKind kind() const {
+    if (unlimited) return LimitKind::unlimited;
+    if (window_s == 0) return LimitKind::at_once;
+    return period == Period::none ? LimitKind::fixed : LimitKind::calendar;
+  }
+};
+
+/// Why a report is not counted, or only in part.
+enum class Uncounted : std::uint8_t {
+  none,        ///< it is counted
+  no_limit,    ///< the call has no limit for its amounts, and none that waits for a cost
+  other_unit,  ///< the limits that wait for a cost have another unit
+  full,        ///< the counter table is full
+  too_much,    ///< no more can be given back in this window
 };
 
 /// What has become of `Request::lease`.
@@ -291,6 +324,7 @@ struct Decision {
   /// Text for the gateway to send back when the call has ended (`Request::lease`); empty: no matching rule
   /// needs it. Valid until the next decision of the same engine.
   std::string_view lease = {};
+  Uncounted uncounted = Uncounted::none;  ///< of a report
 };
 
 }  // namespace starling

@@ -49,7 +49,7 @@ constexpr Hits saturating_sub(Hits a, Hits b) {
   return a > b ? a - b : 0;
 }
 
-inline constexpr Hits hits_per_request_max = 0xFFFF'FFFF;
+inline constexpr Hits hits_per_request_max = 100'000'000'000'000;
 
 struct OriginHits {
   OriginId origin;

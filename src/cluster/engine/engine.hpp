@@ -146,7 +146,8 @@ class Engine {
   /// 0: the rule does not apply to the request.
   /// Errors: table_full, perhaps after some of the limits; bad_field, detail: the OverrideFlaw.
   Result<std::size_t> correct(const Request& request, std::string_view rule, Hits used, std::string_view by,
-                              Instant now, WallTime wall, Effects& effects);
+                              Instant now, WallTime wall, Effects& effects,
+                              std::optional<std::uint32_t> window_s = {});
   /// Who has set which counts, until their windows end: `limits` are the counts that were set.
   std::vector<OverrideView> corrections(WallTime wall) const {
     return shown_forms(overrides_.corrections().table, wall, secrets_);

@@ -7,7 +7,8 @@
 namespace starling {
 
 Result<std::size_t> Engine::correct(const Request& request, std::string_view rule, Hits used,
-                                    std::string_view by, Instant now, WallTime wall, Effects& effects) {
+                                    std::string_view by, Instant now, WallTime wall, Effects& effects,
+                                    std::optional<std::uint32_t>) {
   wall_ = wall;
   overrides_.apply_if_changed(now, wall);
   OverrideEntry entry{.what = {.kind = RuntimeOverride::Kind::limits, .rule = std::string(rule)},

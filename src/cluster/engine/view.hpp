@@ -87,6 +87,12 @@ struct CounterView {
   LimitUnit unit = LimitUnit::requests;
   Period period = Period::none;
   std::uint64_t reset_ms = 0;  ///< time until the window ends; 0: it is over
+  Hits refunded = 0;           ///< by gateways
+  std::int64_t corrected = 0;  ///< by operators
+  Hits slid_in = 0;
+  Hits held = 0;
+  Hits running = 0;                   ///< calls
+  LimitKind kind = LimitKind::fixed;  ///< `at_once`: only `rule`, `limit` and `running` have a meaning
 };
 
 /// A runtime override, and how it was set: by which client, on which node and when.

@@ -48,7 +48,7 @@ inline constexpr std::size_t override_text_bytes_max = 512;
 inline constexpr std::size_t override_matches_max = 16;
 inline constexpr std::size_t override_limits_max = 8;
 inline constexpr std::uint32_t override_window_s_max = 366 * 86'400;
-inline constexpr std::uint64_t override_requests_max = 1'000'000'000'000;
+inline constexpr std::uint64_t override_requests_max = 100'000'000'000'000;
 inline constexpr std::size_t overrides_per_packet_max = 32;
 inline constexpr std::uint64_t wall_ms_max = 253'402'300'799'000;  ///< the last second of the year 9999
 

@@ -27,6 +27,7 @@ void RuleIndex::build(const RuleSet& set, const KeyedHash& hash) {
   domain_by_name_.clear();
   rule_by_name_.clear();
   rules_.clear();
+  unit_keys_ = {};
   rules_.resize(set.rules.size());
   default_domain_ = set.domain;
   domain_of(set.domain, hash);
@@ -34,11 +35,12 @@ void RuleIndex::build(const RuleSet& set, const KeyedHash& hash) {
     const Rule& rule = set.rules[i];
     const std::string_view domain = rule.domain.empty() ? set.domain : rule.domain;
     rule_by_name_.emplace(rule.name, i);
-    PrincipalHasher hasher(hash, domain, rule.name);
+    PrincipalHasher hasher(hash, domain, rule.counted_name());
     if (rule.by) hasher.add_keys(*rule.by);
     rules_[i].key_state = hasher.state();
     if (has_overrides(rule)) overrides_of(rule, rules_[i]);
     domain_of(domain, hash);
+    note_unit_keys(rule);
   }
   find_rules(set);
   add_replaces(set);
@@ -52,6 +54,22 @@ RuleIndex::Domain& RuleIndex::domain_of(std::string_view name, const KeyedHash& 
                         .number = found->second,
                         .request_key_state = PrincipalHasher(hash, name, request_rule_name).state()});
   return domains_[found->second];
+}
+
+void RuleIndex::note_unit_keys(const Rule& rule) {
+  const auto note = [&](std::string_view key) {
+    for (std::size_t unit = 0; unit < unit_keys_.size(); ++unit)
+      if (key == limit_unit_names[unit]) unit_keys_[unit] = true;
+  };
+  for (const Matcher& matcher : rule.match) note(matcher.key);
+  if (rule.by) std::for_each(rule.by->begin(), rule.by->end(), note);
+  for (const Override& other : rule.overrides)
+    for (const Matcher& matcher : other.match) note(matcher.key);
+}
+
+std::span<const Limit> RuleIndex::file_limits(std::uint32_t rule, const Descriptor& descriptor) const {
+  const auto& exceptions = rules_[rule].exceptions;
+  return exceptions == nullptr ? std::span<const Limit>() : exceptions->file_limits(descriptor);
 }
 
 void RuleIndex::find_rules(const RuleSet& set) {

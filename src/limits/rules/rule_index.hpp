@@ -69,6 +69,14 @@ class RuleIndex {
     if (indexed.exceptions != nullptr) indexed.exceptions->apply(descriptor, runtime_for_all_, terms);
     return terms;
   }
+  /// The same for all callers; null if some have other terms.
+  const Terms* terms_of_all(std::uint32_t rule) const {
+    return rules_[rule].exceptions == nullptr ? &rules_[rule].terms : nullptr;
+  }
+  /// The limits that an override in the file gives this caller; empty if none does.
+  std::span<const Limit> file_limits(std::uint32_t rule, const Descriptor& descriptor) const;
+  /// True if a rule has a key with the name of this unit.
+  bool is_key(LimitUnit unit) const { return unit_keys_[static_cast<std::size_t>(unit)]; }
   /// Whether a limit that came with the request is enforced. It is treated like a rule that does not set this
   /// and that distinguishes callers by every entry. The calling code fills in `limits`.
   Terms request_terms(const Descriptor& descriptor) const;
@@ -85,6 +93,7 @@ class RuleIndex {
   using RuntimeOverrides = std::vector<std::reference_wrapper<const RuntimeOverride>>;
 
   Domain& domain_of(std::string_view name, const KeyedHash& hash);
+  void note_unit_keys(const Rule& rule);
   void find_rules(const RuleSet& set);
   void add_replaces(const RuleSet& set);
   /// The terms of a rule without its exceptions. `learning`: the runtime overrides that set its learning
@@ -101,6 +110,7 @@ class RuleIndex {
   std::vector<Indexed> rules_;
   CallerLists runtime_for_all_;
   Terms request_terms_;
+  std::array<bool, limit_unit_names.size()> unit_keys_{};
 };
 
 }  // namespace starling

@@ -94,6 +94,12 @@ void RuleOverrides::apply(const Descriptor& descriptor, const CallerLists& runti
   terms.enforced_by = EnforcementSource::exception;
 }
 
+std::span<const Limit> RuleOverrides::file_limits(const Descriptor& descriptor) const {
+  Best best;
+  file_.find_best(descriptor, best);
+  return best.limits == nullptr ? std::span<const Limit>() : best.limits->limits;
+}
+
 std::uint64_t RuleOverrides::rank(std::span<const Matcher> match, bool runtime, std::uint32_t order) const {
   const std::uint64_t keys_missing = match_keys_max - std::min(match.size(), match_keys_max);
   std::uint64_t bits_missing = 0;  // of networks: a smaller one is a better match

@@ -62,6 +62,8 @@ class RuleOverrides {
   /// Changes `terms` from the rule's own to those for the caller in `descriptor`, which must fit the rule.
   /// `runtime_for_all`: the runtime lists that apply to every rule. No allocation.
   void apply(const Descriptor& descriptor, const CallerLists& runtime_for_all, Terms& terms) const;
+  /// The limits of the best override in the file; empty if none fits.
+  std::span<const Limit> file_limits(const Descriptor& descriptor) const;
 
  private:
   /// An override with its rank.

@@ -21,7 +21,7 @@ inline constexpr std::size_t match_keys_max = 16;
 inline constexpr std::size_t limits_per_rule_max = 8;
 inline constexpr std::size_t overrides_per_rule_max = 1'000'000;
 inline constexpr std::size_t callers_per_list_max = 1'000'000;
-inline constexpr Hits limit_requests_max = 1'000'000'000'000;
+inline constexpr Hits limit_requests_max = 100'000'000'000'000;
 inline constexpr std::uint32_t lease_s_default = 60;
 inline constexpr std::uint32_t lease_s_max = 24 * 3600;
 inline constexpr std::uint32_t retry_after_s_default = 24 * 3600;
@@ -31,6 +31,7 @@ struct Limit {
   std::uint32_t window_s = 1;         ///< in [window_s_min, window_s_max]; with a calendar: `envelope_s`
   CalendarId calendar = no_calendar;  ///< calendar periods instead of windows of fixed length
 
+  LimitKind kind() const { return calendar == no_calendar ? LimitKind::fixed : LimitKind::calendar; }
   friend bool operator==(const Limit&, const Limit&) = default;
 };
 
@@ -141,6 +142,10 @@ struct Rule {
   std::vector<Caller> ignoring;       ///< never denied, even while the rule enforces
   std::vector<std::string> replaces;  ///< names of rules that do not apply to a request that this one matches
   std::string from;                   ///< "rules.yaml:12", for display; empty: built in
+  std::string renamed_from;           ///< its first name; empty: `name`
+
+  /// The name in the keys of its counters.
+  const std::string& counted_name() const { return renamed_from.empty() ? name : renamed_from; }
 
   /// The shortest window of its limits and its overrides, in seconds.
   std::uint32_t window_s_smallest() const;
