@@ -288,6 +288,7 @@ enum class Uncounted : std::uint8_t {
   none,        ///< it is counted
   no_limit,    ///< the call has no limit for its amounts, and none that waits for a cost
   other_unit,  ///< the limits that wait for a cost have another unit
+  late,        ///< hits are given back after twice the time of their lease
   full,        ///< the counter table is full
   too_much,    ///< no more can be given back in this window
 };

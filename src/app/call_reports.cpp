@@ -5,7 +5,6 @@
 
 #include <utility>
 
-#include "base/shown_text.hpp"
 #include "frontend/call_report.hpp"
 
 namespace starling {
@@ -49,13 +48,11 @@ void CallReports::on_datagram(std::span<const std::byte> bytes) {
 }
 
 void CallReports::take(std::string_view line) {
-  const auto report = find_call_report(line);
-  if (!report) return node_.health().report(Incident::reports_refused, 1, report.error());
-  if (report->lease.empty()) return;  // a request that no node has permitted, or that needs no lease
-  if (node_.decide(report->request()).lease_end == LeaseEnd::unknown)
-    node_.health().report(
-        Incident::reports_refused, 1,
-        fmt::format("{}: expected a lease of this cluster, found {}", lease_name, in_quotes(report->lease)));
+  const CallReport report = find_call_report(line);
+  // Without a lease: a request that no node has permitted, or that needs none.
+  const ReportOutcome outcome =
+      outcome_of(report, report.lease.empty() ? Decision{} : node_.decide(report.request()));
+  if (outcome.status != 200) node_.health().report(Incident::reports_refused, 1, outcome.message);
 }
 
 }  // namespace starling

@@ -44,6 +44,7 @@ class NodeService final : public CheckService, public admin::AdminService {
                                                             std::string_view only_rule) override {
     return node_.resolve(domain, given, only_rule);
   }
+  bool is_key(LimitUnit unit) override { return node_.is_key(unit); }
   bool hides(const Entry& entry) const override { return node_.hides(entry); }
   bool hides(std::string_view rule, std::string_view key, std::string_view value) const override {
     return node_.hides(rule, key, value);
@@ -62,8 +63,9 @@ class NodeService final : public CheckService, public admin::AdminService {
   std::string metrics() override;
   std::vector<CounterView> counters(const Request& request) override { return node_.counters(request); }
   tl::expected<std::size_t, std::string> correct(const Request& request, std::string_view rule, Hits used,
-                                                 std::string_view by) override {
-    return node_.correct(request, rule, used, by);
+                                                 std::string_view by,
+                                                 std::optional<std::uint32_t> window_s) override {
+    return node_.correct(request, rule, used, by, window_s);
   }
   std::vector<OverrideView> corrections() const override { return node_.corrections(); }
   TopView top(const TopQuery& query) override { return node_.top(query); }

@@ -19,6 +19,7 @@ struct CountersCall {
   Asking asking;
   std::string rule;
   std::string used = "0";
+  std::string per;
   std::string as = whoami();
   std::vector<std::string> caller;
 };
@@ -42,6 +43,7 @@ std::string counters_target(const CountersCall& call) {
 
 int set_used(const CountersCall& call) {
   Json body = {{"rule", call.rule}, {"used", call.used}, {"set_by", call.as}};
+  if (!call.per.empty()) body["per"] = call.per;
   for (const std::string& entry : call.caller) {
     const std::size_t equals = entry.find('=');
     body["match"][entry.substr(0, equals)] = entry.substr(equals + 1);
@@ -64,6 +66,8 @@ void add_change(CLI::App* parent, int& exit_code, bool is_reset) {
     command->add_option("--used", call->used, "The new count, in the unit of the rule, such as 1500 or 12.50")
         ->type_name("AMOUNT")
         ->required();
+  command->add_option("--per", call->per, "Only the limit with this window, such as 1h or month")
+      ->type_name("WINDOW");
   command->add_option("--as", call->as, "Your name, shown with the change [default: $USER@HOSTNAME]")
       ->type_name("NAME");
   add_caller(command, call);

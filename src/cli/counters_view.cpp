@@ -11,10 +11,27 @@
 namespace starling::cli {
 namespace {
 
+std::string amount_in(const Json& counter, std::int64_t hits) {
+  return format_amount(static_cast<Hits>(hits),
+                       parse_unit(text_of(counter, "unit")).value_or(LimitUnit::requests));
+}
+
+/// "800 charged - 500 refunded + 100 held"; empty if there are only charges.
+std::string parts_of(const Json& counter) {
+  std::string text;
+  for (const auto& [hits, word] : {std::pair(-number_of(counter, "refunded"), "refunded"),
+                                   std::pair(number_of(counter, "corrected"), "corrected"),
+                                   std::pair(number_of(counter, "slid_in"), "slid in"),
+                                   std::pair(number_of(counter, "held"), "held by running calls")})
+    if (hits != 0)
+      text += fmt::format(" {} {} {}", hits < 0 ? '-' : '+', amount_in(counter, std::abs(hits)), word);
+  return text.empty() ? text
+                      : fmt::format("{} charged{}", amount_in(counter, number_of(counter, "charged")), text);
+}
+
 /// "alice-1 40, alice-2 2, nodes that are gone 5".
 std::string nodes_of(const Json& counter) {
-  const LimitUnit unit = parse_unit(text_of(counter, "unit")).value_or(LimitUnit::requests);
-  const auto amount = [&](std::int64_t hits) { return format_amount(static_cast<Hits>(hits), unit); };
+  const auto amount = [&](std::int64_t hits) { return amount_in(counter, hits); };
   std::string text;
   std::int64_t gone = 0;
   for (const Json& component : member_of(counter, "components")) {
@@ -37,11 +54,23 @@ std::string reset_of(const Json& counter) {
 
 std::string render_counters(const Json& document, const Paint& paint) {
   std::vector<std::vector<std::string>> rows;
-  for (const Json& counter : member_of(document, "counters"))
+  bool has_parts = false;
+  for (const Json& counter : member_of(document, "counters")) {
+    const std::int64_t used =
+        number_of(counter, "used") + number_of(counter, "slid_in") + number_of(counter, "held");
     rows.push_back({text_of(counter, "rule"), text_of(counter, "per"),
-                    fmt::format("{} of {}", amount_of(counter, "used"), amount_of(counter, "limit")),
-                    text_of(counter, "unit"), reset_of(counter), nodes_of(counter)});
+                    fmt::format("{} of {}", amount_in(counter, used), amount_of(counter, "limit")),
+                    text_of(counter, "unit"), reset_of(counter), nodes_of(counter), parts_of(counter)});
+    has_parts = has_parts || !rows.back().back().empty();
+  }
+  for (const Json& calls : member_of(document, "at_once"))
+    rows.push_back({text_of(calls, "rule"), "at once",
+                    fmt::format("{} of {}", number_of(calls, "running"), number_of(calls, "limit")), "calls",
+                    "-", "-", ""});
   if (rows.empty()) return "nothing is counted for this caller\n";
+  if (has_parts)
+    return render_table({"RULE", "PER", "USED", "UNIT", "ENDS IN", "COUNTED BY", "MADE OF"}, rows, paint);
+  for (auto& row : rows) row.pop_back();
   return render_table({"RULE", "PER", "USED", "UNIT", "ENDS IN", "COUNTED BY"}, rows, paint);
 }
 

@@ -4,6 +4,7 @@
 
 #include <string>
 
+#include "base/base64.hpp"
 #include "target.hpp"
 #include "usage/lease.hpp"
 
@@ -11,17 +12,24 @@ using namespace starling;
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t bytes_count) {
   const std::string_view text = fuzz::text_of(data, bytes_count);
-  const auto report = find_call_report(text);
-  if (report) {
-    REQUIRE_THAT(report->costs_count <= report->costs.size());
-    for (const CallCost& cost : report->request().costs) REQUIRE_THAT(cost.hits <= 0xFFFF'FFFF);
-  }
+  const CallReport report = find_call_report(text);
+  REQUIRE_THAT(report.costs_count <= report.costs.size());
+  for (const CallCost& cost : report.request().costs) REQUIRE_THAT(cost.hits <= hits_per_request_max);
   static const KeyedHash hash("starling");
   Lease lease;
-  if (!lease.read(report ? report->lease : text, hash)) return 0;
-  REQUIRE_THAT(lease.budgets.size() <= Lease::budgets_max);
   std::string written;
-  lease.write(hash, written);
-  REQUIRE_THAT(written == (report ? report->lease : text));
+  if (const std::string_view given = report.lease.empty() ? text : report.lease; lease.read(given, hash)) {
+    lease.write(hash, written);
+    REQUIRE_THAT(written == given);
+  }
+  // With the right check value, which no mutation finds.
+  std::string content(text);
+  const std::uint64_t check = hash(std::as_bytes(std::span(content)));
+  for (int i = 0; i < 4; ++i) content += static_cast<char>(check >> (8 * i));
+  write_base64(std::as_bytes(std::span(content)), written);
+  if (!lease.read(written, hash)) return 0;
+  REQUIRE_THAT(lease.budgets.size() <= Lease::budgets_max);
+  Lease again;
+  if (lease.write(hash, written) == 0) REQUIRE_THAT(again.read(written, hash) && again == lease);
   return 0;
 }

@@ -63,8 +63,9 @@ class Admin final : public AdminService, private Effects {
     return engine_.clear_override(subject, by, now_, wall_, *this);
   }
   tl::expected<std::size_t, std::string> correct(const starling::Request& request, std::string_view rule,
-                                                 Hits used, std::string_view by) override {
-    const auto corrected = engine_.correct(request, rule, used, by, now_, wall_, *this);
+                                                 Hits used, std::string_view by,
+                                                 std::optional<std::uint32_t> window_s) override {
+    const auto corrected = engine_.correct(request, rule, used, by, now_, wall_, *this, window_s);
     if (!corrected) return tl::unexpected<std::string>("refused");
     return *corrected;
   }

@@ -290,7 +290,12 @@ Json counters_document(const NodeStatus& status, const std::vector<CounterView>&
     return nullptr;
   };
   Json list = Json::array();
+  Json calls = Json::array();
   for (const CounterView& counter : counters) {
+    if (counter.kind == LimitKind::at_once) {
+      calls.push_back({{"rule", counter.rule}, {"limit", counter.limit}, {"running", counter.running}});
+      continue;
+    }
     Json components = Json::array();
     for (const CounterView::Share& share : counter.shares)
       if (share.hits > 0)
@@ -303,11 +308,20 @@ Json counters_document(const NodeStatus& status, const std::vector<CounterView>&
                     {"total", counter.total},
                     {"components", std::move(components)},
                     {"used", counter.used},
+                    {"charged", counter.charged},
+                    {"refunded", counter.refunded},
+                    {"corrected", counter.corrected},
+                    {"slid_in", counter.slid_in},
+                    {"held", counter.held},
+                    {"running", counter.running},
                     {"unit", name(counter.unit)},
                     {"per", format_limit_window(counter.window_s)},
                     {"reset_ms", counter.reset_ms == 0 ? Json(nullptr) : Json(counter.reset_ms)}});
   }
-  return {{"origin", hex(status.origin)}, {"node", status.name}, {"counters", std::move(list)}};
+  return {{"origin", hex(status.origin)},
+          {"node", status.name},
+          {"counters", std::move(list)},
+          {"at_once", std::move(calls)}};
 }
 
 }  // namespace starling::admin

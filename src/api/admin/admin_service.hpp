@@ -53,7 +53,8 @@ class AdminService {
   /// Sets what a caller has used of the limits of `rule`, on all nodes. Returns the number of limits. Error:
   /// one line for the client; nothing has changed.
   virtual tl::expected<std::size_t, std::string> correct(const Request& request, std::string_view rule,
-                                                         Hits used, std::string_view by) = 0;
+                                                         Hits used, std::string_view by,
+                                                         std::optional<std::uint32_t> window_s) = 0;
   /// What was set so, until the windows end.
   virtual std::vector<OverrideView> corrections() const = 0;
   /// The callers with the highest usage, as far as this node knows them now. Missing names are requested from

@@ -28,6 +28,7 @@ struct Change {
   std::string rule;
   std::vector<std::pair<std::string, std::string>> match;
   Hits used = 0;
+  std::optional<std::uint32_t> window_s;
   std::string set_by;
 };
 
@@ -45,9 +46,9 @@ ReadChange read_change(std::string_view body, const RuleSet& rules) {
     return tl::unexpected(fmt::format("{}: expected {}, found {}", what, wanted, found(value)));
   };
   for (const auto& [key, value] : document->items())
-    if (key != "rule" && key != "match" && key != "used" && key != "set_by")
+    if (key != "rule" && key != "match" && key != "used" && key != "per" && key != "set_by")
       return tl::unexpected(
-          fmt::format("unknown key {}; expected rule, match, used and set_by", in_quotes(key)));
+          fmt::format("unknown key {}; expected rule, match, used, per and set_by", in_quotes(key)));
   Change change;
   const JsonBody name = document->value("rule", JsonBody());
   const Rule* const rule = name.is_string() ? find_rule(rules, name.get_ref<const std::string&>()) : nullptr;
@@ -65,6 +66,10 @@ ReadChange read_change(std::string_view body, const RuleSet& rules) {
   if (!hits || *hits > limit_requests_max)
     return expected("used", fmt::format("an amount in {}, such as 0", starling::name(rule->unit)), used);
   change.used = *hits;
+  if (const JsonBody per = document->value("per", JsonBody()); !per.is_null()) {
+    if (per.is_string()) change.window_s = parse_limit_window_s(per.get_ref<const std::string&>());
+    if (!change.window_s) return expected("per", "the window of a limit, such as 1h or month", per);
+  }
   const JsonBody set_by = document->value("set_by", JsonBody(""));
   if (!set_by.is_string()) return expected("set_by", "a text", set_by);
   change.set_by = set_by.get<std::string>();
@@ -158,16 +163,18 @@ void CountersApi::set(const http::RequestView& request, http::Response& response
   }
   const Descriptor descriptor{.entries = *resolved};
   const Request about{.domain = rule.domain, .descriptors = std::span(&descriptor, 1), .hits = 0};
-  const auto corrected = service_.correct(about, change->rule, change->used, change->set_by);
+  const auto corrected =
+      service_.correct(about, change->rule, change->used, change->set_by, change->window_s);
   if (!corrected) {
     response.set_message(400, corrected.error());
     return;
   }
   if (*corrected == 0) {
-    response.set_message(404,
-                         fmt::format("rule {} has no limit per time for this caller; `match` must have what "
-                                     "its requests have",
-                                     in_quotes(change->rule)));
+    response.set_message(
+        404, fmt::format(
+                 "rule {} has no limit per {} for this caller; `match` must have what its requests have{}",
+                 in_quotes(change->rule), change->window_s ? format_limit_window(*change->window_s) : "time",
+                 change->window_s ? ", and `per` what the rule has" : ""));
     return;
   }
   tell(about, response);

@@ -9,6 +9,7 @@
 #include <optional>
 #include <span>
 
+#include "base/amount_text.hpp"
 #include "base/secret_keys.hpp"
 #include "check/denial_body.hpp"
 #include "check/explanation.hpp"
@@ -94,22 +95,32 @@ void CheckApi::report(const http::RequestView& request, http::Response& response
     response.set_message(405, "expected POST").add_header("Allow", "POST");
     return;
   }
-  if (request.query.find(lease_name) != std::string_view::npos) {
-    const auto parameters = http::parse_query(request.query, scratch_);
-    const auto is_lease = [](const Entry& entry) { return entry.key == lease_name; };
-    if (parameters && std::any_of(parameters->begin(), parameters->end(), is_lease))
-      return end_call(*parameters, response);
-  }
+  const auto parameters = http::parse_query(request.query, scratch_);
+  const auto has = [&](std::string_view key) {
+    return parameters && std::any_of(parameters->begin(), parameters->end(),
+                                     [&](const Entry& entry) { return entry.key == key; });
+  };
+  if (has(lease_name)) return end_call(*parameters, response);
+  const bool has_hits = has("hits");
   auto query = http::parse_check_query(request.query, scratch_);
   if (!query) {
     response.set_message(400, query.error());
     return;
   }
+  const CallReport amounts = take_amounts(*query, has_hits);
+  if (!amounts.problem.empty()) {
+    response.set_message(400, amounts.problem);
+    return;
+  }
   if (!gather(request, {}, *query, response)) return;
   bool failed = false;
-  const Decision decision = decide(*query, {}, true, failed);
+  const Decision decision = decide(*query, {}, &amounts, failed);
   if (failed) {
     response.set_message(500, "the report could not be counted; the node's log says why");
+    return;
+  }
+  if (const ReportOutcome outcome = outcome_of(amounts, decision); outcome.status != 200) {
+    response.set_message(outcome.status, outcome.message);
     return;
   }
   Decision taken = decision;  // a report is never denied: headers without Retry-After
@@ -119,26 +130,35 @@ void CheckApi::report(const http::RequestView& request, http::Response& response
   if (query->explain) explain(*query, {}, decision, false, response);
 }
 
+CallReport CheckApi::take_amounts(http::CheckQuery& query, bool has_hits) {
+  CallReport amounts;
+  std::size_t kept = 0;
+  for (const Entry& entry : query.entries) {
+    if (const auto unit = parse_unit(entry.key); unit && !service_.is_key(*unit))
+      read_call_report(entry.key, entry.value, amounts);
+    else
+      scratch_.entries[kept++] = entry;
+  }
+  if (kept == query.entries.size()) return amounts;
+  query.entries = query.entries.first(kept);
+  if (has_hits) amounts.costs[amounts.costs_count++] = {.hits = query.hits, .is_refund = query.is_refund};
+  query.hits = 0;  // if no amount is known
+  return amounts;
+}
+
 void CheckApi::end_call(std::span<const Entry> parameters, http::Response& response) {
   CallReport report;
-  for (const Entry& parameter : parameters)
-    if (const auto read = read_call_report(parameter.key, parameter.value, report); !read) {
-      response.set_message(400, read.error());
-      return;
-    }
-  if (report.lease.empty()) return;  // the call had none
+  for (const Entry& parameter : parameters) read_call_report(parameter.key, parameter.value, report);
   try {
-    if (service_.decide(report.request()).lease_end != LeaseEnd::unknown) return;
+    // The call may have had no lease.
+    const ReportOutcome outcome =
+        outcome_of(report, report.lease.empty() ? Decision{} : service_.decide(report.request()));
+    if (!outcome.message.empty()) response.set_message(outcome.status, outcome.message);
   } catch (const std::exception& error) {
     service_.on_failure(error.what());
     ++failures_;
     response.set_message(500, "the report could not be counted; the node's log says why");
-    return;
   }
-  response.set_message(400,
-                       fmt::format("{}: expected the header {} of a check that a node of this cluster has "
-                                   "answered, found '{}'",
-                                   lease_name, lease_header.text(), report.lease.substr(0, shown_bytes_max)));
 }
 
 void CheckApi::mark(const http::RequestView& request, const http::CheckQuery& query) {
@@ -178,13 +198,18 @@ bool CheckApi::gather(const http::RequestView& request, std::string_view below, 
   return true;
 }
 
-Decision CheckApi::decide(const http::CheckQuery& query, const Asker& asker, bool is_report, bool& failed) {
+Decision CheckApi::decide(const http::CheckQuery& query, const Asker& asker, const CallReport* report,
+                          bool& failed) {
+  const bool is_report = report != nullptr;
   const Descriptor descriptor{.entries = query.entries,
                               .hits = is_report ? std::optional(query.hits) : std::nullopt,
                               .is_refund = query.is_refund || (is_report && query.hits == 0)};
   try {
-    const Request request{
-        .domain = query.domain, .descriptors = std::span(&descriptor, 1), .hits = query.hits};
+    const Request request{.domain = query.domain,
+                          .descriptors = std::span(&descriptor, 1),
+                          .hits = query.hits,
+                          .costs = is_report ? report->request().costs : std::span<const CallCost>(),
+                          .is_report = is_report};
     return asker.is_operator ? service_.decide_by_hand(request, asker.not_counted.empty())
                              : service_.decide(request);
   } catch (const std::exception& error) {
@@ -218,7 +243,7 @@ void CheckApi::explain(const http::CheckQuery& query, const Asker& asker, const 
 void CheckApi::answer(const http::RequestView& request, const http::CheckQuery& query, const Asker& asker,
                       http::Response& response) {
   bool failed = false;
-  const Decision decision = decide(query, asker, false, failed);
+  const Decision decision = decide(query, asker, nullptr, failed);
   const RankedLimits ranked(decision);
   DenialBody denial{.as_spinnaker = headers_.families().has(HeaderFamily::spinnaker),
                     .as_openai = headers_.families().has(HeaderFamily::openai)};

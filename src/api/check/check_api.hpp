@@ -37,6 +37,7 @@
 #include "check/attribute_sources.hpp"
 #include "check/given_addresses.hpp"
 #include "check/status_counts.hpp"
+#include "frontend/call_report.hpp"
 #include "frontend/check_service.hpp"
 #include "frontend/policy_names.hpp"
 #include "frontend/rate_limit_headers.hpp"
@@ -87,6 +88,8 @@ class CheckApi final : public http::Handler {
 
   void check(const http::RequestView& request, const Asker& asker, http::Response& response);
   void report(const http::RequestView& request, http::Response& response);
+  /// Moves the amounts with a unit from the entries of `query` to the result.
+  CallReport take_amounts(http::CheckQuery& query, bool has_hits);
   /// A report that names a lease instead of a caller.
   void end_call(std::span<const Entry> parameters, http::Response& response);
   /// Adds the attributes of the request to the entries of the query. If they are refused, it writes the error
@@ -97,8 +100,8 @@ class CheckApi final : public http::Handler {
   bool resolve(const http::RequestView& request, http::CheckQuery& query, http::Response& response);
   /// Follows the header `Starling-Secret`. The entries of `query` are still those in `scratch_`.
   void mark(const http::RequestView& request, const http::CheckQuery& query);
-  /// If deciding throws, allows the request and sets `failed`.
-  Decision decide(const http::CheckQuery& query, const Asker& asker, bool is_report, bool& failed);
+  /// If deciding throws, allows the request and sets `failed`. `report`: null for a check.
+  Decision decide(const http::CheckQuery& query, const Asker& asker, const CallReport* report, bool& failed);
   void explain(const http::CheckQuery& query, const Asker& asker, const Decision& decision, bool failed,
                http::Response& response);
   void answer(const http::RequestView& request, const http::CheckQuery& query, const Asker& asker,

@@ -40,6 +40,24 @@ std::string what_is_exceeded(const LimitStatus& limit) {
                                       : fmt::format("{} per {}", text, name(limit.period));
 }
 
+/// Why a limit denies although it is not used up; empty if it is.
+std::string_view passing_reason(Denial denial) {
+  switch (denial) {
+    case Denial::in_flight:
+      return "running calls hold the rest of the limit";
+    case Denial::held_back:
+      return "the rest of the limit is held back for a moment";
+    case Denial::share:
+      return "a part of the rate limiter cannot be reached, and the other part has used its share";
+    case Denial::isolated:
+      return "the rate limiter is cut off from its cluster";
+    case Denial::full:
+      return "the rate limiter has no room for a new caller";
+    default:
+      return {};
+  }
+}
+
 /// Appends only printable ASCII without quotes and backslashes, so the text needs no escaping in JSON.
 void append_reason(std::string& out, const DenialBody& how, const Decision& decision,
                    const LimitStatus* tightest) {
@@ -51,7 +69,12 @@ void append_reason(std::string& out, const DenialBody& how, const Decision& deci
     out += "rate limit exceeded";
     return;
   }
-  if (tightest->window_s == 0) {
+  if (const std::string_view reason = passing_reason(tightest->denial); !reason.empty()) {
+    fmt::format_to(std::back_inserter(out), "rate limited: {}; retry in {} s", reason,
+                   (tightest->reset_ms + 999) / 1000);
+    return;
+  }
+  if (tightest->kind() == LimitKind::at_once) {
     fmt::format_to(std::back_inserter(out), "rate limit exceeded: {} calls at the same time",
                    tightest->limit);
     return;

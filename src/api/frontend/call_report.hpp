@@ -13,7 +13,6 @@
 #include <span>
 #include <string>
 #include <string_view>
-#include <tl/expected.hpp>
 
 #include "starling/request.hpp"
 
@@ -28,14 +27,22 @@ struct CallReport {
   std::string_view lease;  ///< empty: the gateway has none, because the call was not permitted by a node
   std::array<CallCost, costs_max> costs{};
   std::size_t costs_count = 0;
+  /// About the first part that cannot be read: what was expected and what was found. The other parts apply.
+  std::string problem;
 
   Request request() const { return {.lease = lease, .costs = std::span(costs).first(costs_count)}; }
 };
 
-/// Takes over one `key=value`. Error: what was expected and what was found.
-tl::expected<void, std::string> read_call_report(std::string_view key, std::string_view value,
-                                                 CallReport& report);
+/// Takes over one `key=value`.
+void read_call_report(std::string_view key, std::string_view value, CallReport& report);
 /// Finds the report at the end of a line of a log, whatever stands before it.
-tl::expected<CallReport, std::string> find_call_report(std::string_view line);
+CallReport find_call_report(std::string_view line);
+
+/// What has become of a report.
+struct ReportOutcome {
+  int status = 200;          ///< of HTTP
+  std::string message = {};  ///< empty if all of it is counted
+};
+ReportOutcome outcome_of(const CallReport& report, const Decision& decision);
 
 }  // namespace starling

@@ -32,6 +32,8 @@ class CheckService {
   }
   /// True if the fingerprint of the value is shown instead of it.
   virtual bool hides(const Entry& entry) const { return entry.is_secret; }
+  /// True if a rule has a key with the name of this unit, which is then no amount in a report.
+  virtual bool is_key(LimitUnit /*unit*/) { return false; }
   /// Wall clock time of the last decision; its `reset_ms` counts from then.
   virtual WallTime decided_at() const = 0;
   virtual std::string_view node_name() const = 0;

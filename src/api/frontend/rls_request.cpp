@@ -108,7 +108,8 @@ tl::expected<Request, std::string> RlsRequest::read(RlsUse use) {
                  .descriptors = std::span<const Descriptor>(descriptors_).first(count),
                  .hits = hits_addend_ == 0 ? 1 : hits_addend_,
                  .lease = report_.lease,
-                 .costs = std::span(report_.costs).first(report_.costs_count)};
+                 .costs = std::span(report_.costs).first(report_.lease.empty() ? 0 : report_.costs_count),
+                 .is_report = use == RlsUse::report};
 }
 
 }  // namespace starling

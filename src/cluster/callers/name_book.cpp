@@ -3,6 +3,8 @@
 #include <absl/hash/hash.h>
 
 #include <algorithm>
+#include <array>
+#include <cstring>
 #include <utility>
 
 #include "base/check.hpp"
@@ -31,11 +33,15 @@ NameBook::NameBook(std::size_t names_max)
 
 CounterName NameBook::name_of(const Row& row) {
   const auto& [rule, window_s, ends_s] = row.rule->first;
+  std::array<std::uint64_t, 2> states{};
+  if (row.has_caller) std::memcpy(states.data(), row.principal.get() + row.principal_bytes, sizeof states);
   return CounterName{.rule = rule,
                      .principal = {row.principal.get(), row.principal_bytes},
                      .window_s = window_s,
                      .limit = row.limit.value(),
-                     .ends_s = ends_s};
+                     .ends_s = ends_s,
+                     .caller = states[0],
+                     .group = states[1]};
 }
 
 std::uint32_t NameBook::find_row(CounterKey key) const {
@@ -89,7 +95,10 @@ void NameBook::leave_rule(Rules::iterator rule) {
 void NameBook::put(CounterKey key, const CounterName& name) {
   // Allocated with its exact length, because there are thousands of them.
   const std::string_view principal = name.principal.substr(0, principal_text_bytes_max);
-  std::unique_ptr<char[]> text(new char[principal.size()]);
+  const std::array states{name.caller, name.group};
+  const bool has_caller = name.caller != 0;
+  std::unique_ptr<char[]> text(new char[principal.size() + (has_caller ? sizeof states : 0)]);
+  if (has_caller) std::memcpy(text.get() + principal.size(), states.data(), sizeof states);
   principal.copy(text.get(), principal.size());
   const Rules::iterator rule = take_rule(name);
 
@@ -108,7 +117,8 @@ void NameBook::put(CounterKey key, const CounterName& name) {
                   .rule = rule,
                   .principal = std::move(text),
                   .limit = packed(name.limit),
-                  .principal_bytes = static_cast<std::uint16_t>(principal.size() & 0x7FFF),
+                  .principal_bytes = static_cast<std::uint16_t>(principal.size() & 0x3FFF),
+                  .has_caller = has_caller,
                   .warm = is_known};
 }
 

@@ -41,6 +41,9 @@ struct CounterName {
   std::uint32_t window_s = 0;
   Hits limit = 0;            ///< hits per window, as last applied where the name was recorded
   std::uint64_t ends_s = 0;  ///< when its calendar period ends, in seconds since the epoch; 0: it has none
+  /// Lead to the counters of its running calls (`Holder`); 0: its rule gives no leases.
+  std::uint64_t caller = 0;
+  std::uint64_t group = 0;
 };
 
 class NameBook {
@@ -84,7 +87,8 @@ class NameBook {
     Rules::iterator rule;
     std::unique_ptr<char[]> principal;
     PackedUint<6> limit;
-    std::uint16_t principal_bytes : 15 = 0;
+    std::uint16_t principal_bytes : 14 = 0;
+    std::uint16_t has_caller : 1 = 0;  // `caller` and `group` follow the text
     std::uint16_t warm : 1 = 0;
   };
   static_assert(sizeof(Row) == 32);

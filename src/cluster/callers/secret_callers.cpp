@@ -68,7 +68,8 @@ void SecretCallers::on_secret(const Request& request, const CountedDecision& dec
     std::uint64_t reset_ms = 0;
     for (const LimitStatus& status : decision.limits) {
       if ((status.descriptors >> i & 1U) == 0 || status.rule_index == no_rule) continue;
-      reset_ms = std::max(reset_ms, status.reset_ms);
+      reset_ms = std::max(
+          {reset_ms, status.reset_ms, saturating_sub(end_s_of(status) * 1000, ms_since_epoch(wall))});
       is_named = is_named || (is_shown(status) && names_secret(status.rule_index, descriptor));
     }
     if (is_named) note(request.domain, descriptor, (ms_since_epoch(wall) + reset_ms) / 1000);

@@ -6,16 +6,14 @@
 
 #include "counter/counter_table.hpp"
 #include "gossip/store.hpp"
-#include "limiter/guard.hpp"
-#include "usage/open_calls.hpp"
-#include "usage/refunds.hpp"
+#include "limiter/limiter.hpp"
 
 namespace starling {
 
 class CounterStore final : public GossipStore {
  public:
-  CounterStore(CounterTable& counters, Guard& guard, Refunds& refunds, OpenCalls& calls)
-      : counters_(counters), guard_(guard), refunds_(refunds), calls_(calls) {}
+  CounterStore(CounterTable& counters, Limiter& limiter)
+      : counters_(counters), guard_(limiter.guard()), limiter_(limiter) {}
 
   /// Sets the wall clock of the input that is being handled. It decides which windows are accepted.
   void set_wall(WallTime wall) { wall_ = wall; }
@@ -43,6 +41,7 @@ class CounterStore final : public GossipStore {
     return counters_.window_of(counter).length_s >= long_window_s;
   }
   Version publish_as(CounterRow counter, OriginIndex heir, Version version) override {
+    limiter_.usage().on_moving(counter, counters_);
     return counters_.publish_as(counter, heir, version);
   }
 
@@ -63,10 +62,9 @@ class CounterStore final : public GossipStore {
         joined[i] = tl::unexpected(told.error());
         continue;
       }
+      limiter_.on_joined(origin, entries[i].key, entries[i].count);
       // Field by field: reading the struct as a whole right after its fields were written would stall the
       // CPU.
-      if (Refunds::is_mark(entries[i].key)) refunds_.on_mark();
-      calls_.on_counted(entries[i].key, entries[i].count);
       joined[i].emplace();
       joined[i]->counter = told->counter;
       joined[i]->published_before = told->published_before;
@@ -81,8 +79,7 @@ class CounterStore final : public GossipStore {
 
   CounterTable& counters_;
   Guard& guard_;
-  Refunds& refunds_;
-  OpenCalls& calls_;
+  Limiter& limiter_;
   WallTime wall_;
 };
 

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/check.hpp"
+#include "engine/counter_views.hpp"
 #include "rules/rules_digest.hpp"
 
 namespace starling {
@@ -36,7 +37,7 @@ Engine::Engine(EngineOptions options, RuleSet rules, Instant now)
                                       .retention = {},
                                       .seed = Random(options_.seed + options_.origin.value + 1).next()}),
       limiter_(std::move(rules), hash_, options_.counters_max, options_.origin),
-      store_(counters_, limiter_.guard(), limiter_.refunds(), limiter_.leases().open()),
+      store_(counters_, limiter_),
       membership_(Membership::Options{.self = options_.origin,
                                       .node_name = options_.node_name,
                                       .software = options_.software,
@@ -97,7 +98,7 @@ Result<void> Engine::on_datagram(const Endpoint& from, Port port, std::span<cons
     const bool is_about_overrides = kind && *kind == wire::Kind::overrides;
     if (outcome.error().code == ErrorCode::table_full && !is_about_overrides) table_full_ = true;
   }
-  if (limiter_.leases().open().any_returned()) settle_calls(now, wall);
+  if (limiter_.has_news()) settle(now, wall);
   return outcome;
 }
 
@@ -223,22 +224,26 @@ void Engine::send_composed(const Endpoint& to, std::size_t bytes_max, Effects& e
 }
 
 ClusterState Engine::cluster_state(Instant now, WallTime wall) const {
+  const std::uint64_t changes = membership_.live_changes() + gossip_.origins_changes();
+  if (live_origins_.changes != changes) [[unlikely]] {
+    live_origins_.changes = changes;
+    find_live_origins();
+  }
   return ClusterState{.now = now,
                       .wall = wall,
                       .nodes_count = membership_.nodes_count(),
                       .known_count = membership_.known_count(),
                       .rank = membership_.rank(),
                       .isolated = membership_.isolated(),
+                      .has_old_peer = live_origins_.has_old_peer,
                       .peer_delay = membership_.peer_delay(),
-                      .live_origins = &live_origins(),
+                      .live_origins = &live_origins_.is_live,
                       .distances = live_origins_.shares_by_demand ? &live_origins_.distances : nullptr};
 }
 
-const std::vector<bool>& Engine::live_origins() const {
+void Engine::find_live_origins() const {
   LiveOrigins& live = live_origins_;
-  const std::uint64_t changes = membership_.live_changes() + gossip_.origins_changes();
-  if (live.changes == changes) return live.is_live;
-  live.changes = changes;
+  live.has_old_peer = peer_without_secrets() != nullptr;  // both are newer than 0.2.0
   live.is_live.assign(gossip_.origin_rows_count(), false);
   live.distances.by_origin.resize(live.is_live.size());
   live.distances.farthest = {};
@@ -252,21 +257,14 @@ const std::vector<bool>& Engine::live_origins() const {
       live.distances.by_origin[index->value] = peer.distance();
     }
   }
-  return live.is_live;
 }
 
-void Engine::settle_calls(Instant now, WallTime wall) {
-  publish(limiter_.settle_calls(cluster_state(now, wall), counters_), now);
-  publish_calls(now);
+void Engine::settle(Instant now, WallTime wall) {
+  const auto yields_to = [this](OriginIndex other) { return gossip_.origin_id(other) < options_.origin; };
+  publish(limiter_.settle(yields_to, cluster_state(now, wall), counters_), now);
 }
 
-inline void Engine::publish_calls(Instant now) {
-  Calls& calls = limiter_.leases().calls();
-  publish(calls.charges(), now);
-  calls.clear();
-}
-
-inline void Engine::publish(std::span<const Charge> charges, Instant now) {
+void Engine::publish(std::span<const Charge> charges, Instant now) {
   for (const Charge& charge : charges)
     gossip_.on_admitted(
         charge.counter,
@@ -282,10 +280,9 @@ CountedDecision Engine::decide(const Request& request, Instant now, WallTime wal
     else
       gossip_.prefetch(found.rows[i]);
   }
-  const CountedDecision decision = limiter_.decide_found(cluster_state(now, wall), counters_, begins);
+  const CountedDecision decision =
+      limiter_.decide_found(request, cluster_state(now, wall), counters_, begins);
   publish(decision.charges, now);
-  if (limiter_.leases().is_busy()) [[unlikely]]
-    publish_calls(now);
   top_.on_decision(request, decision);
   secrets_.on_decision(request, decision, wall);
   ++(decision.allowed ? counts_.allowed : decision.exceeded ? counts_.exceeded : counts_.denied);
@@ -312,16 +309,14 @@ void Engine::on_tick(Instant now, WallTime wall, Effects& effects) {
   if (clue_exchange_.next_deadline() <= now) clue_exchange_.push(now, effects);
   gossip_.on_tick(now, effects);
   for (OverrideSync* sync : overrides_.syncs()) sync->on_tick(now, effects);
-  if (!limiter_.refunds().waiting().empty())
-    publish(limiter_.settle_refunds(cluster_state(now, wall), counters_), now);
-  if (limiter_.leases().has_open()) settle_calls(now, wall);
   const WallTime ended_by = expiry_clock_.at(now, wall);
   if (next_expiry_check_ <= now) {
     live_origins_.changes.reset();
+    settle(now, wall);
     overrides_.tend(now, wall, ended_by, effects);
     expire(ended_by, now);
   }
-  top_.on_tick(now, wall);
+  top_.on_tick(cluster_state(now, wall));
   if (table_full_ && now - table_full_noticed_ >= table_full_notice_interval) {
     table_full_ = false;
     table_full_noticed_ = now;
@@ -436,7 +431,7 @@ EngineCounts Engine::counts() const {
   counts.rules_digest = membership_.rules_digest();
   counts.window_s_smallest = membership_.window_s_smallest();
   counts.calls = limiter_.leases().totals();
-  counts.calls_open = limiter_.leases().open().size();
+  counts.calls_open = limiter_.leases().open_count();
   counts.keys.opened = unsealer_.counts().opened;
   counts.keys.derived = unsealer_.counts().derived;
   return counts;
@@ -529,34 +524,13 @@ std::vector<PeerView> Engine::peers(Instant now) const {
 
 std::vector<CounterView> Engine::counters(const Request& request, WallTime wall) {
   overrides_.apply_if_changed(std::nullopt, wall);
-  const CountedDecision decision = limiter_.look(request, ClusterState{.wall = wall}, counters_);
-  const std::span<const CounterId> ids = decision.counters;
+  const ClusterState around = cluster_state({}, wall);
+  const CountedDecision decision = limiter_.look(request, around, counters_);
   std::vector<CounterView> views;
-  for (std::size_t i = 0; i < ids.size(); ++i) {
-    if (decision.limits[i].window_s == 0) continue;  // calls are not hits: `LimitStatus` says how many run
-    for (const std::uint64_t back : {0, 1}) {
-      if (ids[i].window.id.value < back) continue;
-      CounterId id = ids[i];
-      id.window.id.value -= back;
-      if (counters_.value(id) == 0) continue;
-      CounterView view{.rule = std::string(decision.limits[i].rule),
-                       .limit = decision.limits[i].limit,
-                       .window_s = id.window.length_s,
-                       .window_id = id.window.id.value,
-                       .total = counters_.value(id),
-                       .shares = {},
-                       .used = saturating_sub(counters_.value(id), limiter_.refunds().of(id, counters_)),
-                       .unit = decision.limits[i].unit,
-                       .period = decision.limits[i].period,
-                       .reset_ms = back == 0 ? decision.limits[i].reset_ms : 0};
-      counters_.for_each_component(id, [&](const Component& component) {
-        view.shares.push_back({gossip_.origin_id(component.origin), component.hits});
-      });
-      std::sort(view.shares.begin(), view.shares.end(),
-                [](const auto& a, const auto& b) { return a.origin < b.origin; });
-      views.push_back(std::move(view));
-    }
-  }
+  for (std::size_t i = 0; i < decision.limits.size(); ++i)
+    add_counter_views(decision.limits[i], limiter_.account(i),
+                      {.usage = limiter_.usage(), .around = around, .counters = counters_, .gossip = gossip_},
+                      views);
   return views;
 }
 

@@ -141,10 +141,10 @@ class Engine {
     return shown_forms(override_table(), wall, secrets_);
   }
 
-  /// Sets what a caller has used of the limits of `rule`, here and by gossip on all nodes. `request`
-  /// describes the caller. Hits that other nodes have not sent yet still count. Returns the number of limits;
-  /// 0: the rule does not apply to the request.
-  /// Errors: table_full, perhaps after some of the limits; bad_field, detail: the OverrideFlaw.
+  /// Sets what a caller has used of the limits of `rule`, or only of the one with this `Limit::window_s`,
+  /// here and by gossip on all nodes. `request` describes the caller. Hits that other nodes have not sent yet
+  /// still count. Returns the number of limits; 0: none applies to the request. Errors: table_full, detail:
+  /// the `Uncounted`, perhaps after some of the limits; bad_field, detail: the OverrideFlaw.
   Result<std::size_t> correct(const Request& request, std::string_view rule, Hits used, std::string_view by,
                               Instant now, WallTime wall, Effects& effects,
                               std::optional<std::uint32_t> window_s = {});
@@ -153,6 +153,8 @@ class Engine {
     return shown_forms(overrides_.corrections().table, wall, secrets_);
   }
 
+  /// True if a rule has a key with the name of this unit.
+  bool is_key(LimitUnit unit) { return limiter_.index().is_key(unit); }
   const SecretCallers& secrets() const { return secrets_; }
   /// As `SecretCallers::resolve`. For all entries that come from an operator, and for no others.
   SecretCallers::Resolved resolve(std::string_view domain, std::span<const Entry> given,
@@ -204,7 +206,8 @@ class Engine {
   EngineCounts counts() const;
   /// Verdicts per rule. Views are valid until rules are replaced.
   std::vector<RuleTally> rule_tallies() const { return limiter_.tallies().list(); }
-  /// The counters that apply to this request, for the current and the previous window, if they have hits.
+  /// The counters that apply to this request, for the current and the previous window, if anything counts in
+  /// them.
   std::vector<CounterView> counters(const Request& request, WallTime wall);
 
   /// Returns the merged value of a counter, and fills `shares` with its components, in no particular order.
@@ -212,7 +215,7 @@ class Engine {
   /// The callers with the most hits. Asks peers for missing names, so a later call may know more of them.
   TopView top(const TopQuery& query, Instant now, WallTime wall, Effects& effects) {
     clue_exchange_.push(now, effects);
-    return top_.top(query, now, wall, effects);
+    return top_.top(query, cluster_state(now, wall), effects);
   }
   EngineSizes sizes() const;
   VitalsExchange& vitals() { return vitals_; }
@@ -242,9 +245,8 @@ class Engine {
   void show(const wire::KeyRing& keys);
   ClusterState cluster_state(Instant now, WallTime wall) const;
   void publish(std::span<const Charge> charges, Instant now);
-  void publish_calls(Instant now);
-  void settle_calls(Instant now, WallTime wall);
-  const std::vector<bool>& live_origins() const;
+  void settle(Instant now, WallTime wall);
+  void find_live_origins() const;
 
   EngineOptions options_;
   KeyedHash hash_;
@@ -282,6 +284,7 @@ class Engine {
     std::vector<bool> is_live;  // by OriginIndex
     Distances distances;
     bool shares_by_demand = false;
+    bool has_old_peer = false;
   };
   mutable LiveOrigins live_origins_;
   Membership::Due due_;        // scratch

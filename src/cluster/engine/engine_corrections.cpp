@@ -1,4 +1,4 @@
-// The part of Engine that sets counts by hand. The counts travel as charges and refunds, like all others. Who
+// The part of Engine that sets counts by hand. The counts travel in counters (`usage/corrections.hpp`). Who
 // has set them is told in the same way as runtime overrides, in a table of its own.
 #include <algorithm>
 
@@ -8,7 +8,7 @@ namespace starling {
 
 Result<std::size_t> Engine::correct(const Request& request, std::string_view rule, Hits used,
                                     std::string_view by, Instant now, WallTime wall, Effects& effects,
-                                    std::optional<std::uint32_t>) {
+                                    std::optional<std::uint32_t> window_s) {
   wall_ = wall;
   overrides_.apply_if_changed(now, wall);
   OverrideEntry entry{.what = {.kind = RuntimeOverride::Kind::limits, .rule = std::string(rule)},
@@ -26,24 +26,30 @@ Result<std::size_t> Engine::correct(const Request& request, std::string_view rul
   std::sort(entry.what.match.begin(), entry.what.match.end(),
             [](const Matcher& a, const Matcher& b) { return a.key < b.key; });
   const CountedDecision found = limiter_.look(request, cluster_state(now, wall), counters_);
+  std::vector<std::size_t> chosen;
   for (std::size_t i = 0; i < found.limits.size(); ++i) {
     const LimitStatus& status = found.limits[i];
-    if (status.unlimited || status.window_s == 0 || status.rule != rule) continue;
-    entry.what.limits.push_back({.requests = used, .window_s = found.counters[i].window.length_s});
-    entry.expires_at = std::max(*entry.expires_at,
-                                wall + std::chrono::milliseconds(static_cast<std::int64_t>(status.reset_ms)));
+    const std::uint32_t length_s = found.counters[i].window.length_s;
+    if (!has_window(status.kind()) || status.rule != rule || length_s != window_s.value_or(length_s))
+      continue;
+    chosen.push_back(i);
+    entry.what.limits.push_back({.requests = used, .window_s = length_s});
+    entry.expires_at = std::max(*entry.expires_at, WallTime{std::chrono::seconds(end_s_of(status))});
   }
-  if (entry.what.limits.empty()) return 0;
+  if (chosen.empty()) return 0;
   if (const OverrideFlaw flaw = flaw_of_subject(entry.what); flaw != OverrideFlaw::none)
     return fail(ErrorCode::bad_field, static_cast<std::uint32_t>(flaw));
-  std::vector<Limiter::Corrected> corrected;
-  publish(limiter_.set_used(request, rule, used, cluster_state(now, wall), counters_, corrected), now);
-  if (std::any_of(corrected.begin(), corrected.end(), [&](const auto& each) { return each.after != used; }))
-    return fail(ErrorCode::table_full);
+  Uncounted uncounted = Uncounted::none;
+  for (const std::size_t i : chosen) {
+    uncounted = std::max(uncounted, limiter_.usage().correct(limiter_.account(i), used, wall, counters_));
+    top_.note(request, found, i);
+  }
+  publish(limiter_.usage().charges().all(), now);
+  if (uncounted != Uncounted::none) return fail(ErrorCode::table_full, static_cast<std::uint32_t>(uncounted));
   for (const Descriptor& descriptor : request.descriptors)
     secrets_.note(request.domain, descriptor, ms_since_epoch(*entry.expires_at) / 1000);
   overrides_.record_correction(std::move(entry), now, wall, effects);
-  return corrected.size();
+  return chosen.size();
 }
 
 }  // namespace starling

@@ -1,4 +1,5 @@
 engine_lib = static_library('starling_engine', overrides_sources, callers_sources, top_sources,
+  'counter_views.cpp',
   'engine.cpp',
   'engine_corrections.cpp',
   'engine_saving.cpp',

@@ -83,10 +83,11 @@ struct CounterView {
   std::uint64_t window_id = 0;
   Hits total = 0;
   std::vector<Share> shares;  ///< by origin
-  Hits used = 0;              ///< `total` without what was given back
+  Hits used = 0;              ///< charged - refunded + corrected
   LimitUnit unit = LimitUnit::requests;
   Period period = Period::none;
   std::uint64_t reset_ms = 0;  ///< time until the window ends; 0: it is over
+  Hits charged = 0;            ///< by gateways
   Hits refunded = 0;           ///< by gateways
   std::int64_t corrected = 0;  ///< by operators
   Hits slid_in = 0;

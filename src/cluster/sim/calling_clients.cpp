@@ -87,6 +87,13 @@ void CallingClients::end(Simulation& simulation, std::size_t index) {
   for (const CounterId& id : call.charged)
     if (end == LeaseEnd::ended && rule_.expected_cost > 0)
       costs_[{.key = id.key, .window = Window::at(simulation.wall(node), id.window.length_s)}] += cost.hits;
+  if (end == LeaseEnd::ended) {
+    for (const CounterId& id : call.charged) {
+      const Window window = gives_back ? id.window : Window::at(simulation.wall(node), id.window.length_s);
+      call.booked[{.key = id.key, .window = window}] += cost.hits;
+    }
+    ++call.taken_count;
+  }
   if (simulation.engine(node).origin() == call.lender) call.is_ended = true;
   check_slots(simulation, node, call.client);
 }
@@ -110,30 +117,40 @@ void CallingClients::check_slots(Simulation& simulation, NodeIndex node, const s
                      least, most));
 }
 
-void CallingClients::check_costs(Simulation& simulation) {
-  for (const auto& [id, hits] : costs_) {
-    const Ledger::Counter* counter = simulation.ledger().find(id);
-    if (counter != nullptr && counter->entry.admitted > hits)
-      fail(fmt::format("costs: nodes have counted {} hits, but calls have cost only {}",
-                       counter->entry.admitted, hits));
+void CallingClients::check_amounts(Simulation& simulation) {
+  struct Told {
+    Hits given_back = 0;
+    Hits doubled = 0;  // by leases that several nodes have taken; all but one book the opposite
+    bool is_calm = true;
+  };
+  std::map<CounterId, Told> all;
+  for (const Call& call : calls_) {
+    for (const CounterId& id : call.charged) all[id].given_back += call.given_back;
+    if (call.taken_count < 2) continue;
+    for (const auto& [id, hits] : call.booked) {
+      all[id].doubled += hits;
+      all[id].is_calm = all[id].is_calm && call.is_calm && simulation.counts_all();
+    }
   }
-}
-
-void CallingClients::check_refunds(Simulation& simulation) {
-  std::map<CounterId, Hits> told;
-  for (const Call& call : calls_)
-    for (const CounterId& id : call.charged) told[id] += call.given_back;
-  for (const auto& [id, hits] : told) {
-    const Ledger::Counter* counter = simulation.ledger().find(Refunds::id_of(id));
-    if (counter != nullptr && counter->entry.admitted > hits)
-      fail(fmt::format("refunds: {} hits were given back, but calls have told only {}",
-                       counter->entry.admitted, hits));
+  const auto counted = [&](const CounterId& id) {
+    const Ledger::Counter* counter = simulation.ledger().find(id);
+    return counter == nullptr ? 0 : counter->entry.admitted;
+  };
+  for (const auto& [id, cost] : costs_) {
+    const Told& told = all[id];
+    const bool has_refunds = rule_.expected_cost == 0;
+    const Hits taken_back = saturating_sub(counted(id), cost);
+    if (taken_back > (has_refunds ? told.doubled : 0))
+      fail(fmt::format("costs: nodes have counted {} hits, but calls have cost only {}", counted(id), cost));
+    const Hits refunded = counted(Refunds::id_of(id));
+    if (refunded > told.given_back + (has_refunds && told.is_calm ? taken_back : told.doubled))
+      fail(fmt::format("refunds: {} hits were given back, but calls have told only {}", refunded,
+                       told.given_back));
   }
 }
 
 void CallingClients::rest(Simulation& simulation) {
-  check_costs(simulation);
-  check_refunds(simulation);
+  check_amounts(simulation);
   if (clock_was_ahead_) return;
   simulation.run_until(simulation.now() + 2 * seconds(call_window_s(rule_.lease_s)) + seconds(2));
   for (NodeIndex node = 0; node < simulation.nodes_count(); ++node)

@@ -5,7 +5,8 @@
 /// - slots: a node counts its own calls from their beginning until it is told their end or the lease is over,
 ///   and never those that it knows to have ended;
 /// - costs: a cost counts once, in the window in which it is told;
-/// - refunds: no call gives back more than it was told once, nor in a window in which it was not charged;
+/// - refunds: no call gives back more than it was told once, nor in a window in which it was not charged.
+///   Only a fault can keep a second node that has taken the lease from taking its refund back;
 /// - rest: when all is quiet and all leases are over, nothing counts as running on any node.
 #pragma once
 
@@ -47,18 +48,19 @@ class CallingClients {
     Instant begun;
     std::vector<CounterId> charged;  // with `estimate`, or nothing
     Hits estimate = 0;
-    Hits given_back = 0;       // the highest that was told
-    bool is_calm = false;      // begun after the faults
-    bool is_returned = false;  // at any node
-    bool is_ended = false;     // its lender was told, by a client
+    Hits given_back = 0;                    // the highest that was told
+    bool is_calm = false;                   // begun after the faults
+    bool is_returned = false;               // at any node
+    bool is_ended = false;                  // its lender was told, by a client
+    int taken_count = 0;                    // nodes that have taken its lease as a new one
+    std::map<CounterId, Hits> booked = {};  // what these were told together
   };
 
   void schedule(Simulation& simulation, Instant until, bool is_calm);
   void begin(Simulation& simulation, Instant until, bool is_calm);
   void end(Simulation& simulation, std::size_t call);
   void check_slots(Simulation& simulation, NodeIndex node, const std::string& client);
-  void check_costs(Simulation& simulation);
-  void check_refunds(Simulation& simulation);
+  void check_amounts(Simulation& simulation);
   void fail(std::string why) {
     if (failure_.empty()) failure_ = std::move(why);
   }

@@ -24,8 +24,8 @@ std::optional<Simulation::Begun> Simulation::begin_call(NodeIndex index, std::st
   for (std::size_t i = 0; begun && i < decision.limits.size(); ++i) {
     const LimitStatus& status = decision.limits[i];
     if (!status.unlimited)
-      (status.window_s == 0 ? begun->slots : begun->charged).push_back(decision.counters[i]);
-    if (status.unlimited || status.window_s == 0) continue;
+      (status.kind() == LimitKind::at_once ? begun->slots : begun->charged).push_back(decision.counters[i]);
+    if (status.unlimited || status.kind() == LimitKind::at_once) continue;
     leave_to_nodes(decision.counters[i], client);
   }
   arm(index);
@@ -72,7 +72,8 @@ Hits Simulation::still_held(NodeIndex index, std::string_view key, std::string_v
   const CountedDecision decision =
       nodes_[index].engine->peek({.descriptors = std::span(&descriptor, 1), .hits = 0}, now_, wall(index));
   Hits held = 0;
-  for (const LimitStatus& status : decision.limits) held += status.window_s == 0 ? status.used : status.held;
+  for (const LimitStatus& status : decision.limits)
+    held += status.kind() == LimitKind::at_once ? status.used : status.held;
   return held;
 }
 

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/check.hpp"
+#include "rules/limit_window.hpp"
 
 namespace starling {
 
@@ -63,7 +64,9 @@ bool DeniedSketch::add(const CounterId& counter, Hits hits, Kind kind) {
 }
 
 void DeniedSketch::forget_ended(WallTime wall) {
-  const auto ended = [&](const Row& row) { return row.counter.window.end_ms() <= ms_since_epoch(wall); };
+  const auto ended = [&](const Row& row) {
+    return latest_end_ms(row.counter.window) <= ms_since_epoch(wall);
+  };
   if (std::none_of(rows_.begin(), rows_.end(), ended)) return;
   std::erase_if(rows_, ended);
   // A sorted array is a valid heap.

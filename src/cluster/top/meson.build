@@ -1,4 +1,5 @@
 top_sources = files(
+  'counter_reader.cpp',
   'denied_sketch.cpp',
   'name_exchange.cpp',
   'top_board.cpp',

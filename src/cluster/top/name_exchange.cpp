@@ -74,7 +74,9 @@ Result<void> NameExchange::on_query(const wire::NamesQuery& query, const Endpoin
                            .window_s = name->window_s,
                            .rule = std::string(name->rule),
                            .principal = secrets_.shown(*name),
-                           .ends_s = name->ends_s};
+                           .ends_s = name->ends_s,
+                           .caller = name->caller,
+                           .group = name->group};
     if (!size.add(told)) {
       if (!flush()) return {};  // the peer asks again
       (void)size.add(told);     // an empty datagram has space for any name
@@ -102,7 +104,9 @@ Result<void> NameExchange::on_names(const wire::Names& names, const Endpoint& fr
                      .principal = name.principal,
                      .window_s = name.window_s,
                      .limit = name.limit,
-                     .ends_s = name.ends_s};
+                     .ends_s = name.ends_s,
+                     .caller = name.caller,
+                     .group = name.group};
     const std::string principal = secrets_.on_name(told, !peer->knows_secrets(), wall);
     told.principal = principal;
     names_.put(name.key, told);

@@ -11,6 +11,7 @@
 
 #include <starling/request.hpp>
 
+#include <algorithm>
 #include <cstdint>
 #include <deque>
 #include <string>
@@ -44,18 +45,25 @@ class TopBoard {
   };
 
   /// All referenced objects must outlive this one.
-  TopBoard(Options options, const CounterTable& counters, const Limiter& limiter,
-           const Membership& membership, Gossip& gossip, SecretCallers& secrets);
+  TopBoard(Options options, const CounterTable& counters, Limiter& limiter, const Membership& membership,
+           Gossip& gossip, SecretCallers& secrets);
 
   /// Prefetches the memory that `on_decision` will access, for a key in which this node probably counts for
   /// the first time.
   void expect(CounterKey key) const { names_.prefetch(key); }
   /// Call after the limiter has decided. Costs a few loads for a known counter.
-  void on_decision(const Request& request, const CountedDecision& decision);
+  void on_decision(const Request& request, const CountedDecision& decision) {
+    const auto is_first = [](const Charge& charge) { return charge.is_first; };
+    if (!decision.allowed || decision.learned || !decision.lease.empty() ||
+        std::ranges::any_of(decision.charges, is_first))
+      record(request, decision);
+  }
+  /// Records the name of the caller under limit `index` of the last decision.
+  void note(const Request& request, const CountedDecision& decision, std::size_t index);
 
-  TopView top(const TopQuery& query, Instant now, WallTime wall, Effects& effects);
+  TopView top(const TopQuery& query, const ClusterState& around, Effects& effects);
 
-  void on_tick(Instant now, WallTime wall);
+  void on_tick(const ClusterState& around);
   Instant next_deadline() const { return next_slice_; }
 
   NameExchange& exchange() { return exchange_; }
@@ -73,22 +81,20 @@ class TopBoard {
     CounterId counter;
   };
 
-  void note(const Request& request, const LimitStatus& status, const CounterId& id);
+  void record(const Request& request, const CountedDecision& decision);
   TopScan& scan_for(const TopQuery& query, Instant now);
-  std::vector<CounterId> candidates(const TopQuery& query, Instant now, WallTime wall, TopView& view);
-  Hits used_of(const CounterId& id, const CounterName* name, WallTime wall) const;
-  double score_of(TopQuery::By by, const CounterId& id, const CounterName* name, WallTime wall) const;
-  TopRow row_of(const CounterId& id, bool with_shares, WallTime wall);
+  std::vector<CounterId> candidates(const TopQuery& query, Instant now, TopView& view);
+  double score_of(TopQuery::By by, const CounterReader::Reading& reading) const;
+  TopRow row_of(const CounterReader::Reading& reading, bool with_shares);
   void ask_for(const CounterId& id, Instant now, TopView& view);
-  void list_rules();
-  /// True if the counter is about calls at the same time, which are not hits.
-  bool is_about_calls(const CounterId& id, const CounterName& name) const;
 
   const CounterTable& counters_;
   const Limiter& limiter_;
+  const Membership& membership_;
   Gossip& gossip_;
   SecretCallers& secrets_;
   NameBook names_;
+  CounterReader reader_;
   DeniedSketch denied_;
   NameExchange exchange_;
   std::deque<Scan> scans_;
@@ -96,10 +102,6 @@ class TopBoard {
   Instant next_slice_ = never;
   Instant next_forget_{};
   std::string text_;  // scratch
-  // Names of the rules with sliding windows; valid during a call of `top`.
-  std::vector<std::string_view> sliding_;
-  std::vector<std::pair<std::string_view, std::uint32_t>>
-      calling_;  // with `at_once`, and the window of calls
 };
 
 }  // namespace starling

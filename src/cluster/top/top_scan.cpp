@@ -3,19 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "rules/limit_window.hpp"
-#include "usage/call_counters.hpp"
-
 namespace starling {
-
-bool counts_now(const CounterId& id, const NameBook& names, WallTime wall) {
-  const std::uint64_t current = Window::at(wall, id.window.length_s).id.value;
-  if (period_of_window(id.window.length_s) == Period::none) return current == id.window.id.value;
-  // A calendar period ends in the envelope in which it begins, or in the next one. Its name says when.
-  const auto name = names.peek(id.key);
-  const bool is_over = name && name->ends_s != 0 && ms_since_epoch(wall) / 1000 >= name->ends_s;
-  return !is_over && id.window.id.value + 1 >= current;
-}
 
 TopScan::TopScan(TopQuery::By by, std::string rule, bool one_per_rule)
     : by_(by),
@@ -46,6 +34,7 @@ void TopScan::begin() {
   seen_ = 0;
   ranked_.heap.clear();
   unnamed_.heap.clear();
+  doubtful_.heap.clear();
   best_of_rules_.clear();
 }
 
@@ -58,11 +47,14 @@ void TopScan::offer_for_rule(std::string_view rule, double score, const CounterI
   }
 }
 
-void TopScan::look_at(const CounterId& id, Hits value, const NameBook& names, WallTime wall) {
-  if (value == 0 || !counts_now(id, names, wall)) return;
-  const auto hits = static_cast<double>(value);
+void TopScan::look_at(const CounterReader::Reading& reading) {
+  const CounterId& id = reading.account.counter;
+  if (reading.doubt > 0) return doubtful_.offer(reading.doubt, id);
+  // Calls at the same time are not hits.
+  if (reading.used == 0 || (by_ == TopQuery::By::hits && reading.account.kind == LimitKind::at_once)) return;
+  const auto hits = static_cast<double>(reading.used);
   if (!needs_names_) return ranked_.offer(hits, id);
-  const auto name = names.peek(id.key);
+  const auto& name = reading.name;
   if (!name) return unnamed_.offer(hits, id);
   if (!rule_.empty() && name->rule != rule_) return;
   const auto limit = static_cast<double>(std::max<Hits>(name->limit, 1));
@@ -73,19 +65,10 @@ void TopScan::look_at(const CounterId& id, Hits value, const NameBook& names, Wa
     ranked_.offer(score, id);
 }
 
-void TopScan::read_slice(const CounterTable& counters, const NameBook& names, const Refunds& refunds,
-                         Instant now, WallTime wall) {
-  // Refunds and running calls are counted under keys without a name.
-  const auto is_hidden = [&](const CounterId& id) {
-    if (!refunds.seen() && !is_call_window(id.window.length_s)) return false;
-    if (names.peek(id.key)) return false;
-    return is_call_window(id.window.length_s) || Refunds::is_mark(id.key) ||
-           counters.find(Refunds::id_of(id)) != no_counter_row;
-  };
-  counters.for_each_counter(next_row_, slice_rows_max, [&](const CounterId& id, Hits value) {
-    if (is_hidden(id)) return;
+void TopScan::read_slice(const CounterTable& counters, const CounterReader& reader, Instant now) {
+  counters.for_each_counter(next_row_, slice_rows_max, [&](const CounterId& id, Hits) {
     ++seen_;
-    look_at(id, saturating_sub(value, refunds.of(id, counters)), names, wall);
+    if (const auto reading = reader.read(id, needs_names_)) look_at(*reading);
   });
   next_row_ += slice_rows_max;
   if (next_row_ >= counters.rows_count()) finish(now);
@@ -96,7 +79,7 @@ void TopScan::finish(Instant now) {
   finished_ = true;
   finished_at_ = now;
   candidates_.clear();
-  for (const Best* best : {&ranked_, &unnamed_})
+  for (const Best* best : {&ranked_, &unnamed_, &doubtful_})
     for (const Candidate& candidate : best->heap) candidates_.push_back(candidate.counter);
   for (const auto& [rule, candidate] : best_of_rules_) candidates_.push_back(candidate.counter);
   scanned_ = seen_;

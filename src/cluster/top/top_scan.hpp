@@ -19,13 +19,10 @@
 #include "base/time.hpp"
 #include "callers/name_book.hpp"
 #include "counter/counter_table.hpp"
+#include "top/counter_reader.hpp"
 #include "top/top_view.hpp"
-#include "usage/refunds.hpp"
 
 namespace starling {
-
-/// True if the counter belongs to the current window, or to the current calendar period.
-bool counts_now(const CounterId& id, const NameBook& names, WallTime wall);
 
 class TopScan {
  public:
@@ -45,8 +42,7 @@ class TopScan {
   void begin();
   bool running() const { return running_; }
   /// Reads the next rows.
-  void read_slice(const CounterTable& counters, const NameBook& names, const Refunds& refunds, Instant now,
-                  WallTime wall);
+  void read_slice(const CounterTable& counters, const CounterReader& reader, Instant now);
 
   bool finished() const { return finished_; }  ///< at least once
   Instant finished_at() const { return finished_at_; }
@@ -71,7 +67,7 @@ class TopScan {
   };
 
   void offer_for_rule(std::string_view rule, double score, const CounterId& counter);
-  void look_at(const CounterId& id, Hits value, const NameBook& names, WallTime wall);
+  void look_at(const CounterReader::Reading& reading);
   void finish(Instant now);
 
   TopQuery::By by_;
@@ -85,6 +81,7 @@ class TopScan {
   std::size_t seen_ = 0;
   Best ranked_;
   Best unnamed_;
+  Best doubtful_{.count_max = unnamed_max, .heap = {}};
   absl::flat_hash_map<std::string, Candidate, RuleHash, std::equal_to<>>
       best_of_rules_;  ///< at most `top_rows_max`
   std::vector<CounterId> candidates_;

@@ -43,7 +43,7 @@ struct TopRow {
   Hits limit = 0;         ///< hits per window, as last known to the node that the name comes from
   std::uint32_t window_s = 0;
   std::uint64_t window_id = 0;
-  /// Hits that count against the limit; with a sliding window also the previous window's, weighted.
+  /// `Balance::used`.
   Hits used = 0;
   Hits denied_here = 0;  ///< hits denied on this node in this window, at least
   /// Hits that would have been denied without learning mode, likewise.

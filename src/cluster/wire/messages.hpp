@@ -293,6 +293,8 @@ struct CounterName {
   std::string rule;
   std::string principal;
   std::uint64_t ends_s = 0;
+  std::uint64_t caller = 0;
+  std::uint64_t group = 0;
 
   friend bool operator==(const CounterName&, const CounterName&) = default;
 };

@@ -11,6 +11,7 @@ namespace {
 // Upper bound for the size of a name without its texts: offset, table, and for two texts length, end and
 // padding.
 constexpr std::size_t name_bytes = 4 + 48 + 2 * (4 + 1 + 3);
+constexpr std::size_t holder_bytes = 2 * 8 + 24;  // with a table of offsets of its own
 
 std::string_view text(const flatbuffers::String* string) {
   return string == nullptr ? std::string_view{} : string->string_view();
@@ -61,7 +62,7 @@ std::span<const std::byte> Encoder::encode(const Names& names) {
     const auto rule = builder_.CreateSharedString(name.rule);  // most names belong to a few rules
     const auto principal = builder_.CreateString(name.principal);
     all.push_back(fb::CreateCounterName(builder_, name.key.value, name.limit, name.window_s, rule, principal,
-                                        name.ends_s));
+                                        name.ends_s, name.caller, name.group));
   }
   const auto clues = names.clues ? write_clues(builder_, *names.clues) : 0;
   builder_.Finish(fb::CreateNames(builder_, names.sender.value, names.recipient.value,
@@ -71,7 +72,8 @@ std::span<const std::byte> Encoder::encode(const Names& names) {
 
 bool NamesSize::add(const CounterName& name) {
   // The name of a rule is written once, but counted each time: the bound need not be tight.
-  const std::size_t more = name_bytes + name.rule.size() + name.principal.size();
+  const std::size_t more = name_bytes + name.rule.size() + name.principal.size() +
+                           (name.caller == 0 && name.group == 0 ? 0 : holder_bytes);
   if (names_count_ == names_per_answer_max || bytes_ + more > datagram_bytes_max) return false;
   bytes_ += more;
   ++names_count_;
@@ -120,7 +122,9 @@ Result<const Names*> Decoder::names() {
                                        .window_s = name->window_s(),
                                        .rule = std::string(rule),
                                        .principal = std::string(principal),
-                                       .ends_s = name->ends_s()});
+                                       .ends_s = name->ends_s(),
+                                       .caller = name->caller(),
+                                       .group = name->group()});
   }
   return &names_;
 }

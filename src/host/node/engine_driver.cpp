@@ -235,8 +235,15 @@ bool EngineDriver::clear_override(const RuntimeOverride& subject, std::string_vi
 }
 
 tl::expected<std::size_t, std::string> EngineDriver::correct(const Request& request, std::string_view rule,
-                                                             Hits used, std::string_view by) {
-  const auto corrected = engine_->correct(request, rule, used, by, Loop::now(), Loop::wall(), *this);
+                                                             Hits used, std::string_view by,
+                                                             std::optional<std::uint32_t> window_s) {
+  const auto corrected =
+      engine_->correct(request, rule, used, by, Loop::now(), Loop::wall(), *this, window_s);
+  if (!corrected &&
+      corrected.error() == Error{ErrorCode::table_full, static_cast<std::uint32_t>(Uncounted::too_much)})
+    return tl::unexpected<std::string>(
+        "the count cannot be lowered: at most 1.8e14 hits can be given back in one window; use an override "
+        "until it ends");
   if (!corrected && corrected.error().code == ErrorCode::table_full)
     return tl::unexpected<std::string>(
         "the count cannot be set: the table of counters is full; raise --max-counters");

@@ -115,7 +115,8 @@ class EngineDriver final : private Effects,
   /// Sets what a caller has used of the limits of `rule`. Returns the number of limits. Error: one line for
   /// the client; nothing has changed.
   tl::expected<std::size_t, std::string> correct(const Request& request, std::string_view rule, Hits used,
-                                                 std::string_view by);
+                                                 std::string_view by, std::optional<std::uint32_t> window_s);
+  bool is_key(LimitUnit unit) { return engine_->is_key(unit); }
   std::vector<OverrideView> corrections() const { return engine_->corrections(Loop::wall()); }
 
   /// As `SecretCallers::resolve`. Error: one line for the operator.

@@ -12,22 +12,11 @@
 /// never be reached. Before each call the gateway sends a check with `hits=0`, which passes only while at
 /// least 1 hit is left. A rule can change this with `CountDenied`.
 ///
-/// The hard case: several descriptors of a request lead to the same counter. It is checked and counted once,
-/// with the largest of their hits. If the descriptors have different limits for it (an override can match
-/// keys by which the rule does not distinguish callers), the stricter limit applies, whatever the order of
-/// the descriptors.
-///
-/// How a limit is compared with the counts:
-/// - `fixed_window`: a request passes while used + hits <= limit in the current window.
-/// - `sliding_window`: `used` also includes hits of the previous window, weighted by the part of it that is
-///   less than one window length ago (`sliding_window.hpp`).
-///
-/// Both depend only on the merged counts and the time. `ClusterState` adds what this node knows about the
-/// cluster: how many nodes are live, how many cannot be reached, and how late the counts of peers arrive. The
-/// policies of a rule (`when_isolated`, `admission`) use it to lower the limit, to deny a request or to turn
-/// on learning mode. `when_full` applies when the counter table has no space.
-///
-/// `rule_index.hpp` finds the limits for a caller: rules, overrides, lists and runtime overrides.
+/// `LimitFinder` finds the limits, and `Usage` says what the caller has used of each. `ClusterState` adds
+/// what this node knows about the cluster: how many nodes are live, how many cannot be reached, and how late
+/// the counts of peers arrive. The policies of a rule (`when_isolated`, `admission`) use it to lower the
+/// limit, to deny a request or to turn on learning mode. `when_full` applies when the counter table has no
+/// space.
 #pragma once
 
 #include <starling/request.hpp>
@@ -46,18 +35,17 @@
 #include "base/keyed_hash.hpp"
 #include "base/time.hpp"
 #include "counter/counter_table.hpp"
-#include "limiter/caller_states.hpp"
 #include "limiter/guard.hpp"
+#include "limiter/limit_finder.hpp"
 #include "limiter/rule_tallies.hpp"
 #include "rules/indexed_rules.hpp"
 #include "rules/limit_window.hpp"
-#include "rules/principal_hash.hpp"
 #include "rules/rules.hpp"
 #include "rules/runtime_override.hpp"
 #include "usage/charge.hpp"
 #include "usage/cluster_state.hpp"
 #include "usage/leases.hpp"
-#include "usage/refunds.hpp"
+#include "usage/usage.hpp"
 
 namespace starling {
 
@@ -94,43 +82,39 @@ class Limiter {
     std::span<const CounterRow> rows;  ///< probable rows of `counters`; `no_counter_row`: there is none yet
   };
   Found find(const Request& request, WallTime wall, const CounterTable& counters);
-  CountedDecision decide_found(const ClusterState& around, CounterTable& counters,
+  CountedDecision decide_found(const Request& request, const ClusterState& around, CounterTable& counters,
                                BeginsCall begins = BeginsCall::yes);
   /// True if there are limits, and all rules with limits are in learning mode.
-  bool only_learns();
+  bool only_learns() { return finder_.index().only_learns(); }
 
   /// Returns what `decide` would return, but counts nothing.
   CountedDecision look(const Request& request, const ClusterState& around, const CounterTable& counters);
 
   /// Tracks which of this node's hits its peers may not have received yet, for `admission: guarded`.
   Guard& guard() { return guard_; }
-  Refunds& refunds() { return refunds_; }
-  const Refunds& refunds() const { return refunds_; }
-  /// Gives back what had to wait, as far as its charges have arrived. Returns the counters to publish, valid
-  /// until the next decision. Cheap if nothing waits.
-  std::span<const Charge> settle_refunds(const ClusterState& around, CounterTable& counters);
-
-  /// What was set by hand in one counter.
-  struct Corrected {
-    CounterId counter;
-    Hits before = 0;
-    Hits after = 0;
-    std::uint64_t reset_ms = 0;
-  };
-  /// Sets what a caller has used of each limit of `rule`, as far as this node knows it. Returns the counters
-  /// to publish, valid until the next decision.
-  std::span<const Charge> set_used(const Request& request, std::string_view rule, Hits used,
-                                   const ClusterState& around, CounterTable& counters,
-                                   std::vector<Corrected>& corrected);
-
-  Leases& leases() { return leases_; }
+  Usage& usage() { return usage_; }
+  const Usage& usage() const { return usage_; }
   const Leases& leases() const { return leases_; }
-  /// Frees what calls have held that ended at other nodes, and what those held whose end is overdue. Returns
-  /// the counters to publish, valid until the next decision. `Calls::charges` has more of them.
-  std::span<const Charge> settle_calls(const ClusterState& around, CounterTable& counters);
+  /// The account of limit `index` of the last decision.
+  Account account(std::size_t index) const { return finder_.applied().account(index); }
 
-  CallerStates& callers() { return callers_; }
-  std::optional<std::uint32_t> find_rule(std::string_view name) const { return rules_.index.find_rule(name); }
+  /// Call for each count that arrives from a peer.
+  void on_joined(OriginIndex origin, CounterKey key, Hits hits) {
+    usage_.on_joined(key);
+    leases_.on_joined(origin, key, hits);
+  }
+  /// True if `settle` should follow at once.
+  bool has_news() const { return usage_.has_news() || leases_.has_news(); }
+  /// Does what has waited for peers or for the time. Returns the counters to publish, valid until the next
+  /// decision.
+  std::span<const Charge> settle(const Receipts::YieldsTo& yields_to, const ClusterState& around,
+                                 CounterTable& counters);
+
+  CallerStates& callers() { return finder_.callers(); }
+  const RuleIndex& index() { return finder_.index(); }
+  std::optional<std::uint32_t> find_rule(std::string_view name) const {
+    return finder_.rules().index.find_rule(name);
+  }
 
   /// Verdicts per rule since the start, without those of `look`.
   const RuleTallies& tallies() const { return tallies_; }
@@ -141,113 +125,46 @@ class Limiter {
   /// Returns the old rules.
   IndexedRules replace_rules(IndexedRules rules);
   /// Replaces all runtime overrides. The next decision indexes them.
-  void set_runtime_overrides(std::vector<RuntimeOverride> overrides);
-  const RuleSet& rules() const { return *rules_.rules; }
+  void set_runtime_overrides(std::vector<RuntimeOverride> overrides) {
+    finder_.set_runtime_overrides(std::move(overrides));
+  }
+  const RuleSet& rules() const { return *finder_.rules().rules; }
   /// The same rules for use after a reload, which does not change or delete them.
-  std::shared_ptr<const RuleSet> shared_rules() const { return rules_.rules; }
-  const std::vector<RuntimeOverride>& runtime_overrides() const { return runtime_overrides_; }
+  std::shared_ptr<const RuleSet> shared_rules() const { return finder_.rules().rules; }
+  const std::vector<RuntimeOverride>& runtime_overrides() const { return finder_.runtime_overrides(); }
 
  private:
-  /// A descriptor of the request, with its cost.
-  struct Asked {
-    const Descriptor& descriptor;
-    std::uint64_t bit = 1;  ///< for `LimitStatus::descriptors`
-    Hits hits = 1;
-    bool reported = false;  ///< `hits` is a cost that the descriptor reports
-  };
-
-  void on_new_rules();
-
-  /// Checks all limits in `limits_`.
   CountedDecision judge_all(const ClusterState& around, const CounterTable& counters);
-
-  /// Fills `limits_` and `ids_` with the limits that apply. Returns false if there are more limits or
-  /// descriptors than the maximum.
-  bool match(const Request& request, WallTime wall);
-  bool match_rules(RuleIndex::Domain& domain, const Asked& asked, WallTime wall);
-  /// Marks the rules that do not apply because another rule that matches the request replaces them.
-  void mark_replaced(RuleIndex::Domain& domain, std::span<const Descriptor> descriptors);
-  /// These return false if `limits_` is full.
-  bool add_rule(std::uint32_t rule_index, const Asked& asked, WallTime wall);
-  bool add_request_limit(const RuleIndex::Domain& domain, const Asked& asked, WallTime wall);
-  bool add_limits(const Rule& rule, std::uint32_t rule_index, const Asked& asked, const Terms& terms,
-                  const PrincipalHasher& hasher, WallTime wall);
-  /// The calendar period in which this limit counts now.
-  const PeriodSpan& period_of(const Limit& limit, WallTime wall);
-  bool add_calendar_limit(const Rule& rule, const Limit& limit, Hits incurred, const PrincipalHasher& hasher,
-                          WallTime wall);
-  /// Gives limits of runtime overrides that name a calendar period the calendar of their rule.
-  void find_calendars();
-  void index_overrides();
-  /// If one rule in quota mode allows the request, so do the others.
-  void excuse_quotas();
+  /// Checks limit `index`: fills in its status with the hits used and whether the request fits.
+  void judge(std::size_t index, const ClusterState& around, const CounterTable& counters);
+  Denial denial_of(std::size_t index, const Balance& balance, Hits budget, const ClusterState& around,
+                   const CounterTable& counters);
   bool follows_demand(std::size_t index, const ClusterState& around) const;
   bool guard_admits(std::size_t index, Hits remaining, const ClusterState& around,
                     const CounterTable& counters);
-  /// The same for a rule that is concerned with calls.
-  bool add_call_limits(const Rule& rule, std::uint32_t rule_index, const Asked& asked, const Terms& terms,
-                       const PrincipalHasher& hasher, WallTime wall);
-  /// Writes the end of `limits_`.
-  LimitStatus& begin_limit(const Rule& rule, std::uint32_t rule_index, const Asked& asked, const Terms& terms,
-                           Hits incurred);
-  /// Adds the limit that was written at the end of `limits_`, or combines it with an earlier one that has the
-  /// same counter. `incurred`: hits that count even if the request is denied. Returns false if `limits_` is
-  /// full.
-  bool keep(const CounterId& id, const Rule& rule, Hits incurred);
 
-  /// Checks limit `index`: fills in `status` with the hits used and whether the request fits.
-  void judge(std::size_t index, LimitStatus& status, const ClusterState& around,
-             const CounterTable& counters);
   void count(std::size_t index, Hits hits, const ClusterState& around, CounterTable& counters);
-  /// Sets `given_back_` from the descriptors that are refunds.
-  void note_refunds(std::span<const Descriptor> descriptors);
-  void give_back(std::size_t index, const ClusterState& around, CounterTable& counters);
-  /// Counts a refund of at most what is charged, and returns how much that is.
-  Hits book_refund(const CounterId& charged, Hits hits, Hits remaining, std::uint8_t status,
-                   const ClusterState& around, CounterTable& counters);
-  // Calls (limiter_calls.cpp).
-  void finish_calls(CountedDecision& decision, const ClusterState& around, CounterTable& counters);
-  void begin_call(CountedDecision& decision, const ClusterState& around, CounterTable& counters);
-  void end_call(const ClusterState& around, CounterTable& counters);
-  /// Frees what a call has held.
-  void release(const OpenCalls::Call& call, std::span<const Leases::Refund> refunds,
-               const ClusterState& around, CounterTable& counters);
-  void give_back(const OpenCalls::Taken& charged, Hits hits, const ClusterState& around,
-                 CounterTable& counters);
-  void settle(Leases::Awaited& awaited, const ClusterState& around, CounterTable& counters);
-  /// See `Decision::tightest`.
-  const LimitStatus* tightest(bool allowed) const;
+  /// `Charge::limit` for hits that are counted although nothing is left.
+  Hits level_when_spent(std::size_t index, const ClusterState& around, const CounterTable& counters) const;
+  /// What a request can do besides its hits: refunds, and the beginning and the end of a call.
+  void finish(const Request& request, BeginsCall begins, CountedDecision& decision,
+              const ClusterState& around, CounterTable& counters);
+
+  /// `Decision::tightest` of a request that passes.
+  const LimitStatus* least_left() const;
+  /// The same of a denied one, with the waits as they are after all that it has counted.
+  const LimitStatus* tell_waits(const ClusterState& around, const CounterTable& counters);
 
   KeyedHash hash_;
-  IndexedRules rules_;
-  std::vector<RuntimeOverride> runtime_overrides_;
-  bool overrides_changed_ = false;   // the index lacks the latest `runtime_overrides_`
-  std::vector<PeriodSpan> periods_;  // by `CalendarId`, as last computed
+  LimitFinder finder_;
   Guard guard_;
-  Refunds refunds_;
+  Usage usage_;
   Leases leases_;
   RuleTallies tallies_;
-  // Scratch for one decision; members, so that a decision allocates nothing.
-  std::vector<std::string_view> principal_;  // of the caller, for the rule that was matched last
-  std::array<LimitStatus, limits_per_request_max + 1> limits_;  // one more, for the limit that `keep` checks
-  std::array<CounterId, limits_per_request_max> ids_;
-  std::array<const Rule*, limits_per_request_max> ruled_by_;
-  std::array<CounterRow, limits_per_request_max> rows_;  // of the counters; only probable until `judge`
-  std::array<Hits, limits_per_request_max> budgets_;     // what the current window's count may reach
-  std::array<Hits, limits_per_request_max> incurred_;    // hits that count even if the request is denied
-  // For each limit its count and that of the window before, or a refund and its mark, or all of them.
-  std::array<Charge, std::size_t{4} * limits_per_request_max> charges_;
-  std::array<Hits, limits_per_request_max> given_back_;  // only if `gives_back_`
-  /// Index in `Leases::called`; only of rules that are concerned with calls.
-  std::array<std::uint8_t, limits_per_request_max> called_by_;
-  bool gives_back_ = false;                 // a descriptor of the request is a refund
-  std::vector<std::uint64_t> replaced_in_;  // by rule: the last request for which it was replaced
-  std::uint64_t replacing_requests_ = 0;    // number of the request, for `replaced_in_`
-  std::size_t limits_count_ = 0;
-  bool truncated_ = false;           // more limits or descriptors than the maximum
-  std::uint32_t domain_number_ = 0;  // of the last request whose domain has rules
-  std::size_t charges_count_ = 0;
-  CallerStates callers_;
+  // Of the current request.
+  LimitFinder::Outcome found_;
+  LeaseEnd lease_end_ = LeaseEnd::none;
+  std::array<Hits, limits_per_request_max> levels_;  // what the counter of each limit may reach
 };
 
 }  // namespace starling

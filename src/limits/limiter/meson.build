@@ -3,9 +3,9 @@ limiter_lib = static_library('starling_limiter', rules_sources, usage_sources,
   'clue_book.cpp',
   'demand_guard.cpp',
   'guard.cpp',
+  'limit_finder.cpp',
   'limiter.cpp',
-  'limiter_calls.cpp',
-  'limiter_corrections.cpp',
   'rule_tallies.cpp',
+  'waits.cpp',
   dependencies: [counter_dep, calendar_dep, absl_hash_map_dep], override_options: whole_folder)
 limiter_dep = declare_dependency(link_with: limiter_lib, dependencies: [counter_dep, calendar_dep, absl_hash_map_dep])

@@ -1,14 +1,18 @@
-/// Finds the counter in which hits count under a limit: in a window of fixed length, or in a calendar period.
+/// Translates the kinds of limits to the windows in which their counters travel, and back.
 ///
 /// Nodes exchange counters of windows of fixed length only. So the counters of a calendar period travel in an
 /// *envelope*: the window of `envelope_s` in which the period begins. Tables keep a window until one more
 /// length after its end, which is after the end of the period. The counter's key contains the beginning of
 /// the period, so two periods in one envelope have different counters. Nodes that know no calendars store
 /// these counters and pass them on.
+///
+/// Counters about calls, leases and corrections have windows whose lengths end with the digit 7. Nodes of
+/// 0.2.0 leave those out of `top`. A limit may have such a length too.
 #pragma once
 
 #include <starling/request.hpp>
 
+#include <algorithm>
 #include <array>
 #include <cstddef>
 #include <cstdint>
@@ -34,6 +38,36 @@ constexpr Period period_of_window(std::uint32_t window_s) {
 }
 constexpr std::uint32_t envelope_s_of(Period period) {
   return envelope_s[static_cast<std::size_t>(period)];
+}
+
+/// The shortest window for calls that is at least `lease_s` long.
+constexpr std::uint32_t call_window_s(std::uint32_t lease_s) {
+  return lease_s + (17 - lease_s % 10) % 10;
+}
+constexpr bool is_call_window(std::uint32_t length_s) {
+  return length_s % 10 == 7;
+}
+
+/// The window for the corrections of a counter. It is kept as long as `corrected`.
+constexpr Window correction_window(const Window& corrected) {
+  const std::uint32_t length_s = call_window_s(std::min(corrected.length_s, window_s_max - 9));
+  return {.length_s = length_s, .id = WindowId{corrected.end_ms() / 1000 / length_s}};
+}
+
+/// `fixed` or `calendar`, for a counter of hits.
+constexpr LimitKind kind_of(const Window& window) {
+  return period_of_window(window.length_s) == Period::none ? LimitKind::fixed : LimitKind::calendar;
+}
+
+/// When the limit that counts in this window has certainly begun anew, in ms since the epoch.
+constexpr std::uint64_t latest_end_ms(const Window& window) {
+  return window.end_ms() + (kind_of(window) == LimitKind::calendar ? window.length_ms() : 0);
+}
+
+/// When the window or the period ends, in seconds since the epoch; 0 for other kinds of limits.
+constexpr std::uint64_t end_s_of(const LimitStatus& status) {
+  return status.kind() == LimitKind::calendar ? status.window_id + status.window_s
+                                              : (status.window_id + 1) * status.window_s;
 }
 
 /// `caller`: `PrincipalHasher::state`. `began_s`: when the calendar period began; 0: a window of fixed

@@ -5,9 +5,6 @@
 /// Both are counted in the window in which the call began. The windows are at least as long as a call may
 /// take, and only the current and the previous one are looked at. So a call whose end is never reported is
 /// forgotten by itself.
-///
-/// The lengths of these windows end with the digit 7. By that `starling top` recognises them, for their keys
-/// have no names.
 #pragma once
 
 #include <cstdint>
@@ -15,6 +12,7 @@
 #include "base/ids.hpp"
 #include "base/keyed_hash.hpp"
 #include "counter/counter_table.hpp"
+#include "rules/limit_window.hpp"
 
 namespace starling {
 
@@ -22,21 +20,13 @@ namespace starling {
 enum class CallCount : std::uint64_t {
   /// Of a rule with `at_once`. Each node counts only its own calls, and their ends under `ended_of`.
   begun = std::uint64_t{1} << 32,  // larger than any window length, which is hashed in the same place
-  // Of a rule with `expected_cost`. Any node may count the end of a call.
+  // Of a rule with `expected_cost`. `opened` has `ended_of` too; any node may count in `closed`.
   opened,
   closed,
-  // Also of all callers of the rule together.
+  // Also of all callers of a group together.
   known_costs,  ///< calls whose cost was reported
   cost,         ///< what these have cost
 };
-
-/// `lease_s`: how long a call may take.
-constexpr std::uint32_t call_window_s(std::uint32_t lease_s) {
-  return lease_s + (17 - lease_s % 10) % 10;
-}
-constexpr bool is_call_window(std::uint32_t length_s) {
-  return length_s % 10 == 7;
-}
 
 /// Costs are remembered for longer than calls: the mean of a hundred calls is still wrong by a tenth.
 inline constexpr std::uint32_t cost_window_s = 607;

@@ -12,16 +12,20 @@
 namespace starling {
 namespace {
 
-constexpr std::uint64_t format = 1;
 constexpr std::size_t lease_bytes_max = Lease::text_bytes_max / 4 * 3;
 
-/// Little endian numbers of a fixed size.
+/// Little endian numbers of a fixed size, or with seven bits in each byte (LEB128).
 class LeaseWriter {
  public:
   void number(std::uint64_t value, std::size_t bytes) {
     for (std::size_t i = 0; i < bytes && size_ < bytes_.size(); ++i)
       bytes_[size_++] = static_cast<std::byte>(value >> (8 * i) & 0xFF);
   }
+  void varying(std::uint64_t value) {
+    for (; value >= 0x80; value >>= 7) number(value | 0x80, 1);
+    number(value, 1);
+  }
+  void cut(std::size_t size) { size_ = size; }
   std::span<const std::byte> written() const { return std::span(bytes_).first(size_); }
 
  private:
@@ -42,6 +46,16 @@ class LeaseReader {
     rest_ = rest_.subspan(bytes);
     return value;
   }
+  std::uint64_t varying(std::uint64_t most) {
+    std::uint64_t value = 0;
+    for (int shift = 0; shift < 63; shift += 7) {
+      const std::uint64_t byte = number(1);
+      value |= (byte & 0x7F) << shift;
+      if (byte < 0x80) break;
+    }
+    is_whole_ = is_whole_ && value <= most;
+    return value;
+  }
   bool is_complete() const { return is_whole_ && rest_.empty(); }
   bool is_whole() const { return is_whole_; }
 
@@ -56,29 +70,100 @@ bool is_length(std::uint64_t seconds) {
   return seconds >= window_s_min && seconds <= window_s_max;
 }
 
+constexpr std::uint64_t five_bytes_max = (std::uint64_t{1} << 40) - 1;
+
+void write_old_budget(const LeasedBudget& budget, LeaseWriter& bytes) {
+  bytes.number(budget.holder.group, 8);
+  bytes.number(budget.holder.caller, 8);
+  bytes.number(budget.holder.lease_s, 4);
+  bytes.number(static_cast<std::uint64_t>(budget.unit) << 4 | budget.limits.size(), 2);
+  for (const LeasedLimit& limit : budget.limits) {
+    bytes.number(limit.window_s, 4);
+    bytes.number(std::min(limit.requests, five_bytes_max), 5);
+    if (period_of_window(limit.window_s) != Period::none) bytes.number(limit.began_s, 5);
+  }
+}
+
+void write_budget(const LeasedBudget& budget, LeaseWriter& bytes) {
+  bytes.number(budget.holder.caller, 8);
+  bytes.varying(std::uint64_t{budget.holder.lease_s} << 1 | (budget.slides ? 1 : 0));
+  bytes.varying(budget.holder.expected_cost);
+  if (budget.holder.expected_cost > 0) bytes.number(budget.holder.group, 8);
+  bytes.varying(static_cast<std::uint64_t>(budget.unit) << 4 | budget.limits.size());
+  for (const LeasedLimit& limit : budget.limits)
+    for (const std::uint64_t value :
+         {std::uint64_t{limit.window_s}, limit.requests, limit.began_s, limit.charged, limit.corrections})
+      bytes.varying(value);
+}
+
+bool read_unit_and_count(std::uint64_t both, LeasedBudget& budget) {
+  budget.unit = static_cast<LimitUnit>(both >> 4);
+  budget.limits.resize(both & 0xF);
+  return both >> 4 < limit_unit_names.size() && budget.limits.size() <= limits_per_rule_max;
+}
+
+bool read_old_budget(LeaseReader& bytes, LeasedBudget& budget) {
+  budget.holder.group = bytes.number(8);
+  budget.holder.caller = bytes.number(8);
+  budget.holder.lease_s = static_cast<std::uint32_t>(bytes.number(4));
+  budget.holder.expected_cost = 1;  // the format does not say how much
+  if (!read_unit_and_count(bytes.number(2), budget)) return false;
+  for (LeasedLimit& limit : budget.limits) {
+    limit.window_s = static_cast<std::uint32_t>(bytes.number(4));
+    limit.requests = bytes.number(5);
+    if (period_of_window(limit.window_s) != Period::none) limit.began_s = bytes.number(5);
+  }
+  return is_length(budget.holder.lease_s);
+}
+
+bool read_budget(LeaseReader& bytes, LeasedBudget& budget) {
+  budget.holder.caller = bytes.number(8);
+  const std::uint64_t lease_and_slides = bytes.varying(2 * lease_s_max + 1);
+  budget.holder.lease_s = static_cast<std::uint32_t>(lease_and_slides >> 1);
+  budget.slides = (lease_and_slides & 1) != 0;
+  budget.holder.expected_cost = bytes.varying(hits_per_request_max);
+  if (budget.holder.expected_cost > 0) budget.holder.group = bytes.number(8);
+  if (!read_unit_and_count(bytes.varying(hits_max), budget)) return false;
+  for (LeasedLimit& limit : budget.limits) {
+    limit.window_s = static_cast<std::uint32_t>(bytes.varying(window_s_max));
+    limit.requests = bytes.varying(limit_requests_max);
+    limit.began_s = bytes.varying(five_bytes_max);
+    limit.charged = bytes.varying(hits_per_request_max);
+    limit.corrections = bytes.varying(hits_max);
+  }
+  return true;
+}
+
 }  // namespace
 
-void Lease::write(const KeyedHash& hash, std::string& out) const {
+Account LeasedBudget::account(const LeasedLimit& limit, const KeyedHash& hash, WallTime wall) const {
+  const bool is_fixed = limit.began_s == 0;
+  return {.counter = limit_counter(hash, holder.caller, limit.window_s, limit.began_s, wall),
+          .limit = limit.requests,
+          .kind = is_fixed ? LimitKind::fixed : LimitKind::calendar,
+          .slides = slides && is_fixed,
+          .holder = holder};
+}
+
+std::size_t Lease::write(const KeyedHash& hash, std::string& out) const {
   LeaseWriter bytes;
-  bytes.number(format, 1);
+  bytes.number(is_old ? 1 : 2, 1);
   bytes.number(lender.value, 8);
   bytes.number(number, 6);
   bytes.number(taken_s, 5);
   bytes.number(lease_s, 4);
   bytes.number(has_slots ? 1 : 0, 1);
-  for (const LeasedBudget& budget : budgets) {
-    bytes.number(budget.rule, 8);
-    bytes.number(budget.caller, 8);
-    bytes.number(budget.lease_s, 4);
-    bytes.number(static_cast<std::uint64_t>(budget.unit) << 4 | budget.limits_count, 2);
-    for (const LeasedLimit& limit : budget.limits()) {
-      bytes.number(limit.window_s, 4);
-      bytes.number(limit.requests, 5);
-      if (period_of_window(limit.window_s) != Period::none) bytes.number(limit.began_s, 5);
-    }
+  std::size_t count = 0;
+  for (; count < std::min(budgets.size(), is_old ? old_budgets_max : budgets_max); ++count) {
+    const std::size_t before = bytes.written().size();
+    (is_old ? write_old_budget : write_budget)(budgets[count], bytes);
+    if (bytes.written().size() + check_bytes <= lease_bytes_max) continue;
+    bytes.cut(before);
+    break;
   }
   bytes.number(hash(bytes.written()), check_bytes);
   write_base64(bytes.written(), out);
+  return budgets.size() - count;
 }
 
 bool Lease::read(std::string_view text, const KeyedHash& hash) {
@@ -91,7 +176,9 @@ bool Lease::read(std::string_view text, const KeyedHash& hash) {
   LeaseReader check(all.last(check_bytes));
   if (check.number(check_bytes) != (hash(content) & 0xFFFF'FFFF)) return false;
   LeaseReader bytes(content);
-  if (bytes.number(1) != format) return false;
+  const std::uint64_t format = bytes.number(1);
+  if (format != 1 && format != 2) return false;
+  is_old = format == 1;
   lender = OriginId{bytes.number(8)};
   number = bytes.number(6);
   taken_s = bytes.number(5);
@@ -99,21 +186,11 @@ bool Lease::read(std::string_view text, const KeyedHash& hash) {
   has_slots = bytes.number(1) != 0;
   while (bytes.is_whole() && !bytes.is_complete() && budgets.size() < budgets_max) {
     LeasedBudget& budget = budgets.emplace_back();
-    budget.rule = bytes.number(8);
-    budget.caller = bytes.number(8);
-    budget.lease_s = static_cast<std::uint32_t>(bytes.number(4));
-    const std::uint64_t unit_and_count = bytes.number(2);
-    budget.unit = static_cast<LimitUnit>(unit_and_count >> 4);
-    if (unit_and_count >> 4 >= limit_unit_names.size() || !is_length(budget.lease_s)) return false;
-    for (std::uint64_t i = 0; i < (unit_and_count & 0xF); ++i) {
-      const auto window_s = static_cast<std::uint32_t>(bytes.number(4));
-      const Hits requests = bytes.number(5);
-      const bool has_period = period_of_window(window_s) != Period::none;
-      budget.add({.requests = requests, .window_s = window_s, .began_s = has_period ? bytes.number(5) : 0});
-      if (!is_length(window_s)) return false;
-    }
+    if (!(is_old ? read_old_budget : read_budget)(bytes, budget)) return false;
+    for (const LeasedLimit& limit : budget.limits)
+      if (!is_length(limit.window_s)) return false;
   }
-  return bytes.is_complete() && lender != OriginId{} && is_length(lease_s);
+  return bytes.is_complete() && lender != OriginId{} && lease_s > 0 && lease_s <= lease_s_max;
 }
 
 }  // namespace starling

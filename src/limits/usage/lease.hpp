@@ -1,9 +1,12 @@
 /// The text that a gateway gets with the permission for a call, and sends back when the call has ended.
 ///
 /// Any node can be told the end, also one that has never heard of the call. So a lease contains all that this
-/// node needs: which node lent it under which number, and which counters take the cost. Callers are in it as
-/// hashes, because gateways write leases into logs. A check value finds texts that were cut off, and those of
-/// other clusters. It is no secret: who may ask may also report.
+/// node needs: which node lent it under which number, which counters take the cost, and what the check has
+/// counted in them. Callers are in it as hashes, because gateways write leases into logs. A check value finds
+/// texts that were cut off, and those of other clusters. It is no secret: a client that may ask may also
+/// report.
+///
+/// Format 1 is that of 0.2.0. It has only the rules with `expected_cost`, and nothing about the check.
 #pragma once
 
 #include <array>
@@ -17,6 +20,7 @@
 #include "base/ids.hpp"
 #include "base/keyed_hash.hpp"
 #include "rules/rules.hpp"
+#include "usage/account.hpp"
 
 namespace starling {
 
@@ -25,27 +29,27 @@ struct LeasedLimit {
   Hits requests = 0;
   std::uint32_t window_s = 1;
   std::uint64_t began_s = 0;  ///< the beginning of the period, in seconds since the epoch; 0: no calendar
+  Hits charged = 0;           ///< by the check
+  Hits corrections = 0;       ///< of its counter at that time
 
   friend bool operator==(const LeasedLimit&, const LeasedLimit&) = default;
 };
 
-/// A caller under one rule whose calls have a cost.
+/// A caller under one rule.
 struct LeasedBudget {
-  std::uint64_t rule = 0;    ///< `PrincipalHasher::state` of the rule
-  std::uint64_t caller = 0;  ///< the same with the caller's values
-  std::uint32_t lease_s = 1;
+  Holder holder;
   LimitUnit unit = LimitUnit::requests;
-  std::uint8_t limits_count = 0;
-  std::array<LeasedLimit, limits_per_rule_max> all_limits{};
+  bool slides = false;
+  std::vector<LeasedLimit> limits = {};  ///< at most `limits_per_rule_max`
 
-  std::span<const LeasedLimit> limits() const { return std::span(all_limits).first(limits_count); }
-  void add(const LeasedLimit& limit) {
-    if (limits_count < all_limits.size()) all_limits[limits_count++] = limit;
-  }
+  /// `wall` selects a window of fixed length.
+  Account account(const LeasedLimit& limit, const KeyedHash& hash, WallTime wall) const;
+  friend bool operator==(const LeasedBudget&, const LeasedBudget&) = default;
 };
 
 struct Lease {
-  static constexpr std::size_t budgets_max = 16;
+  static constexpr std::size_t budgets_max = limits_per_request_max;
+  static constexpr std::size_t old_budgets_max = 16;
   static constexpr std::size_t text_bytes_max = 4096;
 
   OriginId lender;
@@ -54,9 +58,13 @@ struct Lease {
   std::uint32_t lease_s = 1;  ///< the longest of its rules
   bool has_slots = false;     ///< other calls may wait for the end of this one
   std::vector<LeasedBudget> budgets;
+  bool is_old = false;  ///< format 1
 
-  /// Replaces `out`.
-  void write(const KeyedHash& hash, std::string& out) const;
+  WallTime taken_at() const { return WallTime{std::chrono::seconds(taken_s)}; }
+  friend bool operator==(const Lease&, const Lease&) = default;
+
+  /// Replaces `out`. Returns how many of the last budgets are left out because they do not fit.
+  std::size_t write(const KeyedHash& hash, std::string& out) const;
   /// False, and without a meaning, if `text` is no lease of this cluster.
   bool read(std::string_view text, const KeyedHash& hash);
 };

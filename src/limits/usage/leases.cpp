@@ -3,97 +3,215 @@
 #include <algorithm>
 #include <utility>
 
+#include "usage/corrections.hpp"
+#include "usage/lease_marks.hpp"
+#include "usage/settlement.hpp"
+
 namespace starling {
+namespace {
 
-void Leases::restart(const Request& request, const CounterTable& counters) {
-  called_.clear();
-  refunds_.clear();
-  costs_.clear();
-  calls_.clear();
-  end_ = LeaseEnd::none;
-  is_busy_ = !request.lease.empty();
-  if (!is_busy_) return;
-  end_ = !lease_.read(request.lease, hash_) ? LeaseEnd::unknown
-         : is_used_up(counters)             ? LeaseEnd::repeated
-                                            : LeaseEnd::ended;
-  for (const CallCost& cost : request.costs) {
-    if (cost.is_refund)
-      refunds_.push_back({.key = {}, .hits = cost.hits});
-    else
-      costs_.push_back(cost);
-  }
+/// True for one limit of each caller and rule with `expected_cost`: the one with the least left.
+bool stands_for_holder(const AppliedLimits& applied, std::size_t index) {
+  const auto rank = [&](std::size_t i) { return std::pair(applied.statuses[i].remaining, i); };
+  if (applied.claims[index].rule->expected_cost == 0 || !has_window(applied.statuses[index].kind()))
+    return false;
+  for (std::size_t i = 0; i < applied.count; ++i)
+    if (applied.claims[i].caller == applied.claims[index].caller && has_window(applied.statuses[i].kind()) &&
+        rank(i) < rank(index))
+      return false;
+  return true;
 }
 
-std::optional<Hits> Leases::told_cost(LimitUnit unit) const {
-  const auto of = [&](std::optional<LimitUnit> wanted) -> std::optional<Hits> {
-    for (const CallCost& cost : costs_)
-      if (cost.unit == wanted) return std::min(cost.hits, hits_per_request_max);
-    return std::nullopt;
-  };
-  const std::optional<Hits> own = of(unit);
-  return own ? own : of(std::nullopt);
+/// The account of a hold in the window of today.
+Account account_at(const OpenCalls::Hold& hold, WallTime wall) {
+  Account account = hold.account;
+  if (account.kind == LimitKind::fixed)
+    account.counter.window = Window::at(wall, account.counter.window.length_s);
+  return account;
 }
 
-bool Leases::is_used_up(const CounterTable& counters) const {
-  const CounterRow marks = counters.find(OpenCalls::mark_of(hash_, lease_, OpenCalls::Mark::ended));
-  bool marked = false;
-  counters.for_each_share(marks, [&](OriginIndex, Hits hits) {
-    marked = marked || (hits & OpenCalls::bit_of(lease_.number)) != 0;
-  });
-  return marked;
-}
+}  // namespace
 
-std::size_t Leases::note(const Called& called) {
-  is_busy_ = true;
-  const auto known = std::find_if(called_.begin(), called_.end(), [&](const Called& each) {
-    return each.budget.caller == called.budget.caller;
-  });
-  if (known == called_.end() && called_.size() < called_max) {
-    called_.push_back(called);
-    return called_.size() - 1;
-  }
-  if (known == called_.end()) return 0;
-  known->asks = known->asks || called.asks;
-  if (called.cost) known->cost = std::max(known->cost.value_or(0), *called.cost);
-  return static_cast<std::size_t>(known - called_.begin());
-}
-
-const Calls::Expected& Leases::expected(std::size_t called, WallTime wall,
-                                        const CounterTable& counters) const {
-  Called& caller = called_[called];
-  if (!caller.expected)
-    caller.expected = calls_.expected(caller.budget, caller.rule->expected_cost, wall, counters);
-  return *caller.expected;
-}
-
-std::string_view Leases::lend(std::vector<OpenCalls::Taken> taken, Instant now, WallTime wall) {
+std::string_view Leases::begin(const AppliedLimits& applied, const ClusterState& around,
+                               CounterTable& counters) {
+  lent_.lease_s = 0;
+  for (std::size_t i = 0; i < applied.count; ++i)
+    if (applied.claims[i].asks) lent_.lease_s = std::max(lent_.lease_s, applied.claims[i].rule->lease_s);
+  if (lent_.lease_s == 0) return {};
   lent_.lender = self_;
   lent_.number = open_.next_number();
-  lent_.taken_s = ms_since_epoch(wall) / 1000;
-  lent_.lease_s = 1;
-  lent_.budgets.clear();
-  for (const Called& called : called_) {
-    if (!called.asks) continue;
-    lent_.lease_s = std::max(lent_.lease_s, called.rule->lease_s);
-    if (called.rule->expected_cost > 0 && lent_.budgets.size() < Lease::budgets_max)
-      lent_.budgets.push_back(called.budget);
+  lent_.taken_s = ms_since_epoch(around.wall) / 1000;
+  lent_.is_old = around.has_old_peer;
+  list_budgets(applied, counters);
+  if (lent_.is_old) {
+    relayed_.expect(lent_, around.now);
+    std::erase_if(lent_.budgets, [](const LeasedBudget& budget) { return budget.holder.expected_cost == 0; });
   }
-  lent_.has_slots = std::any_of(taken.begin(), taken.end(), [](const auto& each) { return each.is_slot; });
-  open_.begin(lent_.number, {.taken_s = lent_.taken_s, .lease_s = lent_.lease_s, .taken = std::move(taken)},
-              now);
+  OpenCalls::Call call{.holds = take_holds(applied, around, counters),
+                       .is_old = lent_.is_old,
+                       .until = around.now + std::chrono::seconds(lent_.lease_s)};
+  lent_.has_slots = !call.holds.empty();
+  // A check that has counted nothing and holds nothing needs no end.
+  const auto statuses = std::span(applied.statuses).first(applied.count);
+  if (lent_.has_slots ||
+      std::any_of(statuses.begin(), statuses.end(), [](const LimitStatus& each) { return each.hits > 0; }))
+    open_.begin(lent_.number, std::move(call));
   ++totals_.begun;
-  lent_.write(hash_, text_);
+  totals_.uncounted += lent_.write(hash_, text_);
   return text_;
 }
 
-void Leases::mark(const Lease& lease, OpenCalls::Mark mark, WallTime wall, CounterTable& counters) {
-  const CounterId id = OpenCalls::mark_of(hash_, lease, mark);
-  const Hits bit = OpenCalls::bit_of(lease.number);
-  if ((counters.own_hits(counters.find(id)) & bit) != 0) return;
+void Leases::list_budgets(const AppliedLimits& applied, const CounterTable& counters) {
+  std::vector<LeasedBudget>& budgets = lent_.budgets;
+  budgets.clear();
+  // The rules that give the lease first, because the last budgets may not fit into it.
+  for (const bool gives_lease : {true, false}) {
+    for (std::size_t i = 0; i < applied.count; ++i) {
+      const LimitStatus& status = applied.statuses[i];
+      const Account account = applied.account(i);
+      if (!has_window(account.kind) || (account.holder.lease_s > 0) != gives_lease) continue;
+      if (account.holder.expected_cost > 0 && !applied.claims[i].asks) continue;  // it has its cost already
+      if (budgets.empty() || budgets.back().holder != account.holder ||
+          budgets.back().limits.size() == limits_per_rule_max)
+        budgets.push_back({.holder = account.holder, .unit = status.unit});
+      budgets.back().slides = budgets.back().slides || account.slides;
+      const bool is_charged = status.counted && account.holder.expected_cost == 0;
+      budgets.back().limits.push_back({.requests = status.limit,
+                                       .window_s = account.counter.window.length_s,
+                                       .began_s = account.kind == LimitKind::calendar ? status.window_id : 0,
+                                       .charged = is_charged ? status.hits : 0,
+                                       .corrections = corrections_of(account.counter, counters)});
+    }
+  }
+}
+
+std::vector<OpenCalls::Hold> Leases::take_holds(const AppliedLimits& applied, const ClusterState& around,
+                                                CounterTable& counters) {
+  std::vector<OpenCalls::Hold> holds;
+  for (std::size_t i = 0; i < applied.count; ++i) {
+    const Account account = applied.account(i);
+    // A share without hits keeps a row for the cost, and lets `top` on any node find the caller and its name.
+    const bool awaits_cost =
+        account.holder.expected_cost > 0 || applied.statuses[i].unit != LimitUnit::requests;
+    if (awaits_cost && has_window(account.kind) && !counters.has_own(counters.find(account.counter)))
+      usage_.charges().raise(account.counter, 0, hits_max, around.wall, counters);
+    if (!applied.claims[i].asks) continue;
+    std::optional<CounterId> begun;
+    if (account.kind == LimitKind::at_once && applied.statuses[i].counted) begun = account.counter;
+    if (stands_for_holder(applied, i))
+      begun = usage_.calls().open(account.holder, usage_.room_for_calls(account, around, counters),
+                                  around.wall, counters);
+    if (begun)
+      holds.push_back({.account = account,
+                       .begun = *begun,
+                       .until = around.now + std::chrono::seconds(account.holder.lease_s)});
+  }
+  return holds;
+}
+
+LeaseEnd Leases::receive(std::string_view text, WallTime wall, const CounterTable& counters) {
+  if (!received_.read(text, hash_)) return LeaseEnd::unknown;
+  const LeaseMark mark(hash_, received_.lender, received_.number);
+  return receipts_.has(mark) || mark.is_set(received_, wall, counters) ? LeaseEnd::repeated : LeaseEnd::ended;
+}
+
+Uncounted Leases::end(LeaseEnd how, std::span<const CallCost> costs, const AppliedLimits& applied,
+                      const ClusterState& around, CounterTable& counters) {
+  if (how == LeaseEnd::repeated) ++totals_.repeated;
+  if (how == LeaseEnd::unknown) ++totals_.unknown;
+  if (how != LeaseEnd::ended) {
+    end_without_lease(applied, around, counters);
+    return Uncounted::none;
+  }
+  ++totals_.ended;
+  const Lease& lease = received_;
+  Settlement settlement(lease, hash_, usage_, around, counters);
+  const Uncounted uncounted = settlement.book(costs, applied);
+  if (uncounted == Uncounted::full) ++totals_.uncounted;
+  if (lease.is_old) end_old(costs, applied, around, counters);
+  if (lease.lender == self_) release(open_.end(lease.number), around, counters);
+
   // Other calls may wait for the end of this one at its lender. And a gateway that gets no answer soon tells
-  // another node, which must not count the cost again.
-  const bool at_once = (lease.has_slots && lease.lender != self_) || !lease.budgets.empty();
-  calls_.raise(id, bit, at_once ? 0 : hits_max, wall, counters);
+  // another node, which should not count the cost again.
+  const bool has_booked = !settlement.bookings().empty();
+  const Hits room = has_booked || (lease.has_slots && lease.lender != self_) ? 0 : hits_max;
+  const LeaseMark mark(hash_, lease.lender, lease.number);
+  mark.set(LeaseMark::window_at(lease, around.wall), room, around.wall, counters, usage_.charges());
+  if (lease.is_old) mark.set(LeaseMark::old_window(lease), room, around.wall, counters, usage_.charges());
+  if (has_booked)
+    receipts_.keep(mark, std::move(settlement.bookings()),
+                   around.now + 2 * std::chrono::seconds(call_window_s(lease.lease_s)));
+  return uncounted;
+}
+
+void Leases::end_without_lease(const AppliedLimits& applied, const ClusterState& around,
+                               CounterTable& counters) {
+  for (std::size_t i = 0; i < applied.count; ++i) {
+    if (!applied.claims[i].has_cost || !stands_for_holder(applied, i)) continue;
+    const Account account = applied.account(i);
+    usage_.calls().close_oldest(account.holder, usage_.room_for_calls(account, around, counters), around,
+                                counters);
+    usage_.calls().learn(account.holder, applied.statuses[i].hits, around.wall, counters);
+  }
+}
+
+void Leases::end_old(std::span<const CallCost> costs, const AppliedLimits& applied,
+                     const ClusterState& around, CounterTable& counters) {
+  for (const LeasedBudget& budget : received_.budgets) {
+    const Window window = Window::at(received_.taken_at(), call_window_s(budget.holder.lease_s));
+    if (counters.retention().accepts(window, around.wall))
+      usage_.calls().close(budget.holder, window, 0, counters);
+  }
+  const auto refund =
+      std::find_if(costs.begin(), costs.end(), [](const CallCost& cost) { return cost.is_refund; });
+  if (refund != costs.end())
+    relayed_.send(received_, {}, refund->hits, around.wall, counters, usage_.charges());
+  for (std::size_t i = 0; i < applied.count; ++i)
+    if (applied.claims[i].given_back > 0)
+      relayed_.send(received_, applied.counters[i].key, applied.claims[i].given_back, around.wall, counters,
+                    usage_.charges());
+  relayed_.settle(usage_, around, counters);
+}
+
+void Leases::release(const OpenCalls::Call& call, const ClusterState& around, CounterTable& counters) {
+  Calls& calls = usage_.calls();
+  for (const OpenCalls::Hold& hold : call.holds) {
+    const Hits room = usage_.room_for_calls(account_at(hold, around.wall), around, counters);
+    calls.end(hold.begun, room, counters);
+    if (has_window(hold.account.kind) && !call.is_old &&
+        calls.unclosed(hold.account.holder, hold.begun.window, counters) > 0)
+      calls.close(hold.account.holder, hold.begun.window, room, counters);
+  }
+}
+
+void Leases::expire(std::uint64_t number, const ClusterState& around, CounterTable& counters) {
+  Calls& calls = usage_.calls();
+  OpenCalls::Call call = open_.end(number);
+  bool was_running = call.holds.empty();
+  std::erase_if(call.holds, [&](const OpenCalls::Hold& hold) {
+    if (hold.until > around.now) return false;
+    const Hits room = usage_.room_for_calls(account_at(hold, around.wall), around, counters);
+    calls.end(hold.begun, room, counters);
+    // Otherwise a cost without a lease has closed it.
+    const bool is_unclosed =
+        has_window(hold.account.kind) && calls.unclosed(hold.account.holder, hold.begun.window, counters) >
+                                             Calls::unended(hold.begun, {}, counters);
+    if (is_unclosed) calls.close(hold.account.holder, hold.begun.window, room, counters);
+    was_running = was_running || is_unclosed || hold.account.kind == LimitKind::at_once;
+    return true;
+  });
+  call.until = never;
+  if (!call.holds.empty())
+    open_.begin(number, std::move(call));
+  else if (was_running)
+    ++totals_.expired;
+}
+
+void Leases::settle(const Receipts::YieldsTo& yields_to, const ClusterState& around, CounterTable& counters) {
+  for (const std::uint64_t number : open_.take_returned()) release(open_.end(number), around, counters);
+  while (const auto overdue = open_.next_overdue(around.now)) expire(*overdue, around, counters);
+  receipts_.settle(yields_to, usage_, around, counters);
+  relayed_.settle(usage_, around, counters);
 }
 
 }  // namespace starling

@@ -1,25 +1,20 @@
-/// The calls of one limiter: those that the current request asks for or ends, and those that this node has
-/// lent.
+/// The steps of a call. A request that passes a rule with `at_once`, `expected_cost` or `lease` begins one,
+/// and its decision has a lease. The gateway sends the lease back to any node when the call has ended.
 ///
-/// A request that passes a rule with `at_once`, `expected_cost` or `lease` begins a call, and its decision
-/// has a lease. The gateway sends the lease back when the call has ended. `limiter_calls.cpp` has the steps.
+/// That node books the amounts (`settlement.hpp`) and marks the lease (`lease_marks.hpp`). The lender frees
+/// what the call has held (`open_calls.hpp`).
 #pragma once
 
-#include <chrono>
-#include <cstddef>
-#include <cstdint>
-#include <optional>
+#include <span>
 #include <string>
 #include <string_view>
-#include <vector>
 
-#include "base/ids.hpp"
-#include "base/keyed_hash.hpp"
-#include "counter/counter_table.hpp"
-#include "rules/rules.hpp"
-#include "usage/calls.hpp"
+#include "usage/applied_limits.hpp"
 #include "usage/lease.hpp"
 #include "usage/open_calls.hpp"
+#include "usage/receipts.hpp"
+#include "usage/relayed_refunds.hpp"
+#include "usage/usage.hpp"
 
 namespace starling {
 
@@ -35,83 +30,54 @@ struct CallTotals {
 
 class Leases {
  public:
-  /// A caller under one rule that is concerned with calls.
-  struct Called {
-    const Rule* rule = nullptr;
-    LeasedBudget budget;
-    bool asks = false;         ///< for a new call
-    std::optional<Hits> cost;  ///< of a call that has ended
-    std::optional<Calls::Expected> expected = {};
-    Hits remaining = hits_max;  ///< of the tightest limit
-  };
-  /// Hits to give back; of the counters with this key, or of all if it is 0.
-  struct Refund {
-    CounterKey key;
-    Hits hits = 0;
-  };
-  /// Refunds of an ended call that another node has announced, but that have not arrived yet.
-  struct Awaited {
-    Lease lease;
-    std::vector<OpenCalls::Taken> charged;
-    Instant until;
-  };
-  static constexpr std::size_t called_max = 255;
-  static constexpr std::size_t awaited_max = 1'000;
-  static constexpr Duration refund_awaited = std::chrono::seconds(8);
+  /// `hash` and `usage` must outlive this.
+  Leases(const KeyedHash& hash, OriginId self, Usage& usage)
+      : hash_(hash), self_(self), usage_(usage), open_(hash, self), relayed_(hash) {}
 
-  Leases(const KeyedHash& hash, OriginId self) : hash_(hash), self_(self), calls_(hash), open_(hash, self) {}
+  /// Begins the call of a request that has passed and is counted. Returns its lease, valid until the next
+  /// one; empty if no rule gives one.
+  std::string_view begin(const AppliedLimits& applied, const ClusterState& around, CounterTable& counters);
 
-  /// Call before a request is matched.
-  void begin(const Request& request, const CounterTable& counters) {
-    if (is_busy_ || !request.lease.empty()) restart(request, counters);
+  /// Reads a lease that has come back, for `end`. Changes no count.
+  LeaseEnd receive(std::string_view text, WallTime wall, const CounterTable& counters);
+  const Lease& received() const { return received_; }
+  /// Ends the calls that a request reports. `how`: the result of `receive`, or `none`.
+  Uncounted end(LeaseEnd how, std::span<const CallCost> costs, const AppliedLimits& applied,
+                const ClusterState& around, CounterTable& counters);
+
+  /// Call for each count that arrives from a peer.
+  void on_joined(OriginIndex origin, CounterKey key, Hits hits) {
+    open_.on_joined(key, hits);
+    receipts_.on_joined(origin, key, hits);
+    relayed_.on_joined(key, hits);
   }
-  /// True if the request is concerned with calls.
-  bool is_busy() const { return is_busy_; }
-  LeaseEnd end() const { return end_; }
-  const Lease& lease() const { return lease_; }
-  OriginId self() const { return self_; }
+  bool has_news() const { return open_.has_news() || receipts_.has_news() || relayed_.has_news(); }
+  /// Follows what peers have told, and frees what overdue calls hold.
+  void settle(const Receipts::YieldsTo& yields_to, const ClusterState& around, CounterTable& counters);
 
-  /// Returns the index in `called`. The same caller and rule have one entry, whatever the descriptors.
-  std::size_t note(const Called& called);
-  std::vector<Called>& called() { return called_; }
-  /// How many calls of the caller run, and what each of them will probably cost.
-  const Calls::Expected& expected(std::size_t called, WallTime wall, const CounterTable& counters) const;
-
-  /// Makes the lease of a call that was permitted now.
-  std::string_view lend(std::vector<OpenCalls::Taken> taken, Instant now, WallTime wall);
-  /// Tells all nodes that the lease has come back.
-  void mark(const Lease& lease, OpenCalls::Mark mark, WallTime wall, CounterTable& counters);
-
-  /// The cost in this unit that came with the lease, and that no descriptor reports.
-  std::optional<Hits> told_cost(LimitUnit unit) const;
-  std::vector<Refund>& refunds() { return refunds_; }
-  std::vector<Awaited>& awaited() { return awaited_; }
-  /// True if this node has something to free or to give back later.
-  bool has_open() const { return open_.size() > 0 || !awaited_.empty(); }
-  Calls& calls() { return calls_; }
-  const Calls& calls() const { return calls_; }
-  OpenCalls& open() { return open_; }
-  const OpenCalls& open() const { return open_; }
-  CallTotals& totals() { return totals_; }
+  std::size_t open_count() const { return open_.size(); }
   const CallTotals& totals() const { return totals_; }
 
  private:
-  void restart(const Request& request, const CounterTable& counters);
-  bool is_used_up(const CounterTable& counters) const;
+  void list_budgets(const AppliedLimits& applied, const CounterTable& counters);
+  std::vector<OpenCalls::Hold> take_holds(const AppliedLimits& applied, const ClusterState& around,
+                                          CounterTable& counters);
+  void end_without_lease(const AppliedLimits& applied, const ClusterState& around, CounterTable& counters);
+  /// What nodes of 0.2.0 expect of the node that takes a lease.
+  void end_old(std::span<const CallCost> costs, const AppliedLimits& applied, const ClusterState& around,
+               CounterTable& counters);
+  void release(const OpenCalls::Call& call, const ClusterState& around, CounterTable& counters);
+  void expire(std::uint64_t number, const ClusterState& around, CounterTable& counters);
 
   const KeyedHash& hash_;
   OriginId self_;
-  Calls calls_;
+  Usage& usage_;
   OpenCalls open_;
+  Receipts receipts_;
+  RelayedRefunds relayed_;
   CallTotals totals_;
-  std::vector<Awaited> awaited_;
   // Of the current request.
-  bool is_busy_ = false;
-  LeaseEnd end_ = LeaseEnd::none;
-  Lease lease_;  // that came with it
-  mutable std::vector<Called> called_;
-  std::vector<CallCost> costs_;
-  std::vector<Refund> refunds_;
+  Lease received_;
   Lease lent_;
   std::string text_;
 };

@@ -1,7 +1,12 @@
 usage_sources = files(
   'calls.cpp',
+  'corrections.cpp',
   'lease.cpp',
   'leases.cpp',
   'open_calls.cpp',
+  'receipts.cpp',
   'refunds.cpp',
-  'sliding_window.cpp')
+  'relayed_refunds.cpp',
+  'settlement.cpp',
+  'sliding_window.cpp',
+  'usage.cpp')

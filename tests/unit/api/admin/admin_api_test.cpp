@@ -65,7 +65,7 @@ struct FakeNode final : AdminService, CheckService {
     return live.back();
   }
   tl::expected<std::size_t, std::string> correct(const starling::Request&, std::string_view, Hits,
-                                                 std::string_view) override {
+                                                 std::string_view, std::optional<std::uint32_t>) override {
     return 0;
   }
   std::vector<OverrideView> corrections() const override { return {}; }
@@ -331,7 +331,8 @@ TEST_SUITE("admin.admin_api") {
     CHECK(f.node.asked_for == "principal=alice");
     CHECK(f.document()["origin"] == "0000000000000abc");
     CHECK(f.document()["counters"][0]["total"] == 4);
-    CHECK(f.document()["counters"][0]["components"][0] == json{{"origin", "0000000000000001"}, {"node", nullptr}, {"hits", 4}});
+    CHECK(f.document()["counters"][0]["components"][0] ==
+          json{{"origin", "0000000000000001"}, {"node", nullptr}, {"hits", 4}});
     CHECK(f.get("/v1/counters", "principal=%zz") == 400);
     CHECK(f.document().contains("message"));
   }

@@ -42,7 +42,7 @@ struct PageNode final : AdminService {
     return tl::unexpected(std::string("no"));
   }
   tl::expected<std::size_t, std::string> correct(const starling::Request&, std::string_view, Hits,
-                                                 std::string_view) override {
+                                                 std::string_view, std::optional<std::uint32_t>) override {
     return 0;
   }
   std::vector<OverrideView> corrections() const override { return {}; }

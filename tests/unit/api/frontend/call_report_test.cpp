@@ -11,10 +11,10 @@ namespace {
 /// "lease: 300 tokens, -5": what was understood, or what is wrong.
 std::string read(std::string_view line) {
   const auto report = find_call_report(line);
-  if (!report) return report.error();
-  std::string out(report->lease);
+  if (!report.problem.empty()) return report.problem;
+  std::string out(report.lease);
   out += ":";
-  for (const CallCost& cost : report->request().costs) {
+  for (const CallCost& cost : report.request().costs) {
     out += cost.is_refund ? " -" : " ";
     out += std::to_string(cost.hits);
     if (cost.unit) out += " " + std::string(name(*cost.unit));
@@ -44,14 +44,27 @@ TEST_SUITE("frontend.call_report") {
     CHECK(read("starling-lease=A&tokens=0") == "A: 0 tokens");
   }
 
+  TEST_CASE("amounts are read as programs print them") {
+    CHECK(read("starling-lease=A&usd=7.4e-05&tokens=12.0&bytes=5000000000") ==
+          "A: 74 usd 12 tokens 5000000000 bytes");
+  }
+
+  TEST_CASE("the lease and the other amounts survive an unreadable one") {
+    const CallReport report = find_call_report("starling-lease=A&usd=NaN&tokens=3");
+    CHECK(report.lease == "A");
+    CHECK(report.costs_count == 1);
+    CHECK(outcome_of(report, {.lease_end = LeaseEnd::ended}).status == 400);
+  }
+
   TEST_CASE("what makes no sense is told") {
     CHECK(read("GET / 200") == "expected starling-lease=... in the line, found \"GET / 200\"");
     CHECK(read("starling-lease=A&tokens=1.5") ==
-          "tokens: expected a whole number of at most 4294967295, found \"1.5\"");
-    CHECK(read("starling-lease=A&usd=1e-05") ==
-          "usd: expected an amount of money such as 0.0042, found \"1e-05\"");
-    CHECK(read("starling-lease=A&hits=4294967296") ==
-          "hits: expected a whole number of at most 4294967295, found \"4294967296\"");
+          "tokens: expected a whole number of at most 100000000000000, found \"1.5\"");
+    CHECK(read("starling-lease=A&usd=1,5") ==
+          "usd: expected an amount of money such as 0.0042, of at most 100000000, found \"1,5\"");
+    CHECK(read("starling-lease=A&hits=100000000000001") ==
+          "hits: expected a whole number of at most 100000000000000, found \"100000000000001\"");
+    CHECK(read("starling-lease=A&usd=1&usd=2") == "usd: expected one amount, found a second one, \"2\"");
     CHECK(read("starling-lease=A&user=bob").starts_with("expected starling-lease, `hits` or a unit"));
   }
 }

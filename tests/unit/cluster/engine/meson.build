@@ -1,4 +1,5 @@
 unit_sources = files(
+  'accounts_test.cpp',
   'bounds_test.cpp',
   'calls_test.cpp',
   'engine_test.cpp',

@@ -98,6 +98,7 @@ struct LimiterWorld {
   /// Adds hits of peers to the counter of limit `index` of the last decision.
   void join_into(std::size_t index, OriginIndex origin, Hits hits) {
     (void)counters.join(origin, last.counters[index], hits, Version{}, wall);
+    limiter.on_joined(origin, last.counters[index].key, hits);
   }
 
   Limiter limiter;

@@ -3,7 +3,6 @@ unit_sources = files(
   'calendar_limits_test.cpp',
   'call_rules_test.cpp',
   'clue_book_test.cpp',
-  'corrections_test.cpp',
   'envoy_semantics_test.cpp',
   'guard_test.cpp',
   'kong_semantics_test.cpp',

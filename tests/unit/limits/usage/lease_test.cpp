@@ -16,31 +16,23 @@ Lease drawn(Random& random) {
               .lease_s = static_cast<std::uint32_t>(1 + random.below(lease_s_max)),
               .has_slots = random.chance(0.5),
               .budgets = {}};
-  for (std::uint64_t i = random.below(Lease::budgets_max + 1); i > 0; --i) {
+  lease.is_old = random.chance(0.5);
+  for (std::uint64_t i = random.below(Lease::old_budgets_max + 1); i > 0; --i) {
     LeasedBudget& budget = lease.budgets.emplace_back();
-    budget = {.rule = random.next(),
-              .caller = random.next(),
-              .lease_s = static_cast<std::uint32_t>(1 + random.below(lease_s_max)),
-              .unit = static_cast<LimitUnit>(random.below(limit_unit_names.size()))};
+    budget = {.holder = {.caller = random.next(),
+                         .group = random.next(),
+                         .lease_s = static_cast<std::uint32_t>(1 + random.below(lease_s_max)),
+                         .expected_cost = lease.is_old ? 1 : 1 + random.below(hits_per_request_max)},
+              .unit = static_cast<LimitUnit>(random.below(limit_unit_names.size())),
+              .slides = !lease.is_old && random.chance(0.5)};
     for (std::uint64_t j = random.below(limits_per_rule_max + 1); j > 0; --j)
-      budget.add({.requests = random.below(limit_requests_max + 1),
-                  .window_s = static_cast<std::uint32_t>(1 + random.below(std::uint64_t{366} * 86400))});
+      budget.limits.push_back(
+          {.requests = random.below(lease.is_old ? 1'000'000'000'000 : limit_requests_max),
+           .window_s = static_cast<std::uint32_t>(1 + random.below(std::uint64_t{366} * 86400)),
+           .charged = lease.is_old ? 0 : random.below(hits_per_request_max),
+           .corrections = lease.is_old ? 0 : random.below(5)});
   }
   return lease;
-}
-
-bool same(const Lease& a, const Lease& b) {
-  if (a.lender != b.lender || a.number != b.number || a.taken_s != b.taken_s || a.lease_s != b.lease_s ||
-      a.has_slots != b.has_slots || a.budgets.size() != b.budgets.size())
-    return false;
-  for (std::size_t i = 0; i < a.budgets.size(); ++i) {
-    const LeasedBudget& x = a.budgets[i];
-    const LeasedBudget& y = b.budgets[i];
-    if (x.rule != y.rule || x.caller != y.caller || x.lease_s != y.lease_s || x.unit != y.unit ||
-        x.limits_count != y.limits_count || x.all_limits != y.all_limits)
-      return false;
-  }
-  return true;
 }
 
 TEST_SUITE("usage.lease") {
@@ -54,7 +46,7 @@ TEST_SUITE("usage.lease") {
       lease.write(hash, text);
       Lease read;
       REQUIRE(read.read(text, hash));
-      CHECK(same(lease, read));
+      CHECK(lease == read);
       CHECK(text.size() <= Lease::text_bytes_max);
       CHECK(text.find_first_not_of("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_") ==
             std::string::npos);
@@ -71,9 +63,24 @@ TEST_SUITE("usage.lease") {
     std::string text;
     lease.write(KeyedHash("test"), text);
     CHECK(text.size() == 39);
-    lease.budgets.emplace_back().add({.requests = 100'000, .window_s = 60});
+    lease.budgets.push_back({.holder = {.lease_s = 60, .expected_cost = 1500},
+                             .limits = {{.requests = 100'000, .window_s = 60}}});
+    lease.write(KeyedHash("test"), text);
+    CHECK(text.size() == 75);
+    lease.is_old = true;
     lease.write(KeyedHash("test"), text);
     CHECK(text.size() == 80);
+  }
+
+  TEST_CASE("budgets that do not fit are left out, and the rest can be read") {
+    Lease lease{.lender = OriginId{1}};
+    lease.budgets.assign(Lease::budgets_max,
+                         {.limits = {{.requests = limit_requests_max, .charged = hits_per_request_max}}});
+    std::string text;
+    const std::size_t left_out = lease.write(KeyedHash("test"), text);
+    CHECK(left_out > 0);
+    REQUIRE(lease.read(text, KeyedHash("test")));
+    CHECK(lease.budgets.size() + left_out == Lease::budgets_max);
   }
 }
 

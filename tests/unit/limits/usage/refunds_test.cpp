@@ -46,8 +46,8 @@ TEST_SUITE("usage.refunds") {
     budget.charge(300);
     CHECK(budget.give_back(500) == 0);
     budget.around.now += Refunds::charge_awaited + seconds(1);
-    CHECK(budget.limiter.settle_refunds(budget.around, budget.counters).empty());
-    CHECK(budget.limiter.refunds().waiting().empty());
+    CHECK(budget.limiter.settle({}, budget.around, budget.counters).empty());
+    CHECK(budget.limiter.usage().refunds().waiting().empty());
     CHECK(budget.charge(200) == 200);
   }
 
@@ -56,19 +56,19 @@ TEST_SUITE("usage.refunds") {
     CHECK(budget.charge(1) == 1);
     CHECK(budget.give_back(501) == 0);
     CHECK(budget.charge(20) == 20);  // a new charge, so not the one that is awaited
-    CHECK(budget.limiter.settle_refunds(budget.around, budget.counters).empty());
+    CHECK(budget.limiter.settle({}, budget.around, budget.counters).empty());
     CHECK(budget.used() == 20);
     budget.join_into(0, OriginIndex{1}, 800);
-    CHECK_FALSE(budget.limiter.settle_refunds(budget.around, budget.counters).empty());
+    CHECK_FALSE(budget.limiter.settle({}, budget.around, budget.counters).empty());
     CHECK(budget.used() == 320);
-    CHECK(budget.limiter.refunds().waiting().empty());
+    CHECK(budget.limiter.usage().refunds().waiting().empty());
   }
 
   TEST_CASE("only so many refunds wait") {
     Refunds refunds;
     for (Hits i = 0; i < Refunds::waiting_max + 10; ++i) refunds.wait({.hits = i});
     CHECK(refunds.waiting().size() == Refunds::waiting_max);
-    CHECK(refunds.waiting().front().hits == 10);
+    CHECK(refunds.waiting().front()->hits == 10);
   }
 
   TEST_CASE("a refund belongs to its window") {
@@ -115,7 +115,7 @@ TEST_SUITE("usage.refunds") {
     Budget budget;
     budget.charge(100);
     CHECK(budget.counters.counters_count() == 1);
-    CHECK_FALSE(budget.limiter.refunds().seen());
+    CHECK_FALSE(budget.limiter.usage().has_refunds());
   }
 
   TEST_CASE("the counter of a counter's refunds leads back to it") {

@@ -1,0 +1,49 @@
+#include "engine/counter_views.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace starling {
+namespace {
+
+CounterView with_window(CounterView view, const CounterId& id, const CounterSources& from) {
+  const Booked booked = from.usage.booked(id, from.counters);
+  view.window_s = id.window.length_s;
+  view.window_id = id.window.id.value;
+  view.total = from.counters.value(id);
+  view.used = booked.sum();
+  view.charged = booked.charged;
+  view.refunded = booked.refunded;
+  view.corrected = booked.corrected;
+  from.counters.for_each_component(id, [&](const Component& component) {
+    view.shares.push_back({from.gossip.origin_id(component.origin), component.hits});
+  });
+  std::sort(view.shares.begin(), view.shares.end(),
+            [](const auto& a, const auto& b) { return a.origin < b.origin; });
+  return view;
+}
+
+}  // namespace
+
+void add_counter_views(const LimitStatus& status, const Account& account, const CounterSources& from,
+                       std::vector<CounterView>& views) {
+  if (account.kind == LimitKind::unlimited) return;
+  const CounterView blank{.rule = std::string(status.rule),
+                          .limit = status.limit,
+                          .unit = status.unit,
+                          .period = status.period,
+                          .kind = account.kind};
+  const Balance balance = from.usage.balance(account, from.around, from.counters);
+  CounterView view = has_window(account.kind) ? with_window(blank, account.counter, from) : blank;
+  view.slid_in = balance.slid_in;
+  view.held = balance.held;
+  view.running = balance.running;
+  // Not that of the status, which is the wait of a denied caller.
+  view.reset_ms = saturating_sub(end_s_of(status) * 1000, ms_since_epoch(from.around.wall));
+  if (view.total > 0 || balance.used() > 0) views.push_back(std::move(view));
+  const CounterId previous = account.counter.previous();
+  if (account.kind == LimitKind::fixed && previous != account.counter && from.counters.value(previous) > 0)
+    views.push_back(with_window(blank, previous, from));
+}
+
+}  // namespace starling

@@ -1,0 +1,90 @@
+#include "top/counter_reader.hpp"
+
+#include <algorithm>
+#include <cmath>
+
+#include "usage/corrections.hpp"
+
+namespace starling {
+
+void CounterReader::prepare(const ClusterState& around) {
+  around_ = around;
+  if (rules_.lock() == limiter_.shared_rules()) return;
+  rules_ = limiter_.shared_rules();
+  lengths_.clear();
+  at_once_.clear();
+  for (const Rule& rule : limiter_.rules().rules) {
+    has_calls_ = has_calls_ || rule.lease_s > 0;
+    looks_back_ = looks_back_ || has_calls_ || rule.algorithm == Algorithm::sliding_window;
+    if (rule.at_once) at_once_[call_window_s(rule.lease_s)] = *rule.at_once;
+    for (const Limit& limit : rule.limits) lengths_.insert(limit.window_s);
+  }
+}
+
+std::optional<CounterReader::Reading> CounterReader::read(const CounterId& id, bool needs_name) const {
+  const std::uint64_t current = Window::at(around_.wall, id.window.length_s).id.value;
+  if (id.window.id.value > current || id.window.id.value + 1 < current) return std::nullopt;
+  // A calendar period ends in the envelope in which it begins, or in the next one. Its name says when.
+  const bool is_calendar = kind_of(id.window) == LimitKind::calendar;
+  CounterId now = id;
+  if (!is_calendar) now.window.id.value = current;
+  // The previous window stands for a caller that has no row in this one, but may have hits slid in or held.
+  if (now != id && (!looks_back_ || counters_.find(now) != no_counter_row)) return std::nullopt;
+  if (needs_name || looks_back_ || is_calendar || is_call_window(id.window.length_s))
+    if (const auto name = names_.peek(id.key)) return read_named(now, *name);
+  return read_unnamed(now);
+}
+
+std::optional<CounterReader::Reading> CounterReader::read_named(const CounterId& id, CounterName name) const {
+  if (name.ends_s != 0 && ms_since_epoch(around_.wall) / 1000 >= name.ends_s) return std::nullopt;
+  Account account{.counter = id, .kind = kind_of(id.window)};
+  if (name.caller != 0 && limiter_.usage().calls().counts_slots(id, name.caller))
+    account.kind = LimitKind::at_once;
+  if (const auto index = limiter_.find_rule(name.rule)) {
+    const Rule& rule = limiter_.rules().rules[*index];
+    name.rule = rule.name;
+    account.slides = rule.algorithm == Algorithm::sliding_window && account.kind == LimitKind::fixed;
+    if (name.caller != 0)
+      account.holder = {.caller = name.caller,
+                        .group = name.group,
+                        .lease_s = rule.lease_s,
+                        .expected_cost = rule.expected_cost};
+    if (const Terms* terms = limiter_.index().terms_of_all(*index);
+        terms != nullptr && has_window(account.kind))
+      for (const Limit& limit : terms->limits)
+        if (limit.window_s == id.window.length_s) name.limit = limit.requests;
+  }
+  account.limit = name.limit;
+  return Reading{
+      .account = account, .name = name, .used = limiter_.usage().balance(account, around_, counters_).used()};
+}
+
+std::optional<CounterReader::Reading> CounterReader::read_unnamed(const CounterId& id) const {
+  const Usage& usage = limiter_.usage();
+  if (Refunds::is_mark(id.key)) return std::nullopt;
+  // Charges and refunds lead to each other. If nothing tells them apart, the refunds have the sum 0.
+  if (const CounterId twin = Refunds::id_of(id);
+      usage.has_refunds() && (names_.peek(twin.key) || corrections_of(twin, counters_) > 0))
+    return std::nullopt;
+  Reading reading{.account = {.counter = id, .kind = kind_of(id.window)},
+                  .used = usage.booked(id, counters_).sum()};
+  if (is_call_window(id.window.length_s))
+    reading.doubt = doubt_in_call_window(id);
+  else if (reading.used == 0 && looks_back_)
+    reading.doubt = 2 + static_cast<double>(counters_.value(id.previous()));
+  return reading;
+}
+
+double CounterReader::doubt_in_call_window(const CounterId& id) const {
+  if (lengths_.contains(id.window.length_s)) {
+    const bool is_caller = !has_calls_ && !limiter_.usage().has_refunds() && counters_.value(id) > 0;
+    return is_caller ? 0 : 2 + static_cast<double>(counters_.value(id));
+  }
+  const auto at_once = at_once_.find(id.window.length_s);
+  if (at_once == at_once_.end()) return 1e-9;  // an override may have this length
+  // Callers near their limit first. That also puts most marks of leases last.
+  const auto running = static_cast<double>(limiter_.usage().calls().slots_taken(id, around_, counters_));
+  return 1 / (1 + std::abs(running - static_cast<double>(at_once->second)));
+}
+
+}  // namespace starling

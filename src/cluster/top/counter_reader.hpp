@@ -1,0 +1,52 @@
+/// Tells what a row of the counter table means: the account of which caller it is, and what `Usage` says
+/// about it.
+///
+/// The hard case is a row without a name. Refunds, calls and corrections have such rows too, and are no
+/// callers.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <set>
+
+#include "callers/name_book.hpp"
+#include "limiter/limiter.hpp"
+
+namespace starling {
+
+class CounterReader {
+ public:
+  /// All arguments must outlive this.
+  CounterReader(const CounterTable& counters, Limiter& limiter, const NameBook& names)
+      : counters_(counters), limiter_(limiter), names_(names) {}
+
+  struct Reading {
+    Account account;                       ///< in the current window
+    std::optional<CounterName> name = {};  ///< with the name and the limit of today, as far as they are known
+    Hits used = 0;
+    /// Above 0: only a name can tell whether it is a caller that uses something. Ask for the highest first.
+    double doubt = 0;
+  };
+  /// Call before `read`, whenever the time or the rules may have changed.
+  void prepare(const ClusterState& around);
+  /// Nothing if the counter is no account, or does not count now. Without `needs_name` the name may be
+  /// missing.
+  std::optional<Reading> read(const CounterId& id, bool needs_name) const;
+
+ private:
+  std::optional<Reading> read_named(const CounterId& id, CounterName name) const;
+  std::optional<Reading> read_unnamed(const CounterId& id) const;
+  double doubt_in_call_window(const CounterId& id) const;
+
+  const CounterTable& counters_;
+  Limiter& limiter_;
+  const NameBook& names_;
+  ClusterState around_;
+  std::weak_ptr<const RuleSet> rules_;     // that the following is about
+  bool has_calls_ = false;                 // stays, because their counters outlive an edit
+  bool looks_back_ = false;                // a caller can use something without a hit in the current window
+  std::set<std::uint32_t> lengths_;        // of the windows of limits
+  std::map<std::uint32_t, Hits> at_once_;  // by the length of the window of calls
+};
+
+}  // namespace starling

@@ -1,0 +1,299 @@
+#include "limiter/limit_finder.hpp"
+
+#include <algorithm>
+#include <new>
+#include <string>
+#include <tuple>
+
+#include "rules/limit_window.hpp"
+#include "rules/matching.hpp"
+#include "usage/call_counters.hpp"
+
+namespace starling {
+namespace {
+
+/// Bounds for the size of the book of clues, which otherwise has a row for each counter.
+constexpr std::size_t clues_min = 1024;
+constexpr std::size_t clues_max = std::size_t{1} << 30;
+
+/// The rule settings for limits that come with requests: all defaults.
+const Rule& request_rule() {
+  static const Rule rule{.name = std::string(request_rule_name)};
+  return rule;
+}
+
+/// The id for an unlimited rule, which has no counter. It is equal for equal limits, so that `keep` combines
+/// them, and differs from the id of every counter.
+CounterId no_counter(std::uint32_t rule_index, LimitSource source) {
+  return CounterId{.key = CounterKey{std::uint64_t{rule_index} << 8 | static_cast<std::uint8_t>(source)},
+                   .window = {.length_s = 0, .id = {}}};
+}
+
+/// True if `a` applies rather than `b`, which has the same counter. This is a total order, so the order of
+/// the descriptors does not matter.
+bool stricter(const LimitStatus& a, const LimitStatus& b) {
+  const auto key = [](const LimitStatus& status) {
+    return std::tuple(!status.enforced, status.limit, status.source, status.override_index,
+                      status.enforced_by, status.contradiction);
+  };
+  return key(a) < key(b);
+}
+
+}  // namespace
+
+LimitFinder::LimitFinder(RuleSet rules, const KeyedHash& hash, std::size_t counters_max)
+    : hash_(hash),
+      rules_(std::move(rules), hash_),
+      callers_(rules_, hash_, static_cast<std::uint32_t>(std::clamp(counters_max, clues_min, clues_max))),
+      replaced_in_(rules_.rules->rules.size()) {
+  principal_.reserve(match_keys_max);
+}
+
+IndexedRules LimitFinder::replace_rules(IndexedRules rules) {
+  std::swap(rules_, rules);
+  overrides_changed_ = !runtime_overrides_.empty();
+  replaced_in_.assign(rules_.rules->rules.size(), replacing_requests_ = 0);
+  return rules;
+}
+
+void LimitFinder::set_runtime_overrides(std::vector<RuntimeOverride> overrides) {
+  runtime_overrides_ = std::move(overrides);
+  overrides_changed_ = true;
+}
+
+void LimitFinder::index_overrides() {
+  // A runtime override names only the period. Its calendar is that of its rule.
+  for (RuntimeOverride& runtime : runtime_overrides_) {
+    for (Limit& limit : runtime.limits) {
+      const Period period = period_of_window(limit.window_s);
+      if (period == Period::none) continue;
+      const auto rule = rules_.index.find_rule(runtime.rule);
+      limit.calendar = rule ? rules_.rules->rules[*rule].calendar_for(period) : no_calendar;
+      if (limit.calendar == no_calendar)
+        limit.calendar =
+            find_calendar({.period = period, .starts_on = first_of(period)}).value_or(no_calendar);
+    }
+  }
+  rules_.index.set_override(*rules_.rules, runtime_overrides_);
+  overrides_changed_ = false;
+}
+
+void LimitFinder::Asked::report(Hits amount, bool is_refund) {
+  amount = std::min(amount, hits_per_request_max);
+  hits = is_refund ? 0 : amount;
+  given_back = is_refund ? amount : 0;
+  has_cost = given_back == 0;
+}
+
+inline LimitFinder::Claim LimitFinder::claim_of(const Rule& rule, std::uint64_t caller, const Asked& asked) {
+  const bool is_incurred = rule.count_denied == CountDenied::all ||
+                           (asked.has_cost && (rule.count_denied == CountDenied::reported ||
+                                               asked.request.is_report || !asked.request.lease.empty()));
+  return {.rule = &rule,
+          .caller = caller,
+          .incurred = is_incurred ? asked.hits : 0,
+          .given_back = asked.given_back,
+          .has_cost = asked.has_cost};
+}
+
+[[gnu::always_inline]] inline bool LimitFinder::keep(const CounterId& id, const Claim& claim) {
+  const std::size_t count = applied_.count;
+  const LimitStatus& status = applied_.statuses[count];
+  for (std::size_t i = 0; i < count; ++i) {
+    if (applied_.counters[i] != id) continue;
+    // Another descriptor has led to the same counter.
+    LimitStatus& other = applied_.statuses[i];
+    const std::uint64_t descriptors = other.descriptors | status.descriptors;
+    const Hits hits = std::max(other.hits, status.hits);
+    const bool exceeded = other.exceeded && status.exceeded;
+    if (stricter(status, other)) other = status;
+    other.descriptors = descriptors;
+    other.hits = hits;
+    other.exceeded = exceeded;
+    Claim& both = applied_.claims[i];
+    both.incurred = std::max(both.incurred, claim.incurred);
+    both.given_back = std::max(both.given_back, claim.given_back);
+    both.asks = both.asks || claim.asks;
+    both.has_cost = both.has_cost || claim.has_cost;
+    return true;
+  }
+  if (count == limits_per_request_max) return false;
+  applied_.counters[count] = id;
+  applied_.claims[count] = claim;
+  applied_.count = count + 1;
+  return true;
+}
+
+inline LimitStatus& LimitFinder::begin_limit(const Claim& claim, std::uint32_t rule_index, const Asked& asked,
+                                             const Terms& terms) {
+  const Rule& rule = *claim.rule;
+  return *::new (&applied_.statuses[applied_.count])
+      LimitStatus{.rule = rule.name,
+                  .rule_index = rule_index,
+                  .source = terms.source,
+                  .override_index = terms.override_index,
+                  .descriptors = asked.bit,
+                  .hits = asked.hits,
+                  .unlimited = terms.unlimited,
+                  .enforced = !terms.learning,
+                  .enforced_by = terms.enforced_by,
+                  .contradiction = terms.contradiction,
+                  .exceeded = claim.has_cost && claim.incurred > 0,
+                  .unit = rule.unit,
+                  .retry_after_max_s = rule.retry_after_max_s.value_or(0)};
+}
+
+[[gnu::always_inline]] inline bool LimitFinder::add_limits(const Claim& claim, std::uint32_t rule_index,
+                                                           const Asked& asked, const Terms& terms) {
+  if (terms.unlimited) {
+    begin_limit(claim, rule_index, asked, terms);
+    return keep(no_counter(rule_index, terms.source), {.rule = claim.rule});
+  }
+  for (const Limit& limit : terms.limits) {
+    LimitStatus& status = begin_limit(claim, rule_index, asked, terms);
+    status.limit = limit.requests;
+    if (limit.kind() == LimitKind::calendar) [[unlikely]] {
+      if (!add_calendar_limit(claim, limit, asked.descriptor)) return false;
+      continue;
+    }
+    const CounterId id = limit_counter(hash_, claim.caller, limit.window_s, 0, wall_);
+    status.window_s = limit.window_s;
+    status.window_id = id.window.id.value;
+    status.reset_ms = id.window.remaining_ms(wall_);
+    if (!keep(id, claim)) return false;
+  }
+  return true;
+}
+
+bool LimitFinder::add_calendar_limit(const Claim& claim, const Limit& limit, const Descriptor& descriptor) {
+  LimitStatus& status = applied_.statuses[applied_.count];
+  CalendarId calendar = limit.calendar;
+  // A runtime override changes the amount, and not the billing day that the file gives this caller.
+  if (status.source == LimitSource::live)
+    for (const Limit& own : rules_.index.file_limits(status.rule_index, descriptor))
+      if (own.kind() == LimitKind::calendar && own.window_s == limit.window_s) calendar = own.calendar;
+  if (periods_.size() <= calendar) periods_.resize(calendar + std::size_t{1});
+  PeriodSpan& period = periods_[calendar];
+  if (!period.contains(ms_since_epoch(began_) / 1000)) period = period_at(calendar, began_);
+  status.window_s = static_cast<std::uint32_t>(period.end_s - period.start_s);
+  status.window_id = period.start_s;
+  status.period = calendar_of(calendar).period;
+  status.reset_ms = std::max<std::uint64_t>(saturating_sub(period.end_s * 1000, ms_since_epoch(wall_)), 1);
+  status.retry_after_max_s = claim.rule->retry_after_max_s.value_or(retry_after_s_default);
+  return keep(limit_counter(hash_, claim.caller, limit.window_s, period.start_s, wall_), claim);
+}
+
+bool LimitFinder::add_budget(const Rule& rule, std::uint32_t rule_index, Asked asked, const Terms& terms,
+                             std::uint64_t caller) {
+  const Request& request = asked.request;
+  if (request.is_report && request.lease.empty() && !request.costs.empty()) {
+    const CallCost* cost = cost_in(rule.unit, request.costs);
+    if (cost == nullptr) {
+      outcome_.has_other_unit = outcome_.has_other_unit || !terms.limits.empty();
+      return true;
+    }
+    asked.report(cost->hits, cost->is_refund);
+  }
+  if (rule.expected_cost > 0 && !asked.has_cost) asked.hits = 0;  // the cost comes later
+  Claim claim = claim_of(rule, caller, asked);
+  if (rule.lease_s > 0) {
+    outcome_.has_calls = true;
+    claim.asks = !asked.has_cost && asked.given_back == 0 && request.lease.empty();
+    claim.group = rules_.index.key_state(rule_index);
+    // What a large tenant's calls cost says nothing about those of a small one.
+    if (terms.source != LimitSource::rule && !terms.limits.empty())
+      claim.group = hash_(claim.group, ~terms.limits.front().requests);
+  }
+  if (!add_limits(claim, rule_index, asked, terms)) return false;
+  if (terms.unlimited || !terms.at_once || !claim.asks) return true;
+  asked.hits = 1;  // even a question with `hits=0` begins a call
+  claim.incurred = 0;
+  LimitStatus& status = begin_limit(claim, rule_index, asked, terms);
+  status.limit = *terms.at_once;
+  status.reset_ms = 1000;  // any call may end at any time
+  status.unit = LimitUnit::requests;
+  return keep(call_counter(hash_, caller, CallCount::begun, Window::at(wall_, call_window_s(rule.lease_s))),
+              claim);
+}
+
+[[gnu::always_inline]] inline bool LimitFinder::add_rule(std::uint32_t rule_index, const Asked& asked) {
+  PrincipalHasher hasher(hash_, rules_.index.key_state(rule_index));
+  for (const std::string_view value : principal_) {
+    // It may be of a stand-in. `caller_state` tells that from the text of a client.
+    if (is_fingerprint(value)) [[unlikely]] {
+      const auto state = callers_.caller_state(rule_index, asked.descriptor);
+      if (!state) return true;
+      hasher.set_state(*state);
+      break;
+    }
+    hasher.add_value(value);
+  }
+  const Rule& rule = rules_.rules->rules[rule_index];
+  const Terms terms = rules_.index.terms(rule_index, asked.descriptor);
+  if (rule.lease_s != 0 || asked.request.is_report) [[unlikely]]
+    return add_budget(rule, rule_index, asked, terms, hasher.state());
+  return add_limits(claim_of(rule, hasher.state(), asked), rule_index, asked, terms);
+}
+
+bool LimitFinder::add_request_limit(const RuleIndex::Domain& domain, const Asked& asked) {
+  PrincipalHasher hasher(hash_, domain.request_key_state);
+  for (const Entry& entry : asked.descriptor.entries) {
+    hasher.add_value(entry.key);
+    hasher.add_value(entry.value);
+  }
+  // Front ends check these values already. If one fails to, a wrong value must not stop the node.
+  const RequestLimit& brought = *asked.descriptor.limit;
+  const Limit limit{.requests = std::min(brought.requests, limit_requests_max),
+                    .window_s = std::clamp(brought.window_s, window_s_min, window_s_max)};
+  Terms terms = rules_.index.request_terms(asked.descriptor);
+  terms.limits = std::span(&limit, 1);
+  return add_budget(request_rule(), no_rule, asked, terms, hasher.state());
+}
+
+void LimitFinder::mark_replaced(RuleIndex::Domain& domain, std::span<const Descriptor> descriptors) {
+  ++replacing_requests_;
+  for (const Descriptor& descriptor : descriptors) {
+    if (descriptor.limit) continue;
+    domain.replacing.for_each_candidate(descriptor, [&](std::uint32_t rule) {
+      if (fits(rules_.rules->rules[rule], descriptor))
+        for (const std::uint32_t replaced : rules_.index.replaced_by(rule))
+          replaced_in_[replaced] = replacing_requests_;
+      return true;
+    });
+  }
+}
+
+inline bool LimitFinder::match_rules(RuleIndex::Domain& domain, const Asked& asked) {
+  const bool replacing = !domain.replacing.empty();
+  return domain.rules.for_each_candidate(asked.descriptor, [&](std::uint32_t rule) {
+    if (replacing && replaced_in_[rule] == replacing_requests_) return true;
+    return !fits(rules_.rules->rules[rule], asked.descriptor, principal_) || add_rule(rule, asked);
+  });
+}
+
+LimitFinder::Outcome LimitFinder::find(const Request& request, WallTime wall, WallTime began) {
+  applied_.count = 0;
+  RuleIndex::Domain* domain = index().find_domain(request.domain);
+  if (domain == nullptr) return {};
+  wall_ = wall;
+  began_ = began;
+  const auto descriptors =
+      request.descriptors.first(std::min(request.descriptors.size(), descriptors_per_request_max));
+  outcome_ = {.domain_number = domain->number, .truncated = descriptors.size() < request.descriptors.size()};
+  if (!domain->replacing.empty()) mark_replaced(*domain, descriptors);
+  for (std::size_t i = 0; i < descriptors.size(); ++i) {
+    const Descriptor& descriptor = descriptors[i];
+    Asked asked{.request = request,
+                .descriptor = descriptor,
+                .bit = std::uint64_t{1} << i,
+                .hits = std::min(descriptor.hits.value_or(request.hits), hits_per_request_max)};
+    if (descriptor.is_refund || (descriptor.hits && (*descriptor.hits > 0 || request.is_report)))
+      asked.report(descriptor.hits.value_or(0), descriptor.is_refund);
+    if (descriptor.limit ? add_request_limit(*domain, asked) : match_rules(*domain, asked)) continue;
+    outcome_.truncated = true;
+    break;
+  }
+  return outcome_;
+}
+
+}  // namespace starling

@@ -1,0 +1,103 @@
+/// Finds the limits that apply to a request, their counters, and what the request costs in each. It owns the
+/// rules and the runtime overrides, and reads no count.
+///
+/// The hard case: several descriptors of a request lead to the same counter. It is checked and counted once,
+/// with the largest of their hits. If the descriptors have different limits for it (an override can match
+/// keys by which the rule does not distinguish callers), the stricter limit applies, whatever the order of
+/// the descriptors.
+#pragma once
+
+#include <optional>
+#include <span>
+#include <string_view>
+#include <vector>
+
+#include "limiter/caller_states.hpp"
+#include "rules/indexed_rules.hpp"
+#include "rules/principal_hash.hpp"
+#include "rules/runtime_override.hpp"
+#include "usage/applied_limits.hpp"
+
+namespace starling {
+
+class LimitFinder {
+ public:
+  LimitFinder(RuleSet rules, const KeyedHash& hash, std::size_t counters_max);
+  LimitFinder(const LimitFinder&) = delete;  // the index keeps views of the rules
+  LimitFinder& operator=(const LimitFinder&) = delete;
+
+  struct Outcome {
+    std::uint32_t domain_number = 0;
+    bool truncated = false;       ///< there are more limits or descriptors than the maximum
+    bool has_calls = false;       ///< a rule gives leases
+    bool has_other_unit = false;  ///< a rule is left out, because the report has no amount for it
+  };
+  /// Fills `applied`. `began`: when the call began that the request reports, which selects calendar periods.
+  Outcome find(const Request& request, WallTime wall, WallTime began);
+  AppliedLimits& applied() { return applied_; }
+  const AppliedLimits& applied() const { return applied_; }
+
+  /// Returns the old rules.
+  IndexedRules replace_rules(IndexedRules rules);
+  void set_runtime_overrides(std::vector<RuntimeOverride> overrides);
+  /// The first call after a change of runtime overrides indexes them.
+  RuleIndex& index() {
+    if (overrides_changed_) index_overrides();
+    return rules_.index;
+  }
+  const IndexedRules& rules() const { return rules_; }
+  const std::vector<RuntimeOverride>& runtime_overrides() const { return runtime_overrides_; }
+  CallerStates& callers() { return callers_; }
+
+ private:
+  /// A descriptor of the request, with its cost.
+  struct Asked {
+    const Request& request;
+    const Descriptor& descriptor;
+    std::uint64_t bit = 1;  ///< for `LimitStatus::descriptors`
+    Hits hits = 1;
+    Hits given_back = 0;
+    bool has_cost = false;  ///< `hits` is the cost of a call that has ended
+
+    void report(Hits amount, bool is_refund);
+  };
+  using Claim = AppliedLimits::Claim;
+
+  void index_overrides();
+  /// Marks the rules that do not apply because another rule that matches the request replaces them.
+  void mark_replaced(RuleIndex::Domain& domain, std::span<const Descriptor> descriptors);
+
+  // These return false if `applied_` is full.
+  bool match_rules(RuleIndex::Domain& domain, const Asked& asked);
+  bool add_rule(std::uint32_t rule_index, const Asked& asked);
+  bool add_request_limit(const RuleIndex::Domain& domain, const Asked& asked);
+  /// For a rule that gives leases, or a report with units.
+  bool add_budget(const Rule& rule, std::uint32_t rule_index, Asked asked, const Terms& terms,
+                  std::uint64_t caller);
+  bool add_limits(const Claim& claim, std::uint32_t rule_index, const Asked& asked, const Terms& terms);
+  bool add_calendar_limit(const Claim& claim, const Limit& limit, const Descriptor& descriptor);
+  /// Adds the limit that `begin_limit` has written, or combines it with an earlier one that has the same
+  /// counter.
+  bool keep(const CounterId& id, const Claim& claim);
+
+  static Claim claim_of(const Rule& rule, std::uint64_t caller, const Asked& asked);
+  LimitStatus& begin_limit(const Claim& claim, std::uint32_t rule_index, const Asked& asked,
+                           const Terms& terms);
+
+  KeyedHash hash_;
+  IndexedRules rules_;
+  std::vector<RuntimeOverride> runtime_overrides_;
+  bool overrides_changed_ = false;   // the index lacks the latest `runtime_overrides_`
+  std::vector<PeriodSpan> periods_;  // by `CalendarId`, as last computed
+  CallerStates callers_;
+  // Scratch for one request; members, so that it allocates nothing.
+  WallTime wall_;
+  WallTime began_;
+  Outcome outcome_;
+  std::vector<std::string_view> principal_;  // of the caller, for the rule that was matched last
+  std::vector<std::uint64_t> replaced_in_;   // by rule: the last request for which it was replaced
+  std::uint64_t replacing_requests_ = 0;     // number of the request, for `replaced_in_`
+  AppliedLimits applied_;
+};
+
+}  // namespace starling

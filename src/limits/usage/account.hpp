@@ -1,0 +1,56 @@
+/// One caller under one limit, and what it has used of it.
+#pragma once
+
+#include <cstdint>
+
+#include "base/ids.hpp"
+#include "counter/counter_table.hpp"
+#include "starling/request.hpp"
+
+namespace starling {
+
+/// A caller under one rule, as the counters about its calls name it.
+struct Holder {
+  std::uint64_t caller = 0;   ///< `PrincipalHasher::state` with the caller's values
+  std::uint64_t group = 0;    ///< a hash of the callers that learn their mean cost together
+  std::uint32_t lease_s = 0;  ///< 0: the rule gives no leases
+  Hits expected_cost = 0;     ///< 0: running calls hold nothing
+
+  friend bool operator==(const Holder&, const Holder&) = default;
+};
+
+struct Account {
+  CounterId counter;  ///< of the charges; with `at_once`, of the calls that have begun
+  Hits limit = 0;
+  LimitKind kind = LimitKind::fixed;
+  bool slides = false;
+  Holder holder = {};
+};
+
+/// What is booked in one window.
+struct Booked {
+  Hits charged = 0;
+  Hits refunded = 0;
+  std::int64_t corrected = 0;
+
+  /// Below 0 while a refund is here and its charge is not.
+  std::int64_t signed_sum() const { return static_cast<std::int64_t>(charged - refunded) + corrected; }
+  Hits sum() const { return signed_sum() < 0 ? 0 : static_cast<Hits>(signed_sum()); }
+};
+
+struct Balance {
+  Hits stored = 0;    ///< the value of the counter, which is all that gossip knows of it
+  Hits current = 0;   ///< `Booked::sum` of the window; with `at_once`, the calls that run
+  Hits previous = 0;  ///< the same of the window before, if the account slides
+  Hits slid_in = 0;
+  Hits held = 0;
+  Hits running = 0;  ///< calls
+  Hits mean = 0;     ///< what each of them holds
+
+  Hits counted() const { return current + slid_in; }
+  Hits used() const { return counted() + held; }
+  /// The value of the counter at which `budget` is used up.
+  Hits level(Hits budget) const { return saturating_sub(stored + budget, used()); }
+};
+
+}  // namespace starling

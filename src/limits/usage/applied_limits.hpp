@@ -1,0 +1,58 @@
+/// The limits that apply to one request, and what the request means for each of them.
+#pragma once
+
+#include <array>
+#include <span>
+
+#include "rules/rules.hpp"
+#include "usage/account.hpp"
+
+namespace starling {
+
+/// The arrays are separate because decisions hand out views of the first three.
+struct AppliedLimits {
+  struct Claim {
+    const Rule* rule = nullptr;
+    std::uint64_t caller = 0;  ///< as in `Holder`
+    std::uint64_t group = 0;   ///< as in `Holder`; only if the rule gives leases
+    Hits incurred = 0;         ///< hits that count even if the request is denied
+    Hits given_back = 0;
+    bool asks = false;      ///< for a new call
+    bool has_cost = false;  ///< of a call that has ended; it may be 0
+  };
+
+  std::size_t count = 0;
+  std::array<LimitStatus, limits_per_request_max + 1> statuses;  ///< one more, for a limit that may not fit
+  std::array<CounterId, limits_per_request_max> counters;
+  std::array<CounterRow, limits_per_request_max> rows;  ///< only probable until the limit is judged
+  std::array<Claim, limits_per_request_max> claims;
+
+  /// Calendar periods do not slide. A rule that does may have one by a runtime override.
+  bool slides(std::size_t index) const {
+    return claims[index].rule->algorithm == Algorithm::sliding_window &&
+           statuses[index].kind() == LimitKind::fixed;
+  }
+  Account account(std::size_t index) const {
+    const Claim& claim = claims[index];
+    return {.counter = counters[index],
+            .limit = statuses[index].limit,
+            .kind = statuses[index].kind(),
+            .slides = slides(index),
+            .holder = {.caller = claim.caller,
+                       .group = claim.group,
+                       .lease_s = claim.rule->lease_s,
+                       .expected_cost = claim.rule->expected_cost}};
+  }
+};
+
+/// The amount for limits in `unit`: the one with this unit, else the one without any; null if there is none.
+inline const CallCost* cost_in(LimitUnit unit, std::span<const CallCost> costs) {
+  const CallCost* bare = nullptr;
+  for (const CallCost& cost : costs) {
+    if (cost.unit == unit) return &cost;
+    if (!cost.unit && bare == nullptr) bare = &cost;
+  }
+  return bare;
+}
+
+}  // namespace starling

@@ -1,0 +1,80 @@
+#include "usage/corrections.hpp"
+
+#include <algorithm>
+#include <array>
+#include <cstdlib>
+
+#include "rules/limit_window.hpp"
+#include "usage/refunds.hpp"
+
+namespace starling {
+namespace {
+
+enum class Part : std::uint64_t { count, as_charges, as_refunds, lowers, raises };
+
+/// Corrections that nodes make without knowing of each other leave gaps in the numbers.
+constexpr Hits gap_max = 256;
+
+/// Keys are hashes, so odd multiples keep the parts apart. The constants must never change.
+CounterId part_of(const CounterId& charged, Part part, Hits number = 0) {
+  const std::uint64_t which = 8 * number + static_cast<std::uint64_t>(part) + 1;
+  return {.key = CounterKey{charged.key.value + charged.window.id.value * 0xC2B2'AE3D'27D4'EB4F +
+                            which * 0x9E37'79B9'7F4A'7C15},
+          .window = correction_window(charged.window)};
+}
+
+std::int64_t largest_share(const CounterId& id, const CounterTable& counters) {
+  Hits largest = 0;
+  counters.for_each_share(counters.find(id),
+                          [&](OriginIndex, Hits hits) { largest = std::max(largest, hits); });
+  return static_cast<std::int64_t>(largest);
+}
+
+}  // namespace
+
+Hits corrections_of(const CounterId& charged, const CounterTable& counters) {
+  return counters.value(part_of(charged, Part::count));
+}
+
+Booked with_corrections(const CounterId& charged, Booked stored, const CounterTable& counters) {
+  const Hits count = corrections_of(charged, counters);
+  for (Hits number = count; number > saturating_sub(count, gap_max); --number) {
+    // Both are one more than their amounts, so that 0 is none.
+    const std::int64_t lowers = largest_share(part_of(charged, Part::lowers, number), counters);
+    const std::int64_t raises = largest_share(part_of(charged, Part::raises, number), counters);
+    if (lowers == 0 && raises == 0) continue;
+    return {.charged = saturating_sub(stored.charged, counters.value(part_of(charged, Part::as_charges))),
+            .refunded = saturating_sub(stored.refunded, counters.value(part_of(charged, Part::as_refunds))),
+            .corrected = lowers > 0 ? 1 - lowers : raises - 1};
+  }
+  return stored;
+}
+
+Uncounted book_correction(const CounterId& charged, Hits used, WallTime wall, CounterTable& counters,
+                          Charges& charges) {
+  const Booked stored{.charged = counters.value(charged),
+                      .refunded = counters.value(Refunds::id_of(charged))};
+  const Booked before = with_corrections(charged, stored, counters);
+  const std::int64_t corrected = static_cast<std::int64_t>(used) - before.signed_sum() + before.corrected;
+  const std::int64_t difference = static_cast<std::int64_t>(used) - stored.signed_sum();
+  const auto size = [](std::int64_t amount) { return static_cast<Hits>(std::abs(amount)); };
+  if (difference < 0 && stored.refunded + size(difference) > Refunds::given_back_max)
+    return Uncounted::too_much;
+
+  const Hits number = corrections_of(charged, counters) + 1;
+  const std::array<std::pair<CounterId, Hits>, 5> steps{{
+      {Refunds::mark_of(charged.window), 1},
+      {difference < 0 ? Refunds::id_of(charged) : charged, size(difference)},
+      {part_of(charged, difference < 0 ? Part::as_refunds : Part::as_charges), size(difference)},
+      {part_of(charged, corrected < 0 ? Part::lowers : Part::raises, number), size(corrected) + 1},
+      {part_of(charged, Part::count), 1},
+  }};
+  // Takes all rows first: half a correction would be a wrong count.
+  for (const auto& [id, hits] : steps)
+    if (hits > 0 && !counters.add_own(id, 0, wall)) return Uncounted::full;
+  for (const auto& [id, hits] : steps)
+    if (hits > 0) charges.raise(id, hits, 0, wall, counters);
+  return Uncounted::none;
+}
+
+}  // namespace starling

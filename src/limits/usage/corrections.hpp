@@ -1,0 +1,29 @@
+/// Counts that an operator sets, stored so that a repeated correction has the effect of one.
+///
+/// A correction is a value and not a difference: what has to be added to charges minus refunds. Each
+/// correction of a counter writes this value under a number of its own, one above all that its node knows.
+/// The highest number applies. Nodes that use the same number write different shares, and the largest share
+/// applies.
+///
+/// Nodes of 0.2.0 know only charges and refunds. For them the difference is booked there too, and two more
+/// counters say how much of each was booked so, so that it can be taken out again.
+///
+/// Source: a last-writer-wins register with a Lamport clock; Shapiro et al. (2011).
+#pragma once
+
+#include "usage/account.hpp"
+#include "usage/charge.hpp"
+
+namespace starling {
+
+/// How often the counter was corrected, as far as this node knows.
+Hits corrections_of(const CounterId& charged, const CounterTable& counters);
+
+/// Adds the corrections to `stored`, which has the values of the counters of charges and of refunds.
+Booked with_corrections(const CounterId& charged, Booked stored, const CounterTable& counters);
+
+/// Makes `used` the sum of the window. Nothing changes if the result is not `none`.
+Uncounted book_correction(const CounterId& charged, Hits used, WallTime wall, CounterTable& counters,
+                          Charges& charges);
+
+}  // namespace starling

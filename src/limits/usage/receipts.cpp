@@ -1,0 +1,58 @@
+#include "usage/receipts.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace starling {
+namespace {
+
+void take_back(const Receipts::Booking& booking, Usage& usage, const ClusterState& around,
+               CounterTable& counters) {
+  const Hits booked = booking.hits - (booking.rest ? std::exchange(booking.rest->hits, 0) : 0);
+  if (booked == 0) return;
+  if (booking.is_refund)
+    usage.charge(booking.account, booked, around, counters);
+  else
+    usage.give_back(booking.account, booked, Refunds::charge_awaited, around, counters);
+}
+
+}  // namespace
+
+void Receipts::keep(const LeaseMark& mark, std::vector<Booking> bookings, Instant until) {
+  bookings_count_ += bookings.size();
+  by_mark_[mark.key].push_back({.bit = mark.bit, .bookings = std::move(bookings)});
+  order_.emplace_back(until, mark.key);
+  while (bookings_count_ > bookings_max) forget_oldest();
+}
+
+bool Receipts::has(const LeaseMark& mark) const {
+  const auto found = by_mark_.find(mark.key);
+  return found != by_mark_.end() && std::any_of(found->second.begin(), found->second.end(),
+                                                [&](const Receipt& each) { return each.bit == mark.bit; });
+}
+
+void Receipts::forget_oldest() {
+  const auto found = by_mark_.find(order_.front().second);
+  std::vector<Receipt>& receipts = found->second;
+  bookings_count_ -= receipts.front().bookings.size();
+  receipts.erase(receipts.begin());
+  if (receipts.empty()) by_mark_.erase(found);
+  order_.pop_front();
+}
+
+void Receipts::settle(const YieldsTo& yields_to, Usage& usage, const ClusterState& around,
+                      CounterTable& counters) {
+  for (const Rival& rival : rivals_) {
+    const auto found = by_mark_.find(rival.mark);
+    if (found == by_mark_.end() || !yields_to(rival.origin)) continue;
+    for (Receipt& receipt : found->second) {
+      if ((receipt.bit & rival.bits) == 0) continue;
+      receipt.bit = 0;
+      for (const Booking& booking : receipt.bookings) take_back(booking, usage, around, counters);
+    }
+  }
+  rivals_.clear();
+  while (!order_.empty() && order_.front().first <= around.now) forget_oldest();
+}
+
+}  // namespace starling

@@ -1,0 +1,83 @@
+#include "usage/settlement.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "usage/corrections.hpp"
+
+namespace starling {
+
+Uncounted Settlement::book(std::span<const CallCost> costs, const AppliedLimits& applied) {
+  for (std::size_t i = 0; i < applied.count; ++i)
+    if (applied.claims[i].incurred > 0 && applied.statuses[i].counted)
+      bookings_.push_back({.account = applied.account(i), .hits = applied.claims[i].incurred});
+  bool has_limit = false;
+  bool waits_for_cost = false;
+  for (const LeasedBudget& budget : lease_.budgets) {
+    std::optional<CallCost> cost = described(budget, applied);
+    const bool is_counted = cost && !cost->is_refund;
+    if (const CallCost* told = cost_in(budget.unit, costs); !cost && told != nullptr) cost = *told;
+    if (cost) cost->hits = std::min(cost->hits, hits_per_request_max);
+    if (is_counted || (cost && book(budget, *cost))) has_limit = true;
+    if (budget.holder.expected_cost == 0) continue;
+    waits_for_cost = true;
+    if (cost && !cost->is_refund) usage_.calls().learn(budget.holder, cost->hits, around_.wall, counters_);
+  }
+  // The lender of an old lease has the limits for its refunds.
+  const auto is_lost = [&](const CallCost& cost) {
+    return cost.hits > 0 && !(cost.is_refund && lease_.is_old);
+  };
+  if (has_limit || std::none_of(costs.begin(), costs.end(), is_lost)) return uncounted_;
+  return waits_for_cost ? Uncounted::other_unit : Uncounted::no_limit;
+}
+
+std::optional<CallCost> Settlement::described(const LeasedBudget& budget, const AppliedLimits& applied) {
+  for (std::size_t i = 0; i < applied.count; ++i) {
+    const AppliedLimits::Claim& claim = applied.claims[i];
+    if (claim.caller != budget.holder.caller) continue;
+    // A gateway may give its estimate back and report the cost in one request.
+    if (claim.given_back > 0 && budget.holder.expected_cost == 0)
+      return CallCost{.hits = claim.given_back, .is_refund = true};
+    if (claim.has_cost) return CallCost{.hits = claim.incurred};
+  }
+  return std::nullopt;
+}
+
+bool Settlement::book(const LeasedBudget& budget, const CallCost& cost) {
+  if (cost.is_refund ? budget.holder.lease_s == 0 : !cost.unit && budget.holder.expected_cost == 0)
+    return false;
+  for (const LeasedLimit& limit : budget.limits) {
+    if (cost.is_refund)
+      give_back(budget, limit, std::min(cost.hits, limit.charged));
+    else if (cost.hits > limit.charged)
+      charge(budget, limit, cost.hits - limit.charged);
+    else
+      give_back(budget, limit, limit.charged - cost.hits);
+  }
+  return true;
+}
+
+void Settlement::charge(const LeasedBudget& budget, const LeasedLimit& limit, Hits hits) {
+  const Account account = budget.account(limit, hash_, around_.wall);
+  note(usage_.charge(account, hits, around_, counters_), {.account = account, .hits = hits});
+}
+
+void Settlement::give_back(const LeasedBudget& budget, const LeasedLimit& limit, Hits hits) {
+  const Account account = budget.account(limit, hash_, lease_.taken_at());
+  // A correction has settled all charges before it.
+  if (hits == 0 || corrections_of(account.counter, counters_) > limit.corrections) return;
+  // The mark of a first report may be gone by then. A late cost counts all the same, or long calls would be
+  // free.
+  if (around_.wall >= lease_.taken_at() + 2 * std::chrono::seconds(lease_.lease_s))
+    return note(Uncounted::late, {});
+  const Duration wait = std::max<Duration>(std::chrono::seconds(lease_.lease_s), Refunds::charge_awaited);
+  const Usage::GivenBack given = usage_.give_back(account, hits, wait, around_, counters_);
+  note(given.uncounted, {.account = account, .hits = hits, .is_refund = true, .rest = given.rest});
+}
+
+void Settlement::note(Uncounted uncounted, Receipts::Booking booking) {
+  uncounted_ = std::max(uncounted_, uncounted);
+  if (uncounted == Uncounted::none) bookings_.push_back(std::move(booking));
+}
+
+}  // namespace starling

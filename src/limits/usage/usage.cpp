@@ -1,0 +1,132 @@
+#include "usage/usage.hpp"
+
+#include <algorithm>
+
+#include "usage/corrections.hpp"
+#include "usage/sliding_window.hpp"
+
+namespace starling {
+namespace {
+
+/// Far above any limit, and low enough that no sum overflows.
+constexpr Hits held_max = Hits{1} << 60;
+
+Hits counted_elsewhere(const CounterTable& counters, const CounterId& id) {
+  const CounterRow row = counters.find(id);
+  return counters.value(row) - counters.own_hits(row);
+}
+
+}  // namespace
+
+Booked Usage::booked(const CounterId& id, const CounterTable& counters) const {
+  const Hits charged = counters.value(id);
+  if (!has_refunds_ || charged == 0) return {.charged = charged};
+  return with_corrections(id, {.charged = charged, .refunded = counters.value(Refunds::id_of(id))}, counters);
+}
+
+Balance Usage::balance(const Account& account, const ClusterState& around,
+                       const CounterTable& counters) const {
+  const CounterId& id = account.counter;
+  Balance balance{.stored = counters.value(id)};
+  if (account.kind == LimitKind::at_once) {
+    balance.current = balance.running = calls_.slots_taken(id, around, counters);
+    return balance;
+  }
+  balance.current = has_refunds_ ? booked(id, counters).sum() : balance.stored;
+  if (account.slides && id.window.id.value > 0) {
+    balance.previous = booked(id.previous(), counters).sum();
+    balance.slid_in = weighted_previous(balance.previous, id.window, around.wall, account.limit);
+  }
+  if (account.holder.expected_cost > 0) {
+    balance.running = calls_.running(account.holder, around, counters);
+    balance.mean = calls_.mean_cost(account.holder, around.wall, counters);
+    balance.held = std::min(balance.running, held_max / balance.mean) * balance.mean;
+  }
+  return balance;
+}
+
+Hits Usage::room_for_calls(const Account& account, const ClusterState& around,
+                           const CounterTable& counters) const {
+  const Balance now = balance(account, around, counters);
+  return saturating_sub(account.limit, now.used()) / std::max<Hits>(now.mean, 1);
+}
+
+Uncounted Usage::charge(const Account& account, Hits hits, const ClusterState& around,
+                        CounterTable& counters) {
+  const Balance before = balance(account, around, counters);
+  const auto row = counters.add_own(account.counter, hits, around.wall);
+  if (!row) return row.error().code == ErrorCode::table_full ? Uncounted::full : Uncounted::no_limit;
+  // What is above the limit already changes no decision, and a packet for each report would be a flood.
+  charges_.add(
+      {.counter = *row, .limit = before.current >= account.limit ? hits_max : before.level(account.limit)});
+  return Uncounted::none;
+}
+
+Uncounted Usage::book_refund(const Account& account, Hits& hits, const ClusterState& around,
+                             CounterTable& counters) {
+  const Balance before = balance(account, around, counters);
+  const Hits amount = std::min(hits, before.current);
+  if (amount == 0 || counters.retention().is_over(account.counter.window, around.wall))
+    return Uncounted::none;
+  const CounterId id = Refunds::id_of(account.counter);
+  if (counters.value(id) + amount > Refunds::given_back_max) return Uncounted::too_much;
+  // The mark first: without it no node would look for the refund.
+  const CounterId mark = Refunds::mark_of(id.window);
+  const CounterRow marked = counters.find(mark);
+  const bool has_marked = counters.has_own(marked) && counters.value(marked) > 0;
+  if (!has_marked && !charges_.raise(mark, 1, 0, around.wall, counters)) return Uncounted::full;
+  has_refunds_ = true;
+  const auto row = counters.add_own(id, amount, around.wall);
+  if (!row) return Uncounted::full;
+  // Other nodes need it soon if they deny this caller.
+  charges_.add(
+      {.counter = *row, .limit = counters.value(*row) + saturating_sub(account.limit, before.used())});
+  hits -= amount;
+  return Uncounted::none;
+}
+
+Usage::GivenBack Usage::give_back(const Account& account, Hits hits, Duration wait,
+                                  const ClusterState& around, CounterTable& counters) {
+  const Uncounted uncounted = book_refund(account, hits, around, counters);
+  if (uncounted != Uncounted::none || hits == 0) return {.uncounted = uncounted};
+  return {.rest = refunds_.wait({.account = account,
+                                 .hits = hits,
+                                 .others = counted_elsewhere(counters, account.counter),
+                                 .corrections = corrections_of(account.counter, counters),
+                                 .until = around.now + wait})};
+}
+
+Uncounted Usage::correct(const Account& account, Hits used, WallTime wall, CounterTable& counters) {
+  has_refunds_ = true;
+  const Uncounted uncounted = book_correction(account.counter, used, wall, counters, charges_);
+  const CounterId previous = account.counter.previous();
+  if (uncounted != Uncounted::none || !account.slides || previous == account.counter ||
+      booked(previous, counters).sum() == 0)
+    return uncounted;
+  return book_correction(previous, 0, wall, counters, charges_);
+}
+
+void Usage::on_moving(CounterRow row, const CounterTable& counters) {
+  const Component own = counters.component(row, own_origin);
+  if (!refunds_.waits_for(own.counter.key)) return;
+  for (const auto& refund : refunds_.waiting())
+    if (refund->account.counter == own.counter) refund->others += own.hits;
+}
+
+void Usage::settle(const ClusterState& around, CounterTable& counters) {
+  for (const auto& refund : refunds_.waiting()) {
+    const CounterId& id = refund->account.counter;
+    if (!arrived_.contains(id.key) || refund->until <= around.now ||
+        corrections_of(id, counters) > refund->corrections)
+      continue;
+    const Hits due = std::min(refund->hits, saturating_sub(counted_elsewhere(counters, id), refund->others));
+    Hits rest = due;
+    book_refund(refund->account, rest, around, counters);
+    refund->hits -= due - rest;
+    refund->others += due - rest;
+  }
+  arrived_.clear();
+  refunds_.sweep(around.now);
+}
+
+}  // namespace starling

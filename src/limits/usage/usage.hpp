@@ -1,0 +1,78 @@
+/// What a caller has used: the only place where charges, refunds, corrections, sliding windows and running
+/// calls are added up. Decisions, the flush rule, guards, headers, `top` and `counters` all read it here.
+///
+/// Each part is made of counters that only grow, so all nodes that have the same counters have the same sum.
+#pragma once
+
+#include <absl/container/flat_hash_set.h>
+#include <memory>
+
+#include "usage/applied_limits.hpp"
+#include "usage/calls.hpp"
+#include "usage/charge.hpp"
+#include "usage/cluster_state.hpp"
+#include "usage/refunds.hpp"
+
+namespace starling {
+
+class Usage {
+ public:
+  /// `hash` must outlive this.
+  explicit Usage(const KeyedHash& hash) : calls_(hash, charges_) {}
+
+  Balance balance(const Account& account, const ClusterState& around, const CounterTable& counters) const;
+  /// The same where the row of the counter is known. Most accounts are that counter alone.
+  Balance balance(const AppliedLimits& applied, std::size_t index, const ClusterState& around,
+                  const CounterTable& counters) const {
+    const Rule& rule = *applied.claims[index].rule;
+    if (has_refunds_ || rule.lease_s != 0 || rule.algorithm != Algorithm::fixed_window) [[unlikely]]
+      return balance(applied.account(index), around, counters);
+    const Hits stored = counters.value(applied.rows[index]);
+    return {.stored = stored, .current = stored};
+  }
+  Booked booked(const CounterId& id, const CounterTable& counters) const;
+  /// How many further calls would pass.
+  Hits room_for_calls(const Account& account, const ClusterState& around, const CounterTable& counters) const;
+  /// True if hits were given back or corrected anywhere in the cluster since this node knows it.
+  bool has_refunds() const { return has_refunds_; }
+
+  /// Counts a cost, also above the limit.
+  Uncounted charge(const Account& account, Hits hits, const ClusterState& around, CounterTable& counters);
+  struct GivenBack {
+    Uncounted uncounted = Uncounted::none;
+    std::shared_ptr<Refunds::Waiting> rest = {};  ///< null if nothing waits
+  };
+  /// Gives back at most what is counted. The rest waits this long for charges from other nodes.
+  GivenBack give_back(const Account& account, Hits hits, Duration wait, const ClusterState& around,
+                      CounterTable& counters);
+  /// Sets what is counted, as far as this node knows it.
+  Uncounted correct(const Account& account, Hits used, WallTime wall, CounterTable& counters);
+
+  /// Call for each count that arrives from a peer.
+  void on_joined(CounterKey key) {
+    if (Refunds::is_mark(key)) has_refunds_ = true;
+    if (refunds_.waits_for(key)) arrived_.insert(key);
+  }
+  /// Call before this node's hits in a counter move to the origin that it continues. They are no news.
+  void on_moving(CounterRow row, const CounterTable& counters);
+  bool has_news() const { return !arrived_.empty(); }
+  /// Books the refunds whose charges have arrived.
+  void settle(const ClusterState& around, CounterTable& counters);
+
+  Calls& calls() { return calls_; }
+  Charges& charges() { return charges_; }
+  const Refunds& refunds() const { return refunds_; }
+
+ private:
+  /// Lowers `hits` by what it books.
+  Uncounted book_refund(const Account& account, Hits& hits, const ClusterState& around,
+                        CounterTable& counters);
+
+  bool has_refunds_ = false;
+  Charges charges_;
+  Calls calls_;
+  Refunds refunds_;
+  absl::flat_hash_set<CounterKey> arrived_;
+};
+
+}  // namespace starling
