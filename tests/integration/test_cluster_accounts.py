@@ -131,7 +131,7 @@ class Manifest(unittest.TestCase):
             "c": ["http://h:1/p#q", "0123"], "d": {}})
 
     def test_yaml_that_is_not_understood_is_refused_by_line(self):
-        for text in ("a: {b: 1\n", "a: 1\n   b: 2\n", "a: *x\n"):
+        for text in ("a: 1\na: 2\n", "a: {b: 1\n", "a: 1\n   b: 2\n", "a: *x\n"):
             with self.subTest(text=text), self.assertRaisesRegex(YamlError, r"^t:\d+: expected .*, found: "):
                 read(text, "t")
 

@@ -50,8 +50,17 @@ def read(text: str, name: str) -> Any:
         raise YamlError("expected PyYAML (Debian package python3-yaml), found none; install it") from None
     finally:
         sys.path.pop()
+
+    class Loader(yaml.SafeLoader):
+        def construct_mapping(self, node: Any, deep: bool = False) -> Any:
+            keys = [key.value for key, _ in node.value]
+            for index, (key, _) in enumerate(node.value):
+                if key.value in keys[:index]:  # PyYAML would take the last
+                    raise YamlError(f"{name}:{key.start_mark.line + 1}: expected each key once, found: {key.value} again")
+            return super().construct_mapping(node, deep)
+
     try:
-        return next(yaml.safe_load_all(text), None)
+        return next(yaml.load_all(text, Loader), None)
     except yaml.MarkedYAMLError as problem:
         raise YamlError(f"{name}:{problem.problem_mark.line + 1}: expected YAML, found: {problem.problem}") from None
     except yaml.YAMLError as problem:
