@@ -11,12 +11,13 @@
 
 namespace starling {
 
-/// Nothing if `text` is no such amount or too large. Decimals beyond the sixth are rounded up, so that a very
-/// small cost is not free.
+/// Reads "1500", "12.0", "7.4e-06", "100k" and "2M" exactly; bytes also as "10GB" or "10GiB", and money also
+/// as "$25". Nothing if `text` is no such amount or too large. Decimals of money beyond the sixth are rounded
+/// up, so that a very small cost is not free. Amounts of other units must be whole.
 std::optional<Hits> parse_amount(std::string_view text, LimitUnit unit);
 /// "1500", "25", "0.0042".
 std::string format_amount(Hits hits, LimitUnit unit);
-/// The unit with this name; nothing if there is none.
+/// The unit with this name, in any case; nothing if there is none.
 std::optional<LimitUnit> parse_unit(std::string_view text);
 
 }  // namespace starling

@@ -1,4 +1,5 @@
-unit_sources = files('duration_histogram_test.cpp',
+unit_sources = files('amount_text_test.cpp',
+  'duration_histogram_test.cpp',
   'fingerprint_test.cpp',
   'attribute_map_test.cpp',
   'header_families_test.cpp',
