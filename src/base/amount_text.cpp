@@ -124,6 +124,26 @@ std::optional<Hits> parse_amount(std::string_view text, LimitUnit unit) {
   return static_cast<Hits>(hits);
 }
 
+bool may_mean_thousands(std::string_view text) {
+  text.remove_prefix(std::min(text.find_first_of("0123456789"), text.size()));
+  const std::string_view whole = take_digits(text);
+  return !whole.empty() && whole.size() <= 3 && whole.front() != '0' && take_prefix(text, ".") &&
+         take_digits(text).size() == 3 && text.empty();
+}
+
+std::optional<AmountInUnit> parse_amount_in_unit(std::string_view text) {
+  const auto read = [](std::string_view number, LimitUnit unit) {
+    const auto hits = parse_amount(number, unit);
+    return hits ? std::optional(AmountInUnit{*hits, unit}) : std::nullopt;
+  };
+  for (std::size_t i = 0; i < limit_unit_names.size(); ++i) {
+    const std::size_t at = text.size() - std::min(text.size(), limit_unit_names[i].size());
+    if (at > 0 && same_word(text.substr(at), limit_unit_names[i]))
+      return read(text.substr(0, text[at - 1] == ' ' ? at - 1 : at), static_cast<LimitUnit>(i));
+  }
+  return text.ends_with('B') || text.ends_with('b') ? read(text, LimitUnit::bytes) : std::nullopt;
+}
+
 std::string format_amount(Hits hits, LimitUnit unit) {
   const Hits scale = hits_per(unit);
   if (hits % scale == 0) return fmt::format("{}", hits / scale);

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <limits>
 
+#include "base/letter_case.hpp"
 #include "counter/window.hpp"
 #include "rules/limit_window.hpp"
 
@@ -32,6 +33,33 @@ std::optional<std::int64_t> unit_ms(std::string_view suffix) {
   return std::nullopt;
 }
 
+constexpr std::array<DurationUnit, 9> unit_words{{{"second", 1000},
+                                                  {"sec", 1000},
+                                                  {"minute", 60'000},
+                                                  {"min", 60'000},
+                                                  {"hour", 3'600'000},
+                                                  {"day", 86'400'000},
+                                                  {"week", 604'800'000},
+                                                  long_units[0],
+                                                  long_units[1]}};
+
+/// "minute", "1day", "12 Hours".
+std::optional<std::uint32_t> parse_window_in_words(std::string_view text) {
+  std::uint32_t count = 1;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), count);
+  if (error == std::errc{}) {
+    text.remove_prefix(static_cast<std::size_t>(end - text.data()));
+    if (text.starts_with(' ')) text.remove_prefix(1);
+    if (text.ends_with('s') || text.ends_with('S')) text.remove_suffix(1);
+  }
+  for (const DurationUnit& unit : unit_words) {
+    const std::int64_t seconds = unit.ms / 1000 * count;
+    if (same_word(text, unit.suffix) && seconds >= window_s_min && seconds <= window_s_max)
+      return static_cast<std::uint32_t>(seconds);
+  }
+  return std::nullopt;
+}
+
 }  // namespace
 
 std::optional<std::chrono::milliseconds> parse_duration(std::string_view text) {
@@ -54,8 +82,19 @@ std::optional<std::uint32_t> parse_window_s(std::string_view text) {
 
 std::optional<std::uint32_t> parse_limit_window_s(std::string_view text) {
   for (const Period period : {Period::day, Period::week, Period::month, Period::year})
-    if (text == name(period)) return envelope_s_of(period);
-  return parse_window_s(text);
+    if (same_word(text, name(period))) return envelope_s_of(period);
+  const auto window_s = parse_window_s(text);
+  return window_s ? window_s : parse_window_in_words(text);
+}
+
+std::string limit_window_advice(std::string_view text) {
+  const std::uint32_t window_s = parse_limit_window_s(text).value_or(0);
+  const Period period = period_of_window(window_s);
+  if (period == Period::none || same_word(text, name(period))) return {};
+  return fmt::format(
+      "{0}s is read as the calendar period `{1}`, for which this length is reserved; write `{1}`, or {2}s "
+      "for a window of fixed length",
+      window_s, name(period), window_s - 1);
 }
 
 std::string format_limit_window(std::uint32_t window_s) {

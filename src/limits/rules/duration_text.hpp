@@ -18,8 +18,10 @@ std::optional<std::chrono::milliseconds> parse_duration(std::string_view text);
 std::optional<std::uint32_t> parse_window_s(std::string_view text);
 
 /// The same for a limit, which can also have a calendar period: `day`, `week`, `month` or `year`. That is
-/// stated by the length of its envelope (`limit_window.hpp`).
+/// stated by the length of its envelope (`limit_window.hpp`). Fixed lengths may be words: "minute", "1day".
 std::optional<std::uint32_t> parse_limit_window_s(std::string_view text);
+/// A warning if `text` looks like a fixed length but is that of an envelope; else empty.
+std::string limit_window_advice(std::string_view text);
 std::string format_limit_window(std::uint32_t window_s);
 
 /// The shortest exact spelling: 90'000 ms is "90s", 3'600'000 ms is "1h".

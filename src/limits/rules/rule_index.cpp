@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/amount_text.hpp"
 #include "counter/window.hpp"
 #include "rules/principal_hash.hpp"
 
@@ -58,8 +59,7 @@ RuleIndex::Domain& RuleIndex::domain_of(std::string_view name, const KeyedHash& 
 
 void RuleIndex::note_unit_keys(const Rule& rule) {
   const auto note = [&](std::string_view key) {
-    for (std::size_t unit = 0; unit < unit_keys_.size(); ++unit)
-      if (key == limit_unit_names[unit]) unit_keys_[unit] = true;
+    if (const auto unit = parse_unit(key)) unit_keys_[static_cast<std::size_t>(*unit)] = true;
   };
   for (const Matcher& matcher : rule.match) note(matcher.key);
   if (rule.by) std::for_each(rule.by->begin(), rule.by->end(), note);

@@ -75,7 +75,7 @@ class RuleIndex {
   }
   /// The limits that an override in the file gives this caller; empty if none does.
   std::span<const Limit> file_limits(std::uint32_t rule, const Descriptor& descriptor) const;
-  /// True if a rule has a key with the name of this unit.
+  /// True if a rule has a key with the name of this unit, in any case.
   bool is_key(LimitUnit unit) const { return unit_keys_[static_cast<std::size_t>(unit)]; }
   /// Whether a limit that came with the request is enforced. It is treated like a rule that does not set this
   /// and that distinguishes callers by every entry. The calling code fills in `limits`.

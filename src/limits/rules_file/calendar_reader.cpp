@@ -6,6 +6,7 @@
 #include <array>
 #include <charconv>
 
+#include "base/letter_case.hpp"
 #include "base/shown_text.hpp"
 #include "calendar/time_zones.hpp"
 
@@ -42,7 +43,8 @@ std::optional<std::uint32_t> CalendarReader::starts_on(Period period, const Yaml
   };
   switch (period) {
     case Period::week: {
-      const auto found = std::find(weekdays.begin(), weekdays.end(), text);
+      const auto found = std::find_if(weekdays.begin(), weekdays.end(),
+                                      [&](std::string_view day) { return same_word(day, text); });
       const bool known = found != weekdays.end();
       return read(
           known ? std::optional(static_cast<std::uint32_t>(found - weekdays.begin() + 1)) : std::nullopt,
@@ -86,6 +88,21 @@ CalendarId CalendarReader::finish(Period period, const YamlNode& limit) {
                               "`time_zone`, found more",
                               calendars_max));
   return id.value_or(no_calendar);
+}
+
+void CalendarReader::warn_of_defaults(CalendarId of_rule, const YamlNode& limit) {
+  const Calendar& calendar = calendar_of(of_rule);
+  std::string missing;
+  if (const std::string day = starts_on_text(calendar); !starts_on_ && !day.empty())
+    missing = "starts_on: " + day;
+  if (!time_zone_ && calendar.time_zone != Calendar().time_zone)
+    missing += fmt::format("{}time_zone: {}", missing.empty() ? "" : ", ", calendar.time_zone);
+  if (!missing.empty())
+    reader_.warn(
+        limit.place(),
+        fmt::format("limit: an override does not inherit `{}` from its rule, so these callers have another "
+                    "{}, with counts of its own; repeat it here, or write out the default if that is meant",
+                    missing, name(calendar.period)));
 }
 
 std::string starts_on_text(const Calendar& calendar) {

@@ -23,6 +23,8 @@ class CalendarReader {
   /// Call it when the whole limit is read. `period`: what its `per` names; `none` for a window of fixed
   /// length, which has no calendar. `limit`: the whole of it. Errors are reported to the reader.
   CalendarId finish(Period period, const YamlNode& limit);
+  /// For the limit of an override: warns of keys that it leaves out although its rule sets them.
+  void warn_of_defaults(CalendarId of_rule, const YamlNode& limit);
 
  private:
   std::optional<std::uint32_t> starts_on(Period period, const YamlNode& value);

@@ -160,20 +160,42 @@ void Merge::check_replacements() {
   }
 }
 
-/// Warns about two rules with the same match: the limits of both apply, but people often expect only one to
+/// Equal for rules that could be one rule with the limits of both. Empty if the rule has parts that would
+/// then apply to the other limits too.
+std::string merging_key(const Rule& rule) {
+  if (rule.quota_mode || !rule.overrides.empty() || !rule.enforcing.empty() || !rule.ignoring.empty())
+    return {};
+  std::string key = fmt::format("{}:{}:{}:{}:{}:{}:{}:{}:{}:{}:{}:{}:{}", rule.exact, rule.unlimited,
+                                name(rule.unit), rule.expected_cost, rule.lease_s, name(rule.algorithm),
+                                name(rule.admission), name(rule.when_isolated), name(rule.when_full),
+                                name(rule.count_denied), rule.retry_after_max_s.value_or(0),
+                                rule.learning ? int{*rule.learning} : -1, identity(rule.match));
+  for_each_caller_key(rule, [&](std::string_view caller) { key.append(":").append(caller); });
+  return key;
+}
+
+/// A rule has one limit for each kind of period, and few in all.
+bool limits_fit_together(const Rule& a, const Rule& b) {
+  for (const Limit& one : a.limits)
+    for (const Limit& other : b.limits)
+      if (one.window_s == other.window_s && one.calendar != other.calendar) return false;
+  return a.limits.size() + b.limits.size() <= limits_per_rule_max;
+}
+
+/// Warns about two rules that could be one: the limits of both apply, but people often expect only one to
 /// apply.
 void Merge::warn_of_twins() {
   std::map<std::string, Where> first;
   for (ConfigDocument& document : documents_) {
     for (PlacedRule& placed : document.rules) {
       if (!placed.sound) continue;
-      const std::string key =
-          fmt::format("{}:{}:{}", domain_of(document), placed.rule.exact, identity(placed.rule.match));
-      const auto [earlier, fresh] = first.emplace(key, Where{&document, &placed});
+      const std::string key = merging_key(placed.rule);
+      if (key.empty()) continue;
+      const auto [earlier, fresh] = first.emplace(domain_of(document) + ":" + key, Where{&document, &placed});
       if (fresh) continue;
       const Rule& twin = earlier->second.placed->rule;
       const bool replaced = !placed.rule.replaces.empty() || !twin.replaces.empty();
-      if (replaced) continue;
+      if (replaced || !limits_fit_together(placed.rule, twin)) continue;
       complain(document.warnings, document, placed.place,
                fmt::format("rule: {} matches the same requests as {} in {}, so the limits of both apply; "
                            "merge them into one rule",

@@ -7,6 +7,7 @@
 #include "rules/duration_text.hpp"
 #include "rules/limit_window.hpp"
 #include "rules_file/calendar_reader.hpp"
+#include "yaml/odd_text.hpp"
 
 namespace starling {
 namespace {
@@ -15,7 +16,7 @@ class LimitReader {
  public:
   LimitReader(YamlReader& reader, std::optional<LimitUnit>& unit) : reader_(reader), unit_(unit) {}
 
-  std::optional<Limit> read(const YamlNode& node);
+  std::optional<Limit> read(const YamlNode& node, std::span<const Limit> of_rule);
 
  private:
   auto amount(LimitUnit unit) {
@@ -30,19 +31,20 @@ class LimitReader {
 };
 
 void LimitReader::read_amount(const YamlNode& value, LimitUnit unit) {
-  const std::string_view text = reader_.read_text(value);
+  const std::string_view text = as_meant(value);
   const std::string what = fmt::format("limit: {}", name(unit));
   if (std::exchange(has_amount_, true))
     return reader_.error(value.place(),
                          fmt::format("{}: expected one amount, found two; write two limits", what));
-  hits_ = parse_amount(text, unit);
+  hits_ = read_hits(reader_, value, what, unit);
   if (!hits_ || *hits_ > limit_requests_max)
     return reader_.expected(value, what,
                             hits_per(unit) == 1
                                 ? fmt::format("a whole number from 0 to {}", limit_requests_max)
                                 : fmt::format("an amount from 0 to {}, with at most 6 decimals",
                                               limit_requests_max / hits_per(unit)));
-  if (text.size() > 1 && text.front() == '0' && text.find('.') == std::string_view::npos)
+  if (text.size() > 1 && text.front() == '0' &&
+      text.find_first_not_of("0123456789") == std::string_view::npos)
     reader_.warn(
         value.place(),
         fmt::format("{}: {} is read as {}; other readers of YAML take a number that begins with 0 for "
@@ -57,7 +59,7 @@ void LimitReader::read_amount(const YamlNode& value, LimitUnit unit) {
   unit_ = unit;
 }
 
-std::optional<Limit> LimitReader::read(const YamlNode& node) {
+std::optional<Limit> LimitReader::read(const YamlNode& node, std::span<const Limit> of_rule) {
   std::optional<std::uint32_t> window_s;
   CalendarReader calendar(reader_);
   const std::size_t errors_before = reader_.errors_count();
@@ -66,6 +68,8 @@ std::optional<Limit> LimitReader::read(const YamlNode& node) {
                     {"per",
                      [&](const YamlNode& value) {
                        window_s = parse_limit_window_s(reader_.read_text(value));
+                       if (const std::string advice = limit_window_advice(as_meant(value)); !advice.empty())
+                         reader_.warn(value.place(), "limit: per: " + advice);
                        if (!window_s)
                          reader_.expected(
                              value, "limit: per",
@@ -93,12 +97,16 @@ std::optional<Limit> LimitReader::read(const YamlNode& node) {
   if (reader_.errors_count() != errors_before) return std::nullopt;
   const CalendarId calendar_id = calendar.finish(period_of_window(*window_s), node);
   if (reader_.errors_count() != errors_before) return std::nullopt;
+  for (const Limit& own : of_rule)
+    if (own.kind() == LimitKind::calendar && own.window_s == *window_s)
+      calendar.warn_of_defaults(own.calendar, node);
   return Limit{.requests = *hits_, .window_s = *window_s, .calendar = calendar_id};
 }
 
 }  // namespace
 
-std::vector<Limit> read_limits(YamlReader& reader, const YamlNode& node, std::optional<LimitUnit>& unit) {
+std::vector<Limit> read_limits(YamlReader& reader, const YamlNode& node, std::optional<LimitUnit>& unit,
+                               std::span<const Limit> of_rule) {
   std::vector<Limit> limits;
   if (!node.is_list()) {
     reader.expected(
@@ -112,7 +120,7 @@ std::vector<Limit> read_limits(YamlReader& reader, const YamlNode& node, std::op
     return limits;
   }
   for (const YamlNode& item : node.items()) {
-    const auto limit = LimitReader(reader, unit).read(item);
+    const auto limit = LimitReader(reader, unit).read(item, of_rule);
     if (!limit || !reader.spend(item, sizeof(Limit))) continue;
     const bool taken = std::any_of(limits.begin(), limits.end(),
                                    [&](const Limit& other) { return other.window_s == limit->window_s; });
@@ -122,8 +130,21 @@ std::vector<Limit> read_limits(YamlReader& reader, const YamlNode& node, std::op
   return limits;
 }
 
+std::optional<Hits> read_hits(YamlReader& reader, const YamlNode& node, std::string_view what,
+                              LimitUnit unit) {
+  const std::string_view text = reader.read_text(node);
+  const auto hits = parse_amount(text, unit);
+  if (!hits || !may_mean_thousands(text)) return hits;
+  if (hits_per(unit) == 1) return std::nullopt;
+  reader.warn(node.place(), fmt::format("{0}: {1} is read as {2} {3}, because the point begins the decimals; "
+                                        "write {4} if that is meant, else {1}0",
+                                        what, text, format_amount(*hits, unit), name(unit),
+                                        format_amount(*hits * 1000, unit)));
+  return hits;
+}
+
 std::optional<Hits> read_at_once(YamlReader& reader, const YamlNode& node, std::string_view what) {
-  const auto calls = parse_amount(reader.read_text(node), LimitUnit::requests);
+  const auto calls = read_hits(reader, node, what, LimitUnit::requests);
   if (calls && *calls <= limit_requests_max) return calls;
   reader.expected(node, what, "a whole number of calls, such as 10");
   return std::nullopt;

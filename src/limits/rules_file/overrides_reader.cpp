@@ -133,7 +133,7 @@ Override OverridesReader::read_override(const YamlNode& node) {
        {"limits",
         [&](const YamlNode& value) {
           has_limits = true;
-          read.limits = read_limits(reader_, value, unit_);
+          read.limits = read_limits(reader_, value, unit_, rule_.limits);
         }},
        {"at_once",
         [&](const YamlNode& value) { read.at_once = read_at_once(reader_, value, "override: at_once"); }},

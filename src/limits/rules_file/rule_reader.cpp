@@ -166,7 +166,7 @@ void RuleReader::read_by(const YamlNode& node) {
 /// Call this after `limits` are read, because it has their unit.
 void RuleReader::read_expected_cost(const YamlNode& node) {
   const LimitUnit unit = unit_.value_or(LimitUnit::requests);
-  const auto cost = parse_amount(reader_.read_text(node), unit);
+  const auto cost = read_hits(reader_, node, "rule: expected_cost", unit);
   if (!cost || *cost == 0 || *cost > hits_per_request_max)
     return reader_.expected(node, "rule: expected_cost",
                             fmt::format("what a call roughly costs in {}, above 0 and at most {}", name(unit),
@@ -209,8 +209,9 @@ void RuleReader::demand_the_whole(const YamlNode& node) {
   if (rule_.at_once && rule_.unlimited)
     reader_.error(unlimited_->place(),
                   "rule: unlimited: expected either `at_once` or `unlimited: true`, found both; remove one");
-  const bool has_calendar = std::any_of(rule_.limits.begin(), rule_.limits.end(),
-                                        [](const Limit& limit) { return limit.calendar != no_calendar; });
+  const bool has_calendar = std::any_of(rule_.limits.begin(), rule_.limits.end(), [](const Limit& limit) {
+    return limit.kind() == LimitKind::calendar;
+  });
   if (has_calendar && rule_.algorithm == Algorithm::sliding_window)
     reader_.error(node.place(),
                   "rule: algorithm: sliding_window: expected windows of fixed length, found a calendar "

@@ -1,5 +1,6 @@
 #include "rules_file/yaml_reader.hpp"
 
+#include "base/amount_text.hpp"
 #include "base/shown_text.hpp"
 #include "yaml/odd_text.hpp"
 
@@ -41,8 +42,10 @@ void YamlReader::read_map(const YamlNode& node, std::string_view what, Fields fi
   if (!node.is_map()) return expected(node, what, "a map");
   for (const YamlEntry& entry : node.entries()) {
     const std::string_view key = read_text(entry.key);
+    const auto unit = parse_unit(key);
+    const std::string_view meant = unit ? name(*unit) : key;
     const auto* const field =
-        std::find_if(fields.begin(), fields.end(), [&](const Field& f) { return f.first == key; });
+        std::find_if(fields.begin(), fields.end(), [&](const Field& f) { return f.first == meant; });
     if (field == fields.end())
       error(entry.place(),
             fmt::format("{}: unknown key {}; expected one of: {}", what, in_quotes(key), names_of(fields)));

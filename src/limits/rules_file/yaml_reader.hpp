@@ -45,7 +45,7 @@ class YamlReader {
   bool gives_up() const;
   std::size_t errors_count() const { return errors_count_; }  ///< including those not reported
 
-  /// Reads a map. Each key must be one of `fields`.
+  /// Reads a map. Each key must be one of `fields`; the name of a unit may have any case.
   void read_map(const YamlNode& node, std::string_view what, Fields fields);
   /// Reads a map with any keys.
   void read_entries(const YamlNode& node, std::string_view what, Entry each);

@@ -31,22 +31,24 @@ std::size_t bare_star(std::string_view line) {
   return std::string_view::npos;
 }
 
-/// True for "requests: 10,000": the comma ends the value.
-bool has_grouped_number(std::string_view line) {
+/// 3 for "requests: 10,000", where the comma ends the value; 0 if no number has a comma.
+std::size_t digits_after_comma(std::string_view line) {
   constexpr std::string_view digits = "0123456789";
   for (std::size_t comma = line.find(','); comma != std::string_view::npos;
        comma = line.find(',', comma + 1)) {
-    const std::size_t before = line.substr(0, comma).find_last_not_of(digits);
+    const std::size_t before = line.substr(0, comma).find_last_not_of(".$0123456789");
     const std::size_t after = std::min(line.find_first_not_of(digits, comma + 1), line.size());
-    if (before != std::string_view::npos && before + 1 < comma && after == comma + 4 &&
+    if (before != std::string_view::npos && before + 1 < comma && after > comma + 1 &&
         line.substr(0, before + 1).ends_with(": "))
-      return true;
+      return after - comma - 1;
   }
-  return false;
+  return 0;
 }
 
 /// What is wrong with a line wherever the parser stops.
 std::string flaw_in(std::string_view line) {
+  if (line.find('\r') != std::string_view::npos)
+    return "lines end with a bare carriage return (CR): save the file with LF or CRLF line ends";
   if (line.starts_with("```")) return "it has a Markdown code fence: delete it";
   if (const std::size_t begin = line.find("{{"); begin != std::string_view::npos &&
                                                  !line.substr(0, begin).ends_with('$') &&
@@ -69,7 +71,9 @@ std::string cause_in(std::string_view line) {
   if (const std::size_t star = bare_star(line.substr(0, line.find(" #"))); star != std::string_view::npos)
     return fmt::format("column {} has a `*` without quotes: write \"*\"",
                        characters_in(line.substr(0, star)) + 1);
-  if (has_grouped_number(line)) return "write numbers without a comma, such as 10000";
+  const std::size_t digits = digits_after_comma(line);
+  if (digits == 3) return "write numbers without a comma, such as 10000";
+  if (digits > 0) return "write decimals with a point instead of a comma, such as 25.50";
   return {};
 }
 
@@ -97,7 +101,7 @@ int YamlLines::column(Place place) const {
 }
 
 std::string YamlLines::hint(const YamlError& error) const {
-  const int number = error.place.line;
+  const int number = starts_.size() == 1 && text_.find('\r') != std::string_view::npos ? 1 : error.place.line;
   if (const std::string cause = cause_in(line(number)); !cause.empty()) return "; " + cause;
   constexpr int lines_back_max = 50;
   const int last =

@@ -37,7 +37,7 @@ rules:
       - {requests: 0, per: 1h}
   - name: api
     match: {path: /api}
-    limits: [{requests: 1000000000000, per: 366d}]
+    limits: [{requests: 100000000000000, per: 366d}]
 )",
                                      "f");
     REQUIRE(config);
@@ -214,19 +214,20 @@ rules:
   }
 
   TEST_CASE("requests are whole numbers up to their bound") {
-    for (const char* good : {"0", "1", "1000000000000", "007", "\"5\""})
+    for (const char* good : {"0", "1", "100000000000000", "1e3", "007", "\"5\""})
       CHECK(errors_of(with_limits(fmt::format("[{{requests: {}, per: 1s}}]", good))).empty());
-    for (const char* bad : {"-1", "+1", "1.5", "1e3", "many", "1000000000001", "99999999999999999999999",
-                            "0x10", "1 000", "''", "[1]", "1_000"})
+    for (const char* bad : {"-1", "+1", "1.5", "1e-3", "1.000", "many", "100000000000001",
+                            "99999999999999999999999", "0x10", "1 000", "''", "[1]", "1_000"})
       check_errors(with_limits(fmt::format("[{{requests: {}, per: 1s}}]", bad)),
-                   {"4:25: limit: requests: expected a whole number from 0 to 1000000000000, found "});
+                   {"4:25: limit: requests: expected a whole number from 0 to 100000000000000, found "});
   }
 
   TEST_CASE("windows are whole seconds within their bounds") {
     for (const char* good : {"1s", "1000ms", "366d", "52w", "10m"})
       CHECK(errors_of(with_limits(fmt::format("[{{requests: 1, per: {}}}]", good))).empty());
-    for (const char* bad : {"0s", "999ms", "1500ms", "367d", "53w", "31622401s", "-1s", "10", "1.5s",
-                            "second", "99999999999999999999s", "9223372036854775807w", "[1s]", "''"})
+    for (const char* bad :
+         {"0s", "999ms", "1500ms", "367d", "53w", "31622401s", "-1s", "10", "1.5s", "seconds", "367days",
+          "1M", "99999999999999999999s", "9223372036854775807w", "[1s]", "''"})
       check_errors(with_limits(fmt::format("[{{requests: 1, per: {}}}]", bad)),
                    {"4:33: limit: per: expected whole seconds from 1s to 366d, such as"});
   }
