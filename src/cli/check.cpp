@@ -2,11 +2,8 @@
 
 #include <fmt/format.h>
 
-#include <charconv>
-#include <cstdint>
 #include <memory>
 #include <string>
-#include <system_error>
 #include <vector>
 
 #include "cli/asking.hpp"
@@ -19,7 +16,7 @@ namespace {
 struct Check {
   Asking asking;
   std::string domain;
-  std::uint32_t hits = 1;
+  std::string hits = "1";
   std::vector<std::string> entries;
 };
 
@@ -35,14 +32,15 @@ std::string about(const Check& check, std::string target) {
 
 /// Sends the check first, so that the counters that `-o wide` shows include this request.
 tl::expected<Json, std::string> get(const Check& check) {
+  const Hits hits = http::parse_hits(check.hits).value_or(1);
   std::string target = "/v1/check";
   http::append_query_parameter(target, "explain", "1");
-  http::append_query_parameter(target, "hits", std::to_string(check.hits));
+  http::append_query_parameter(target, "hits", std::to_string(hits));
   auto document = ask(check.asking, about(check, target));
   if (document && !member_of(*document, "allowed").is_boolean())
     return tl::unexpected(
         fmt::format("{} answered without a verdict; is it the admin port of a node?", check.asking.server));
-  if (document && check.hits > 0 && document->contains("not_counted"))
+  if (document && hits > 0 && document->contains("not_counted"))
     warn("the request was not counted: " + text_of(*document, "not_counted"));
   if (!document || !check.asking.wide()) return document;
   auto counters = ask(check.asking, about(check, "/v1/counters"));
@@ -66,13 +64,9 @@ void add_check(CLI::App& app, int& exit_code) {
                    "Hits to count for the request; 0 checks without counting [default: 1]")
       ->type_name("N")
       ->check(expecting([](const std::string& text) {
-        std::uint32_t hits = 0;
-        const char* const last = text.data() + text.size();
-        const auto [end, error] = std::from_chars(text.data(), last, hits);
-        return error == std::errc{} && end == last
-                   ? std::string()
-                   : fmt::format("expected a whole number from 0 to 4294967295, found \"{}\"",
-                                 printable(text));
+        return http::parse_hits(text) ? std::string()
+                                      : fmt::format("expected a whole number from 0 to {}, found \"{}\"",
+                                                    http::query_hits_max, printable(text));
       }));
   command->add_option("--domain", check->domain, "Domain of the rules [default: the node's domain]")
       ->type_name("NAME");

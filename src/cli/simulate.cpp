@@ -17,6 +17,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/amount_text.hpp"
 #include "cli/call_simulation_view.hpp"
 #include "cli/chaos.hpp"
 #include "cli/output.hpp"
@@ -32,7 +33,6 @@ using std::chrono::milliseconds;
 
 constexpr std::uint64_t nodes_max = 1000;
 constexpr std::uint64_t windows_max = 100'000;
-constexpr Hits simulated_limit_max = 1'000'000'000;
 constexpr double load_max = 10'000;
 constexpr double requests_per_window_max = 1e8;
 constexpr std::uint64_t seeds_max = 1'000'000'000;
@@ -155,14 +155,14 @@ std::optional<std::string> take_regions(Simulate& flags, std::string_view text) 
 
 std::optional<std::string> take_limit(Simulate& flags, std::string_view text) {
   const std::size_t slash = text.find('/');
-  const auto requests = parse_number<Hits>(text.substr(0, slash));
+  const auto requests = parse_amount(text.substr(0, slash), LimitUnit::bytes);
   const auto window = parse_duration(slash == std::string_view::npos ? "" : text.substr(slash + 1));
-  if (!requests || *requests < 1 || *requests > simulated_limit_max || !window ||
+  if (!requests || *requests < 1 || *requests > limit_requests_max || !window ||
       *window < std::chrono::seconds(window_s_min) || *window > std::chrono::seconds(window_s_max) ||
       *window % std::chrono::seconds(1) != milliseconds(0))
     return fmt::format(
         "REQUESTS/WINDOW such as 1000/1s: from 1 to {} requests, and whole seconds from 1s to 366d",
-        simulated_limit_max);
+        limit_requests_max);
   flags.experiment.limit =
       Limit{.requests = *requests, .window_s = static_cast<std::uint32_t>(window->count() / 1000)};
   return std::nullopt;

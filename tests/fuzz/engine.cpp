@@ -46,7 +46,7 @@ rules:
 rules:
   - name: path
     match: {path: "*", principal: "*"}
-    limits: [{requests: 0, per: 1s}, {requests: 1000000000000, per: 30d}]
+    limits: [{requests: 0, per: 1s}, {requests: 100000000000000, per: 30d}]
     when_isolated: learning
     algorithm: sliding_window
 )",

@@ -24,7 +24,7 @@ rules:
     ignoring: [free]
   - name: "strange \"name\""
     match: {path: "/a*", client_ip: "*"}
-    limits: [{requests: 1000000000000, per: 30d}]
+    limits: [{requests: 100000000000000, per: 30d}]
     algorithm: sliding_window
     admission: guarded
   - name: tried

@@ -135,7 +135,7 @@ class BadInput(ClusterCase):
 
     def test_a_bad_query_is_explained(self):
         node = self.node(1).wait_ready()
-        for query in ("hits=many", "hits=4294967296", "hits=-1", "principal=%zz", "principal=%4", "deny_status=200",
+        for query in ("hits=many", "hits=100000000000001", "hits=-1", "principal=%zz", "principal=%4", "deny_status=200",
                       "deny_status=99999", "principal=a&principal=b", "&".join(f"k{number}=v" for number in range(33))):
             with self.subTest(query=query):
                 answer = node.get(f"/v1/check?{query}", 8080)

@@ -229,8 +229,8 @@ class Cli(ClusterCase):
                 self.assertIn(f"{self.subnet.host(1)}:9090", result.stderr)
 
     def test_wrong_values_are_told_with_what_was_expected(self):
-        for arguments, words in ((["check", "--hits", "-1", "a=b"], '--hits: expected a whole number from 0 to 4294967295, found "-1"'),
-                                 (["check", "--hits", "4294967296", "a=b"], 'found "4294967296"'),
+        for arguments, words in ((["check", "--hits", "-1", "a=b"], '--hits: expected a whole number from 0 to 100000000000000, found "-1"'),
+                                 (["check", "--hits", "100000000000001", "a=b"], 'found "100000000000001"'),
                                  (["peers", "--interval", "x"], '--interval: expected seconds from 0.1 to 3600, such as 2, found "x"'),
                                  (["peers", "--interval", "nan"], 'found "nan"'),
                                  (["config", "import", "--from", "nginx", "x"], '--from: expected envoy, spinnaker, kong, found "nginx"')):

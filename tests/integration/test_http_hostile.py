@@ -106,26 +106,26 @@ class BadRequests(HostileCase):
 
     def test_absurd_hits(self):
         node = self.node(1, config=self.one_rule(1000)).wait_ready()
-        for hits in ("99999999999999999999", "4294967296", "-1", "+1", "1e3", "0x10", "1.5", "", " 1", "1,2", "\u0661"):
+        for hits in ("99999999999999999999", "100000000000001", "-1", "+1", "1e-3", "0x10", "1.5", "", " 1", "1,2", "\u0661"):
             with self.subTest(hits=hits):
                 answer = node.check(principal="alice", hits=hits)
                 self.assertEqual(answer.status, 400, answer)
                 self.assertIn("hits", answer.json()["message"])
         self.assertEqual(node.total(principal="alice"), 0)
-        denied = node.check(principal="alice", hits="4294967295")
+        denied = node.check(principal="alice", hits="100000000000000")
         self.assertEqual(denied.status, 429)
         self.assertEqual(node.total(principal="alice"), 0)  # denied requests count nowhere
         self.assertEqual(node.check(principal="alice", hits="1000").status, 200)
-        self.assertEqual(node.check(principal="alice", hits="4294967295").status, 429)
+        self.assertEqual(node.check(principal="alice", hits="100000000000000").status, 429)
         self.assertEqual(node.total(principal="alice"), 1000)
 
     def test_the_greatest_cost_is_counted_right(self):
-        node = self.node(1, config=self.one_rule(4_294_967_295)).wait_ready()
-        self.assertEqual(node.check(principal="alice", hits="4294967295").status, 200)
-        self.assertEqual(node.total(principal="alice"), 4_294_967_295)
+        node = self.node(1, config=self.one_rule(10**14)).wait_ready()
+        self.assertEqual(node.check(principal="alice", hits="100000000000000").status, 200)
+        self.assertEqual(node.total(principal="alice"), 10**14)
         self.assertEqual(node.check(principal="alice").status, 429)
-        self.assertEqual(node.check(principal="alice", hits="4294967295").status, 429)
-        self.assertEqual(node.total(principal="alice"), 4_294_967_295)
+        self.assertEqual(node.check(principal="alice", hits="100000000000000").status, 429)
+        self.assertEqual(node.total(principal="alice"), 10**14)
 
 
 class Floods(HostileCase):

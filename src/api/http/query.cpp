@@ -6,6 +6,7 @@
 #include <charconv>
 #include <utility>
 
+#include "base/amount_text.hpp"
 #include "base/percent_encoding.hpp"
 
 namespace starling::http {
@@ -56,10 +57,10 @@ tl::expected<void, std::string> set_reserved(CheckQuery& query, unsigned which, 
   if (which == domain) query.domain = value;
   if (which == hits) {
     query.is_refund = value.starts_with('-');
-    const std::string_view digits = value.substr(query.is_refund ? 1 : 0);
-    const auto [end, error] = std::from_chars(digits.data(), digits.data() + digits.size(), query.hits);
-    if (error != std::errc{} || end != digits.data() + digits.size() || query.hits > query_hits_max)
+    const auto number = parse_hits(value.substr(query.is_refund ? 1 : 0));
+    if (!number)
       return fail("hits: expected a number from 0 to {}, found '{}'", query_hits_max, shown(value));
+    query.hits = *number;
   }
   if (which == deny_status) {
     if (value != "403" && value != "429")
@@ -109,6 +110,15 @@ void append_encoded(std::string& out, std::string_view text) {
 }
 
 }  // namespace
+
+std::optional<Hits> parse_hits(std::string_view text) {
+  Hits number = 0;
+  // Plain digits are the usual case, and take a fraction of the time.
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
+  if (error != std::errc{} || end != text.data() + text.size())
+    number = parse_amount(text, LimitUnit::requests).value_or(hits_max);
+  return number <= query_hits_max ? std::optional(number) : std::nullopt;
+}
 
 tl::expected<std::span<Entry>, std::string> parse_query(std::string_view raw, QueryScratch& scratch) {
   scratch.bytes.clear();

@@ -9,17 +9,22 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
 #include <tl/expected.hpp>
 
+#include "base/ids.hpp"
 #include "starling/request.hpp"
 
 namespace starling::http {
 
 inline constexpr std::size_t query_entries_max = 32;
-inline constexpr std::uint64_t query_hits_max = 0xFFFF'FFFF;
+inline constexpr std::uint64_t query_hits_max = hits_per_request_max;
+
+/// The value of `hits`: a whole amount such as "12", "12.0" or "1e6", at most `query_hits_max`.
+std::optional<Hits> parse_hits(std::string_view text);
 
 /// The views point into the scratch or the raw query.
 struct CheckQuery {

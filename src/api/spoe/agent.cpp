@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 #include <exception>
 #include <span>
 
@@ -122,15 +121,13 @@ void Agent::set_value(Entry& entry, const Value& value) {
 }
 
 void Agent::decide() {
-  std::uint32_t hits = 1;
-  const char* const end = hits_.data() + hits_.size();
-  if (const auto read = std::from_chars(hits_.data(), end, hits);
-      !hits_.empty() && (read.ec != std::errc{} || read.ptr != end)) {
+  const auto hits = hits_.empty() ? std::optional<Hits>(1) : http::parse_hits(hits_);
+  if (!hits) {
     problem_ =
         fmt::format("hits: expected a number from 0 to {}, found {}", http::query_hits_max, in_quotes(hits_));
     return;
   }
-  const Decision decision = service_.decide({.domain = domain_, .descriptors = descriptors_, .hits = hits});
+  const Decision decision = service_.decide({.domain = domain_, .descriptors = descriptors_, .hits = *hits});
   const RankedLimits ranked(decision);
   names_.assign(decision.limits);
   set_verdict(decision.allowed ? Verdict::allowed : Verdict::denied);

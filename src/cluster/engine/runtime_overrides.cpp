@@ -202,11 +202,15 @@ void RuntimeOverrides::save(wire::Encoder& encoder, const Gossip::Write& write) 
       const bool differs = !same_subject(hidden.what, entry.what);
       wire::OverrideEntry next = to_wire(differs && flaw_of(hidden) == OverrideFlaw::none ? hidden : entry);
       const std::size_t more = wire::override_bytes(next);
-      if (bytes + more > wire::datagram_bytes_max || part.entries.size() == wire::overrides_per_packet_max)
+      // After a rollback, the older version must not lose other entries with it.
+      const bool goes_alone = is_too_large_for_older_nodes(entry.what);
+      if (goes_alone || bytes + more > wire::datagram_bytes_max ||
+          part.entries.size() == wire::overrides_per_packet_max)
         flush();
       bytes += more;
       part.to = place;
       part.entries.push_back(std::move(next));
+      if (goes_alone) flush();
       return true;
     });
     flush();

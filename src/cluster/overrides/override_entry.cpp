@@ -128,6 +128,11 @@ OverrideFlaw flaw_of(const OverrideEntry& entry) {
                                                                          : OverrideFlaw::none;
 }
 
+bool is_too_large_for_older_nodes(const RuntimeOverride& what) {
+  return std::any_of(what.limits.begin(), what.limits.end(),
+                     [](const Limit& limit) { return limit.requests > older_nodes_limit_max; });
+}
+
 wire::OverrideEntry to_wire(const OverrideEntry& entry) {
   wire::OverrideEntry out;
   out.kind = static_cast<std::uint8_t>(entry.what.kind);

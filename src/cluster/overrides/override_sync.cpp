@@ -33,6 +33,11 @@ bool stays(const Peer& peer) {
   return peer.node_state != wire::NodeState::leaving;
 }
 
+/// An entry is left out rather than lowered: a changed copy would come back, and might replace the original.
+bool can_read(const Peer& peer, const OverrideEntry& entry) {
+  return peer.knows_secrets() || !is_too_large_for_older_nodes(entry.what);
+}
+
 }  // namespace
 
 void OverrideSync::push(OverrideTable::Place place, Instant now, Effects& effects) {
@@ -44,6 +49,7 @@ void OverrideSync::push(OverrideTable::Place place, Instant now, Effects& effect
   for (const auto& [origin, peer] : membership_.peers()) {
     const auto told = told_.find(origin);
     if (!peer.live() || (told != told_.end() && told->second.digest == 0)) continue;
+    if (!can_read(peer, *entry)) continue;
     if (!outbox_.may_send(Purpose::overrides, now)) return;
     news.recipient = origin;
     outbox_.send(news, peer.sync, Purpose::overrides, effects);
@@ -165,7 +171,7 @@ Result<void> OverrideSync::on_query(const wire::OverridesQuery& query, const Add
   table_.visit_after(query.after, [&](OverrideTable::Place place, const OverrideEntry& entry) {
     if (!may_go_on) return false;
     const std::size_t bucket = OverrideTable::bucket(place);
-    if (table_.buckets()[bucket] == query.buckets[bucket]) return true;
+    if (table_.buckets()[bucket] == query.buckets[bucket] || !can_read(*asker, entry)) return true;
     wire::OverrideEntry written = to_wire(entry);
     const std::size_t more = wire::override_bytes(written);
     if (bytes + more > wire::datagram_bytes_max || page.entries.size() == wire::overrides_per_packet_max) {

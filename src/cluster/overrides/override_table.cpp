@@ -185,6 +185,7 @@ OverrideCounts OverrideTable::counts(WallTime wall) const {
     const bool holds = row.entry.holds_at(wall);
     ++(holds ? counts.used : counts.tombstones);
     if (holds) ++counts.by_kind[static_cast<std::size_t>(row.entry.what.kind)];
+    if (holds && is_too_large_for_older_nodes(row.entry.what)) ++counts.large;
   }
   return counts;
 }

@@ -43,6 +43,7 @@ struct OverrideCounts {
   std::uint64_t refused_clock = 0;    ///< received with a stamp more than 24 hours ahead
   std::uint64_t refused_flawed = 0;   ///< received, but not valid (OverrideFlaw)
   std::uint64_t refused_unknown = 0;  ///< received, of a kind that only later versions know
+  std::size_t large = 0;              ///< in force, and too large for older nodes
 };
 
 class OverrideTable {

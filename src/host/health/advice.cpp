@@ -188,6 +188,11 @@ void Adviser::on_overrides() {
              "{} override(s) could not be stored {} because the maximum number is reached ({} of {} in use). "
              "Delete some with `starling override delete`, or move them to the rules file.",
              count, lately, overrides.used, overrides.max);
+  if (overrides.large != 0 && status_.older_peer)
+    out_.add("overrides_too_large",
+             "{} override(s) have a limit above {} hits, which the older version on node {} cannot apply; it "
+             "keeps the limits that it had. Upgrade that node, or set lower limits.",
+             overrides.large, older_nodes_limit_max, *status_.older_peer);
   if (const auto count = recent(Incident::overrides_clock); count != 0)
     out_.add(
         "overrides_clock",

@@ -159,6 +159,7 @@ NodeStatus Monitor::status(const SavedCounts& saved) const {
   status.receive_buffer_bytes =
       std::min(sync_socket_.receive_buffer_bytes(), heartbeat_socket_.receive_buffer_bytes());
   status.software = build_version();
+  if (const Peer* older = engine_->peer_without_secrets()) status.older_peer = older->name;
   status.saved = saved;
   status.only_learns = engine_->only_learns(now, Loop::wall());
   status.listed_as = engine_->listed_as();

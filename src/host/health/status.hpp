@@ -92,6 +92,7 @@ struct NodeStatus {
   std::uint64_t untold_keys_requests = 0;      ///< requests without any of `missing_keys`
   int receive_buffer_bytes = UdpSocket::receive_buffer_bytes_wanted;  ///< granted, the smaller of both
   std::string software;                                               ///< version of this node
+  std::optional<std::string> older_peer;  ///< the name of a live peer of version 0.2.0 or before
   SavedCounts saved;
   TlsStatus tls;
   XdsStatus xds;

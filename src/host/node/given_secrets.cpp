@@ -36,6 +36,11 @@ tl::expected<std::string, std::string> admit_secrets(const Engine& engine, const
         "expected the key itself, found a fingerprint, which the older version on node {} cannot apply; give "
         "the key, or upgrade that node first",
         shown(older->name)));
+  if (is_too_large_for_older_nodes(what))
+    return fmt::format(
+        "the older version on node {} cannot apply a limit above {} hits, and keeps the limit that it had; "
+        "upgrade that node, or set a lower limit",
+        shown(older->name), older_nodes_limit_max);
   if (names_fingerprint(stored_form(what, engine.secrets())))
     return fmt::format(
         "the override is sent with its secret in full, because the older version on node {} knows no "

@@ -16,7 +16,7 @@ tl::expected<std::span<const Entry>, std::string> resolve_given(Engine& engine, 
                                                                 std::string_view only_rule);
 
 /// Refuses fingerprints that would not apply on all nodes. The result is a warning if a secret would be sent
-/// in full, else empty.
+/// in full or an older node would not get the override, else empty.
 tl::expected<std::string, std::string> admit_secrets(const Engine& engine, const RuntimeOverride& what);
 
 }  // namespace starling

@@ -33,10 +33,10 @@ TEST_SUITE("cli.override_body") {
   }
 
   TEST_CASE("an invalid limit is refused with an example") {
-    for (const std::string right : {"0/1s", "2000/10s", "1000000000000/366d", "1/60000ms"})
+    for (const std::string right : {"0/1s", "2000/10s", "100000000000000/366d", "1/60000ms"})
       CHECK(wrong_limit(right) == "");
     for (const std::string wrong : {"", "5", "/10s", "5/", "-1/1s", "1.5/1s", "5/0s", "5/500ms", "5/367d",
-                                    "5 /1s", "5/10", "1000000000001/1s", "5/1s/2", "a\x1b/1s"}) {
+                                    "5 /1s", "5/10", "100000000000001/1s", "5/1s/2", "a\x1b/1s"}) {
       CAPTURE(wrong);
       CHECK(contains(wrong_limit(wrong), "such as 2000/10s, found \""));
       CHECK_FALSE(contains(wrong_limit(wrong), "\x1b"));

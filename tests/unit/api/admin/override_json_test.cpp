@@ -100,7 +100,7 @@ TEST_SUITE("admin.override_json") {
         {set + R"("limits":[{"requests":1,"per":"1s","burst":2}]})", {"unknown key \"burst\""}},
         {set + R"("limits":[{"requests":-1,"per":"1s"}]})", {"requests", "whole number", "-1"}},
         {set + R"("limits":[{"requests":1.5,"per":"1s"}]})", {"requests", "1.5"}},
-        {set + R"("limits":[{"requests":1000000000001,"per":"1s"}]})", {"requests", "1000000000001"}},
+        {set + R"("limits":[{"requests":100000000000001,"per":"1s"}]})", {"requests", "100000000000001"}},
         {set + R"("limits":[{"requests":99999999999999999999999,"per":"1s"}]})", {"requests"}},
         {set + R"("limits":[{"requests":"1","per":"1s"}]})", {"requests", "\"1\""}},
         {set + R"("limits":[{"requests":1,"per":"0s"}]})", {"per", "1s to 366d", "\"0s\""}},

@@ -411,8 +411,8 @@ TEST_SUITE("check.check_api") {
   TEST_CASE("a bad query is 400 with the reason, nothing is decided, and the connection stays") {
     Api api;
     const auto client = api.fixture.connect();
-    for (const std::string_view query : {"hits=x", "hits=4294967296", "deny_status=500", "explain=2", "a=%4",
-                                         "a=1&a=2", "=x", "hits=%22%5C"}) {
+    for (const std::string_view query : {"hits=x", "hits=100000000000001", "deny_status=500", "explain=2",
+                                         "a=%4", "a=1&a=2", "=x", "hits=%22%5C"}) {
       CAPTURE(query);
       const auto all =
           api.fixture.ask(*client, starling::http::testing::get("/v1/check?" + std::string(query)));

@@ -63,18 +63,20 @@ TEST_SUITE("http.query") {
     CHECK(query->hits == 7);
   }
 
-  TEST_CASE("hits are a number from 0 to 2^32-1") {
+  TEST_CASE("hits are a number from 0 to 10^14") {
     QueryScratch scratch;
     CHECK(parse_check_query("hits=0", scratch)->hits == 0);
-    CHECK(parse_check_query("hits=4294967295", scratch)->hits == 4294967295);
+    CHECK(parse_check_query("hits=100000000000000", scratch)->hits == 100000000000000);
+    for (const char* twelve : {"hits=12.0", "hits=1.2e1", "hits=1.2e+01", "hits=1.2e%2B01", "hits=-12.0"})
+      CHECK(parse_check_query(twelve, scratch).value().hits == 12);
     CHECK_FALSE(parse_check_query("hits=5", scratch)->is_refund);
     CHECK(parse_check_query("hits=-5", scratch)->is_refund);
     CHECK(parse_check_query("hits=-5", scratch)->hits == 5);
     for (const std::string_view bad :
-         {"hits=4294967296", "hits=--1", "hits=-", "hits=%2B1", "hits=1.5", "hits=", "hits", "hits=0x1",
+         {"hits=100000000000001", "hits=--1", "hits=-", "hits=%2B1", "hits=1.5", "hits=", "hits", "hits=0x1",
           "hits=1+", "hits=99999999999999999999999"}) {
       CAPTURE(bad);
-      CHECK(error_of(bad).starts_with("hits: expected a number from 0 to 4294967295, found '"));
+      CHECK(error_of(bad).starts_with("hits: expected a number from 0 to 100000000000000, found '"));
     }
   }
 

@@ -70,8 +70,9 @@ TEST_SUITE("spoe.session") {
     for (int i = 0; i < 33; ++i) keys.emplace_back(std::to_string(i), typed("x"));
     std::string group;
     for (int i = 0; i < 65; ++i) group += message({{"p", typed("x")}});
-    for (const std::string& messages : {message({{"", typed("x")}}), message({{"hits", typed("-1")}}),
-                                        message({{"hits", typed("4294967296")}}), message(keys), group}) {
+    for (const std::string& messages :
+         {message({{"", typed("x")}}), message({{"hits", typed("-1")}}),
+          message({{"hits", typed("100000000000001")}}), message(keys), group}) {
       CHECK(variables(messages)["verdict"] == "nonsense");
       CHECK(variables(messages)["body"].find("expected") != std::string::npos);
     }

@@ -27,6 +27,7 @@ struct ExchangeWorld {
     Outbox outbox;
     OverrideSync exchange;
     wire::NodeState state = wire::NodeState::ready;
+    bool is_older = false;  ///< its heartbeats are those of version 0.2.0
 
     Node(ExchangeWorld& in, std::uint64_t number, std::uint64_t egress_bytes_per_s)
         : world(in),
@@ -71,6 +72,7 @@ struct ExchangeWorld {
     wire::Heartbeat said;
     from.membership.compose(to.at, from.state, now, wall(), said);
     from.exchange.compose(said);
+    said.clues = from.is_older ? 0 : 1;
     if (digest) said.overrides = *digest;
     const auto heard = to.membership.on_heartbeat(from.at, said, now, wall(), to);
     REQUIRE(heard);

@@ -108,7 +108,7 @@ inline std::vector<Recorded> recorded_0_1_0() {
       {"witness", Witness{sender, recipient, {0x0102'0304'0506'0708}, 0xFFFF'FFFF'FFFF'FFFE, 1'234'567}});
 
   OverrideEntry limits{.kind = 0, .rule = "per-principal", .principal = "principal=alice@example.com"};
-  limits.limits = {{500, 10}, {override_requests_max, override_window_s_max}};
+  limits.limits = {{500, 10}, {1'000'000'000'000, override_window_s_max}};
   limits.wall_ms = 1'800'000'000'123;
   limits.logical = 7;
   limits.origin = OriginId{0x0102'0304'0506'0708};
