@@ -37,13 +37,15 @@ std::string verdict_of(const Json& limit) {
   return fmt::format("{}{}", verdict, contradiction);
 }
 
-/// Index of the limit that matters most to the client. If the request is denied, it is the denying limit with
-/// the longest wait, else the limit with the least remaining. Nothing if there is no such limit.
+/// Index of the limit that matters most to the client. If the request is denied, it is the one that the node
+/// names (older nodes: the longest wait), else the limit with the least remaining. Nothing if there is no
+/// such limit.
 std::optional<std::size_t> deciding(const Json& limits, bool allowed) {
   std::optional<std::size_t> found;
   for (std::size_t i = 0; i < limits.size(); ++i) {
     const Json& limit = limits[i];
     if (!limit.is_object() || flag_of(limit, "unlimited")) continue;
+    if (flag_of(limit, "decides")) return i;
     if (!allowed && (flag_of(limit, "allowed") || !is_enforced(limit))) continue;
     const std::string_view key = allowed ? "remaining" : "reset_ms";
     const bool better = !found || (allowed ? number_of(limit, key) < number_of(limits[*found], key)
@@ -64,6 +66,7 @@ std::string source_of(const Json& limit) {
 
 std::string window_text(const Json& limit) {
   if (const Json& period = member_of(limit, "period"); period.is_string()) return text_of(limit, "period");
+  if (member_of(limit, "per").is_string()) return text_of(limit, "per");
   const std::int64_t seconds = number_of(limit, "window_s");
   constexpr std::int64_t seconds_max = 1'000'000'000'000;
   if (seconds <= 0 || seconds > seconds_max) return text_of(limit, "window_s") + "s";
@@ -137,7 +140,7 @@ std::string render_check(const Json& document, bool wide, const Paint& paint) {
   out += render_table(header, rows, paint, hue_of);
   if (rows.size() > 1 && decides)
     out += allowed ? "> marks the limit with the least remaining\n"
-                   : "> marks the denying limit with the longest wait\n";
+                   : "> marks the denying limit that decides the wait\n";
   if (wide && document.contains("shares")) out += render_shares(member_of(document, "shares"));
   return out;
 }
@@ -158,6 +161,8 @@ Json shares_of(const Json& counters, const Json& peers) {
                         {"total", member_of(counter, "total")},
                         {"node", name != names.end() ? name->second : "unknown node, origin " + origin},
                         {"hits", member_of(component, "hits")}});
+      for (const char* key : {"per", "unit"})
+        if (counter.contains(key)) shares.back()[key] = member_of(counter, key);
     }
   }
   return shares;

@@ -37,7 +37,7 @@ void append_limits(std::string& out, const std::vector<Limit>& limits, LimitUnit
     if (out.back() != '[') out += ',';
     fmt::format_to(std::back_inserter(out), R"({{"requests":{},"per":"{}")", limit.requests,
                    format_limit_window(limit.window_s));
-    if (limit.calendar != no_calendar) {
+    if (limit.kind() == LimitKind::calendar) {
       const Calendar& calendar = calendar_of(limit.calendar);
       if (const std::string day = starts_on_text(calendar); !day.empty()) append_text(out, "starts_on", day);
       append_text(out, "time_zone", calendar.time_zone);

@@ -50,7 +50,8 @@ void append_explanation(std::string& out, const Decision& decision, const Explai
                    limit.window_id, limit.used, limit.remaining, limit.reset_ms, limit.allowed,
                    name(limit.denial), limit.enforced, limit.contradiction, limit.counted, limit.exceeded,
                    name(limit.unit), limit.held);
-    if (limit.period != Period::none) fmt::format_to(append, R"(,"period":"{}")", name(limit.period));
+    if (limit.kind() == LimitKind::calendar) fmt::format_to(append, R"(,"period":"{}")", name(limit.period));
+    if (!decision.allowed && &limit == decision.tightest) out += R"(,"decides":true)";
     out += '}';
   }
   out += "]}";

@@ -50,6 +50,16 @@ void append_number(std::string& out, std::uint64_t number) {
   out.append(digits.data(), digits.size());
 }
 
+void append_window(std::string& out, const LimitStatus& limit) {
+  out += '-';
+  if (limit.kind() == LimitKind::fixed) {
+    append_number(out, limit.window_s);
+    out += 's';
+  } else {
+    out += limit.kind() == LimitKind::calendar ? name(limit.period) : "at-once";
+  }
+}
+
 }  // namespace
 
 void PolicyNames::assign(std::span<const LimitStatus> limits) {
@@ -72,11 +82,7 @@ void PolicyNames::make() const {
       return &other != &limit && !other.unlimited && other.rule == limit.rule;
     });
     append_printable(bytes_, rule, need);
-    if (shared) {
-      bytes_ += limit.window_s == 0 ? "-at-once" : "-";
-      if (limit.window_s != 0) append_number(bytes_, limit.window_s);
-      if (limit.window_s != 0) bytes_ += 's';
-    }
+    if (shared) append_window(bytes_, limit);
     const std::size_t end = bytes_.size();
     places_[i].bytes = end - begin;
     for (std::uint64_t number = 2; is_taken(i); ++number) {

@@ -1,9 +1,10 @@
 /// Makes the names of limits that clients see. They are the same in RateLimit-Policy, RateLimit and problem
 /// documents.
 ///
-/// A limit has the name of its rule. If several limits of the rule apply, the window is added: "login-60s".
-/// If the name is still not unique, because two descriptors of the request match the same limit, a number is
-/// added: "login-60s-2". Structured fields accept only printable ASCII, so other bytes are percent-encoded.
+/// A limit has the name of its rule. If several limits of the rule apply, the window is added: "login-60s",
+/// "plan-month". If the name is still not unique, because two descriptors of the request match the same
+/// limit, a number is added: "login-60s-2". Structured fields accept only printable ASCII, so other bytes are
+/// percent-encoded.
 #pragma once
 
 #include <array>

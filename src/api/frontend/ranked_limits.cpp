@@ -10,6 +10,7 @@ RankedLimits::RankedLimits(const Decision& decision) {
   const auto before = [&](const LimitStatus* a, const LimitStatus* b) {
     if ((a == decision.tightest) != (b == decision.tightest)) return a == decision.tightest;
     if (denies(*a) != denies(*b)) return denies(*a);
+    if (denies_for_ever(*a) != denies_for_ever(*b)) return denies_for_ever(*a);
     if (denies(*a)) return a->reset_ms > b->reset_ms;
     return a->remaining < b->remaining;
   };
@@ -31,15 +32,12 @@ struct Wait {
 };
 
 Wait wait_of(const Decision& decision) {
-  Wait wait;
-  for (const LimitStatus& limit : decision.limits) {
-    if (!denies(limit)) continue;
-    if (denies_for_ever(limit)) return {.seconds = 0};
-    const std::uint64_t seconds = reset_s(limit);
-    wait.seconds = std::max(wait.seconds, seconds);
-    wait.is_far = wait.is_far || (limit.retry_after_max_s != 0 && seconds > limit.retry_after_max_s);
-  }
-  return wait;
+  const LimitStatus* limit = decision.tightest;
+  if (limit == nullptr) limit = RankedLimits(decision).tightest();
+  if (limit == nullptr || !denies(*limit)) return {};
+  if (denies_for_ever(*limit)) return {.seconds = 0};
+  const std::uint64_t seconds = reset_s(*limit);
+  return {.seconds = seconds, .is_far = limit->retry_after_max_s != 0 && seconds > limit->retry_after_max_s};
 }
 
 }  // namespace

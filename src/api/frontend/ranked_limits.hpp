@@ -40,8 +40,8 @@ constexpr bool denies_for_ever(const LimitStatus& limit) {
 /// Seconds until the limit is reset, rounded up and at least 1, so that a client never comes back too early.
 std::uint64_t reset_s(const LimitStatus& limit);
 
-/// Seconds for Retry-After: until all limits that deny are reset. 0: clients are not told to retry.
-/// - No retry can pass, because the request costs more than one of them allows in a whole window.
+/// Seconds for Retry-After: the wait of `Decision::tightest`. 0: clients are not told to retry.
+/// - No retry can pass, because the request costs more than this limit allows in a whole window.
 /// - Or it is too long until then (`LimitStatus::retry_after_max_s`). Many clients would sleep for weeks, and
 ///   not notice that the limit was raised. `far_reset_s` has the seconds then, otherwise 0.
 std::uint64_t retry_after_s(const Decision& decision);

@@ -8,6 +8,7 @@
 #include <string_view>
 
 #include "frontend/http_date.hpp"
+#include "frontend/rls_unit.hpp"
 
 namespace starling {
 namespace {
@@ -67,7 +68,7 @@ void add_ietf(std::span<const LimitStatus* const> limits, const PolicyNames& nam
     append_sf_string(policies, names.of(*limit), names.is_quotable(*limit));
     policies += ";q=";
     append_sf_integer(policies, limit->limit);
-    if (limit->window_s == 0) continue;  // of calls at the same time
+    if (!has_window(limit->kind())) continue;
     policies += ";w=";
     append_sf_integer(policies, limit->window_s);
   }
@@ -108,19 +109,21 @@ void add_spinnaker(const LimitStatus& tightest, bool learning, WallTime decided_
 }
 
 struct KongWindow {
-  std::uint32_t window_s;
+  RlsUnit unit;  ///< stands for a calendar period as well as for its usual length
   HeaderName limit_header;
   HeaderName remaining_header;
 };
 
-constexpr std::uint32_t day_s = 86'400;
 constexpr std::array kong_windows{
-    KongWindow{1, HeaderName("X-RateLimit-Limit-Second"), HeaderName("X-RateLimit-Remaining-Second")},
-    KongWindow{60, HeaderName("X-RateLimit-Limit-Minute"), HeaderName("X-RateLimit-Remaining-Minute")},
-    KongWindow{3'600, HeaderName("X-RateLimit-Limit-Hour"), HeaderName("X-RateLimit-Remaining-Hour")},
-    KongWindow{day_s, HeaderName("X-RateLimit-Limit-Day"), HeaderName("X-RateLimit-Remaining-Day")},
-    KongWindow{30 * day_s, HeaderName("X-RateLimit-Limit-Month"), HeaderName("X-RateLimit-Remaining-Month")},
-    KongWindow{365 * day_s, HeaderName("X-RateLimit-Limit-Year"), HeaderName("X-RateLimit-Remaining-Year")},
+    KongWindow{RlsUnit::second, HeaderName("X-RateLimit-Limit-Second"),
+               HeaderName("X-RateLimit-Remaining-Second")},
+    KongWindow{RlsUnit::minute, HeaderName("X-RateLimit-Limit-Minute"),
+               HeaderName("X-RateLimit-Remaining-Minute")},
+    KongWindow{RlsUnit::hour, HeaderName("X-RateLimit-Limit-Hour"), HeaderName("X-RateLimit-Remaining-Hour")},
+    KongWindow{RlsUnit::day, HeaderName("X-RateLimit-Limit-Day"), HeaderName("X-RateLimit-Remaining-Day")},
+    KongWindow{RlsUnit::month, HeaderName("X-RateLimit-Limit-Month"),
+               HeaderName("X-RateLimit-Remaining-Month")},
+    KongWindow{RlsUnit::year, HeaderName("X-RateLimit-Limit-Year"), HeaderName("X-RateLimit-Remaining-Year")},
 };
 
 void add_kong(std::span<const LimitStatus* const> limits, HeaderSink& headers) {
@@ -130,7 +133,7 @@ void add_kong(std::span<const LimitStatus* const> limits, HeaderSink& headers) {
   for (const KongWindow& window : kong_windows) {
     const LimitStatus* least = nullptr;
     for (const LimitStatus* limit : limits)
-      if (limit->window_s == window.window_s && (least == nullptr || limit->remaining < least->remaining))
+      if (rls_unit_of(*limit) == window.unit && (least == nullptr || limit->remaining < least->remaining))
         least = limit;
     if (least == nullptr) continue;
     add(headers, window.limit_header, least->limit);
@@ -182,7 +185,7 @@ void append_go_duration(TextBuffer& out, std::uint64_t ms) {
 void add_openai(std::span<const LimitStatus* const> limits, HeaderSink& headers) {
   for (const OpenAiHeaders& names : openai_headers) {
     const auto found = std::find_if(limits.begin(), limits.end(), [&](const LimitStatus* limit) {
-      return limit->unit == names.unit && limit->window_s != 0;
+      return limit->unit == names.unit && has_window(limit->kind());
     });
     if (found == limits.end()) continue;
     add(headers, names.limit, (*found)->limit);
@@ -275,7 +278,7 @@ void RateLimitHeaders::add(const Decision& decision, const RankedLimits& ranked,
     // way.
     const bool usual = ranked.all().size() == 1 && tightest->rule.size() <= policy_name_bytes_max &&
                        tightest->limit <= sf_integer_max && tightest->remaining <= sf_integer_max &&
-                       tightest->reset_ms <= sf_integer_max && tightest->window_s > 0;
+                       tightest->reset_ms <= sf_integer_max && has_window(tightest->kind());
     if (usual) {
       add_only(*tightest, names, headers);
     } else {

@@ -64,8 +64,8 @@ void DenialLog::say(const Request& request, const LimitStatus& status, const Rul
   const auto index = static_cast<std::size_t>(std::countr_zero(status.descriptors));
   if (index < request.descriptors.size())
     write_principal(rule, request.descriptors[index], text_, secret_keys_);
-  const std::string per = status.window_s == 0 ? "at once"
-                          : status.period != Period::none
+  const std::string per = status.kind() == LimitKind::at_once ? "at once"
+                          : status.kind() == LimitKind::calendar
                               ? std::string(name(status.period))
                               : format_duration(std::chrono::seconds(status.window_s));
   log_->info({{"rule", status.rule.empty() ? rule_of_requests : status.rule},

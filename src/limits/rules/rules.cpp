@@ -17,7 +17,7 @@ std::uint32_t Rule::window_s_smallest() const {
 CalendarId Rule::calendar_for(Period period) const {
   const auto find = [&](const std::vector<Limit>& among) {
     const auto found = std::find_if(among.begin(), among.end(), [&](const Limit& limit) {
-      return limit.calendar != no_calendar && calendar_of(limit.calendar).period == period;
+      return limit.kind() == LimitKind::calendar && calendar_of(limit.calendar).period == period;
     });
     return found == among.end() ? no_calendar : found->calendar;
   };

@@ -110,7 +110,7 @@ class Digest {
   std::uint64_t operator()(const Limit& limit) const {
     Fields all = fields();
     all.number(1, limit.requests).number(2, limit.window_s);
-    if (limit.calendar == no_calendar) return all.digest();
+    if (limit.kind() == LimitKind::fixed) return all.digest();
     const Calendar& calendar = calendar_of(limit.calendar);
     return all.number(3, calendar.starts_on).text(4, calendar.time_zone).digest();
   }

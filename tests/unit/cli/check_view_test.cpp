@@ -40,7 +40,7 @@ TEST_SUITE("cli.check_view") {
           "   RULE   LIMIT      USED  REMAINING  RESET  VERDICT\n"
           "   login  60 per 1m  9     51         12s    allows\n"
           ">  login  5 per 1s   5     0          400ms  denies\n"
-          "> marks the denying limit with the longest wait\n");
+          "> marks the denying limit that decides the wait\n");
   }
 
   TEST_CASE("an allowed request marks the limit with the least remaining, but never an unlimited one") {
@@ -90,7 +90,7 @@ TEST_SUITE("cli.check_view") {
           "   RULE   LIMIT      USED  REMAINING  RESET  HITS  FROM         VERDICT\n"
           "   login  60 per 1m  9     51         12s    1     the rule     allows\n"
           ">  login  5 per 1s   5     0          400ms  1     an override  denies\n"
-          "> marks the denying limit with the longest wait\n"
+          "> marks the denying limit that decides the wait\n"
           "\n"
           "RULE   LIMIT     COUNTED BY                             HITS  SHARE\n"
           "login  5 per 1s  n1                                     4     80.0 %\n"

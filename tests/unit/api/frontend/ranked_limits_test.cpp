@@ -95,4 +95,17 @@ TEST_SUITE("frontend.ranked_limits") {
     CHECK(reset_s({.reset_ms = ~std::uint64_t{0}}) == ~std::uint64_t{0} / 1000 + 1);
     CHECK(reset_s({.reset_ms = 0}) == 1);
   }
+
+  TEST_CASE("of alternatives that deny, the decision says whose wait is told") {
+    std::vector<LimitStatus> limits{denying("month", 900'000'000), denying("hour", 5'000),
+                                    denying("never", 1)};
+    limits[0].retry_after_max_s = 86'400;
+    limits[2].denial = Denial::cost;
+    Decision decision{.allowed = false, .limits = limits, .tightest = &limits[1]};
+    CHECK(retry_after_s(decision) == 5);
+    CHECK(far_reset_s(decision) == 0);
+    decision.tightest = limits.data();
+    CHECK(retry_after_s(decision) == 0);
+    CHECK(far_reset_s(decision) == 900'000);
+  }
 }

@@ -346,4 +346,18 @@ TEST_SUITE("frontend.rate_limit_headers") {
       REQUIRE(static_cast<std::uint64_t>(items->at(0).parameters.at("t")) * 1000 == kong_ms);
     }
   }
+
+  TEST_CASE("names of calendar periods do not depend on their length") {
+    for (const std::uint32_t days : {28U, 30U, 31U}) {
+      const std::vector<LimitStatus> limits{
+          {.rule = "plan", .limit = 1, .window_s = days * 86'400, .period = Period::month},
+          {.rule = "plan", .limit = 2, .window_s = 23 * 3'600, .period = Period::day},
+          {.rule = "plan", .limit = 3, .window_s = 366 * 86'400, .period = Period::year}};
+      const Decision decision{.limits = limits, .tightest = limits.data()};
+      CHECK(tell(kong, decision).at("X-RateLimit-Limit-Month") == "1");
+      CHECK(tell(kong, decision).at("X-RateLimit-Limit-Day") == "2");
+      CHECK(tell(kong, decision).at("X-RateLimit-Limit-Year") == "3");
+      CHECK(tell(ietf, decision).at("RateLimit").starts_with("\"plan-month\";"));
+    }
+  }
 }
