@@ -11,10 +11,10 @@
 namespace starling {
 namespace {
 
-/// A rule of the files replaces the server's rule of the same name.
+/// A rule of the files replaces the server's rule of the same name, or of its first name.
 RuleSet combined(RuleSet files, const RuleSet& server) {
   std::unordered_set<std::string> names;
-  for (const Rule& rule : files.rules) names.insert(rule.name);
+  for (const Rule& rule : files.rules) names.insert({rule.name, rule.counted_name()});
   if (files.rules.empty()) files.domain = server.domain;
   files.learning = files.learning || server.learning;
   for (const Rule& rule : server.rules)

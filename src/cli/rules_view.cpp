@@ -44,7 +44,7 @@ void add_rule(Rows& rows, const Json& rule, bool wide) {
                   place});
   const Json& limits = member_of(rule, "limits");
   rows.push_back({"", "limits", limits_text(member_of(limits, "value")), text_of(limits, "from")});
-  for (const std::string_view key : {"at_once", "expected_cost", "lease"})
+  for (const std::string_view key : {"at_once", "expected_cost", "lease", "renamed_from"})
     if (rule.contains(std::string(key))) rows.push_back({"", std::string(key), text_of(rule, key), place});
   const Json& learning = member_of(rule, "learning");
   rows.push_back({"", "learning", yes_or_no(member_of(learning, "value")), text_of(learning, "from")});

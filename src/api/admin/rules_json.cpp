@@ -129,6 +129,7 @@ Json rule_document(const RuleSet& set, const Rule& rule, const OverrideIndex& in
   Json document = {{"name", rule.name},      {"domain", rule.domain.empty() ? set.domain : rule.domain},
                    {"from", place_of(rule)}, {"match", match_document(values.of(rule.match))},
                    {"exact", rule.exact},    {"quota_mode", rule.quota_mode}};
+  if (!rule.renamed_from.empty()) document["renamed_from"] = rule.renamed_from;
   document["limits"] = limits_of(rule, overrides);
   if (rule.at_once) document["at_once"] = *rule.at_once;
   if (rule.expected_cost > 0)

@@ -195,12 +195,17 @@ bool SecretCallers::is_secret_principal(std::string_view rule, std::string_view 
     under_any = under_any || is;
     under_all = under_all && is;
   };
-  if (const auto index = limiter_.find_rule(rule))
-    for_each_caller_key(limiter_.rules().rules[*index], visit);
+  if (const Rule* named = rule_named(rule))
+    for_each_caller_key(*named, visit);
   else
     for (const std::string_view key : written_.caller_keys()) visit(key);
   // Beside a rule per API key there may be one per user, and "alice" is no API key.
   return under_any && (under_all || is_credential(value));
+}
+
+const Rule* SecretCallers::rule_named(std::string_view name) const {
+  const auto index = limiter_.find_rule(name);
+  return index ? &limiter_.rules().rules[*index] : nullptr;
 }
 
 }  // namespace starling

@@ -77,6 +77,8 @@ class SecretCallers {
   bool is_secret(std::string_view key, std::string_view value) const;
   /// The same for a value in a list of `rule`, where it has no key. Empty `rule`: of all rules.
   bool is_secret_principal(std::string_view rule, std::string_view value) const;
+  /// The rule with this present or first name; null if there is none.
+  const Rule* rule_named(std::string_view name) const;
 
  private:
   static constexpr std::size_t recent_count = std::size_t{1} << 16;

@@ -40,8 +40,9 @@ RuntimeOverrides::RuntimeOverrides(const OverrideTable::Options& options, std::s
 Result<OverrideView> RuntimeOverrides::set(const RuntimeOverride& what, std::optional<WallTime> expires_at,
                                            std::string_view set_by, Instant now, WallTime wall,
                                            Effects& effects) {
-  const RuntimeOverride stored =
-      peer_without_secrets() != nullptr && !names_fingerprint(what) ? what : stored_form(what, secrets_);
+  const RuntimeOverride stored = with_first_name(
+      peer_without_secrets() != nullptr && !names_fingerprint(what) ? what : stored_form(what, secrets_),
+      secrets_);
   OverrideEntry entry{
       .what = stored, .expires_at = expires_at, .set_by = std::string(set_by), .set_on = node_name_};
   auto set = overrides_.table.set(entry, wall);
@@ -125,12 +126,17 @@ void RuntimeOverrides::apply(Instant now, WallTime wall) {
   const OverrideTable::Holding holding = overrides_.table.holding(wall);
   std::vector<RuntimeOverride> overrides;
   overrides.reserve(holding.entries.size());
-  for (const OverrideEntry* entry : holding.entries) overrides.push_back(applied_form(entry->what));
+  for (const OverrideEntry* entry : holding.entries)
+    if (!is_superseded(*entry, overrides_.table, wall, secrets_))
+      overrides.push_back(applied_form(entry->what));
   limiter_.set_runtime_overrides(std::move(overrides));
   secrets_.on_overrides();
   if (holding.next_expiry && (!next_expiry_unreported_ || *holding.next_expiry < *next_expiry_unreported_))
     next_expiry_unreported_ = holding.next_expiry;
-  applied_ = {.at = now, .next_expiry = holding.next_expiry, .last_expired = holding.last_expired};
+  applied_ = {.at = now,
+              .next_expiry = holding.next_expiry,
+              .last_expired = holding.last_expired,
+              .rules = limiter_.shared_rules()};
 }
 
 void RuntimeOverrides::tend(Instant now, WallTime wall, WallTime ended_by, Effects& effects) {
@@ -140,6 +146,7 @@ void RuntimeOverrides::tend(Instant now, WallTime wall, WallTime ended_by, Effec
   overrides_.table.tend(now, wall, ended_by);
   overrides_.sync.sweep();
   if (overrides_.table.digest() != digest) applied_.stale = true;
+  if (overrides_.table.size() > 1 && applied_.rules.expired()) applied_.stale = true;
   apply_if_due(now, wall);
   if (next_expiry_unreported_ && wall >= *next_expiry_unreported_) notify_expired(wall, effects);
   if (news_.taken_in != 0) {
@@ -181,6 +188,7 @@ void RuntimeOverrides::notify_changed(const OverrideEntry& entry, OriginId told_
 }
 
 void RuntimeOverrides::record_correction(OverrideEntry entry, Instant now, WallTime wall, Effects& effects) {
+  entry.what = with_first_name(std::move(entry.what), secrets_);
   const OverrideTable::Place place = corrections_.table.place(entry.what);
   if (corrections_.table.set(std::move(entry), wall)) corrections_.sync.push(place, now, effects);
 }

@@ -77,6 +77,7 @@ class RuntimeOverrides {
     /// The list is right for wall clocks in [last_expired, next_expiry). The clock can be set back.
     std::optional<WallTime> next_expiry;
     std::optional<WallTime> last_expired;
+    std::weak_ptr<const RuleSet> rules;  ///< they say which names mean the same rule
   } applied_;
   std::optional<WallTime> next_expiry_unreported_;  // the first expiry that no notice has reported
   /// Overrides that are reported as a sum, not one by one.

@@ -57,45 +57,8 @@ bool is_twin(const RuntimeOverride& subject, const RuntimeOverride& other) {
   return own == subject.match.end() && mean_the_same(subject.principal, other.principal);
 }
 
-}  // namespace
-
-bool names_fingerprint(const RuntimeOverride& what) {
-  return is_fingerprint(what.principal) ||
-         std::any_of(what.match.begin(), what.match.end(),
-                     [](const Matcher& matcher) { return matcher.names_fingerprint(); });
-}
-
-RuntimeOverride stored_form(RuntimeOverride what, const SecretCallers& secrets) {
-  return with_guard(hidden_form(std::move(what), secrets));
-}
-
-RuntimeOverride applied_form(RuntimeOverride what) {
-  if (names_fingerprint(what)) std::erase_if(what.match, is_guard);
-  return what;
-}
-
-OverrideView shown_form(const OverrideEntry& entry, const SecretCallers& secrets) {
-  OverrideView view = view_of(entry);
-  view.what = hidden_form(std::move(view.what), secrets);
-  return view;
-}
-
-std::vector<OverrideView> shown_forms(const OverrideTable& table, WallTime wall,
-                                      const SecretCallers& secrets) {
-  std::vector<OverrideView> views;
-  for (const OverrideEntry* entry : table.holding(wall).entries) views.push_back(shown_form(*entry, secrets));
-  if (std::none_of(views.begin(), views.end(), [](const auto& view) { return names_fingerprint(view.what); }))
-    return views;
-  std::sort(views.begin(), views.end(), [](const OverrideView& a, const OverrideView& b) {
-    return same_subject(a.what, b.what) ? a.set_at > b.set_at : in_reading_order(a.what, b.what);
-  });
-  const auto same = [](const OverrideView& a, const OverrideView& b) { return same_subject(a.what, b.what); };
-  views.erase(std::unique(views.begin(), views.end(), same), views.end());
-  return views;
-}
-
-std::vector<RuntimeOverride> twins_of(const RuntimeOverride& subject, const OverrideTable& table,
-                                      const SecretCallers& secrets) {
+std::vector<RuntimeOverride> twins_of_same_name(const RuntimeOverride& subject, const OverrideTable& table,
+                                                const SecretCallers& secrets) {
   std::vector<RuntimeOverride> twins;
   if (const auto hidden = with_fingerprints(applied_form(subject), secrets); names_fingerprint(hidden)) {
     table.visit_after(0, [&](OverrideTable::Place, const OverrideEntry& entry) {
@@ -116,6 +79,80 @@ std::vector<RuntimeOverride> twins_of(const RuntimeOverride& subject, const Over
     value = Fingerprint::of(value).text();
     look_for(with_guard(std::move(form)));
   }
+  return twins;
+}
+
+/// Nothing unless its rule is renamed.
+std::optional<RuntimeOverride> with_other_name(const RuntimeOverride& what, const SecretCallers& secrets) {
+  const Rule* rule = secrets.rule_named(what.rule);
+  if (rule == nullptr || rule->renamed_from.empty()) return std::nullopt;
+  RuntimeOverride other = what;
+  other.rule = what.rule == rule->name ? rule->renamed_from : rule->name;
+  return other;
+}
+
+}  // namespace
+
+bool names_fingerprint(const RuntimeOverride& what) {
+  return is_fingerprint(what.principal) ||
+         std::any_of(what.match.begin(), what.match.end(),
+                     [](const Matcher& matcher) { return matcher.names_fingerprint(); });
+}
+
+RuntimeOverride with_first_name(RuntimeOverride what, const SecretCallers& secrets) {
+  if (const Rule* rule = secrets.rule_named(what.rule)) what.rule = rule->counted_name();
+  return what;
+}
+
+bool is_superseded(const OverrideEntry& entry, const OverrideTable& table, WallTime wall,
+                   const SecretCallers& secrets) {
+  const auto other = with_other_name(entry.what, secrets);
+  const OverrideEntry* twin = other ? table.find(table.place(*other)) : nullptr;
+  return twin != nullptr && twin->holds_at(wall) && twin->stamp > entry.stamp;
+}
+
+RuntimeOverride stored_form(RuntimeOverride what, const SecretCallers& secrets) {
+  return with_guard(hidden_form(std::move(what), secrets));
+}
+
+RuntimeOverride applied_form(RuntimeOverride what) {
+  if (names_fingerprint(what)) std::erase_if(what.match, is_guard);
+  return what;
+}
+
+OverrideView shown_form(const OverrideEntry& entry, const SecretCallers& secrets) {
+  OverrideView view = view_of(entry);
+  view.what = hidden_form(std::move(view.what), secrets);
+  if (const Rule* rule = secrets.rule_named(view.what.rule)) {
+    view.what.rule = rule->name;
+    view.unit = rule->unit;
+  }
+  return view;
+}
+
+std::vector<OverrideView> shown_forms(const OverrideTable& table, WallTime wall,
+                                      const SecretCallers& secrets) {
+  std::vector<OverrideView> views;
+  bool is_sorted = true;
+  for (const OverrideEntry* entry : table.holding(wall).entries) {
+    if (is_superseded(*entry, table, wall, secrets)) continue;
+    const RuntimeOverride& shown = views.emplace_back(shown_form(*entry, secrets)).what;
+    is_sorted = is_sorted && shown.rule == entry->what.rule && !names_fingerprint(shown);
+  }
+  if (is_sorted) return views;
+  std::sort(views.begin(), views.end(), [](const OverrideView& a, const OverrideView& b) {
+    return same_subject(a.what, b.what) ? a.set_at > b.set_at : in_reading_order(a.what, b.what);
+  });
+  const auto same = [](const OverrideView& a, const OverrideView& b) { return same_subject(a.what, b.what); };
+  views.erase(std::unique(views.begin(), views.end(), same), views.end());
+  return views;
+}
+
+std::vector<RuntimeOverride> twins_of(const RuntimeOverride& subject, const OverrideTable& table,
+                                      const SecretCallers& secrets) {
+  std::vector<RuntimeOverride> twins = twins_of_same_name(subject, table, secrets);
+  if (const auto other = with_other_name(subject, secrets))
+    for (RuntimeOverride& twin : twins_of_same_name(*other, table, secrets)) twins.push_back(std::move(twin));
   return twins;
 }
 

@@ -1,8 +1,12 @@
-/// The forms of a runtime override or a correction that names a secret.
+/// The forms of a runtime override or a correction that names a secret or a renamed rule.
 ///
 /// It is stored and sent with fingerprints. Nodes up to version 0.2.0 cannot apply that form, and send their
 /// own overrides in full. So a table can have *twins*: entries about the same caller in different forms. They
 /// are set and deleted together, and shown as one.
+///
+/// A renamed rule is stored under its first name, which nodes with the old and with the new file know, and
+/// shown under its present one. A node without the new file stores the new name as it is given, which makes
+/// twins too.
 #pragma once
 
 #include <vector>
@@ -14,6 +18,11 @@
 namespace starling {
 
 bool names_fingerprint(const RuntimeOverride& what);
+
+RuntimeOverride with_first_name(RuntimeOverride what, const SecretCallers& secrets);
+/// True if the table has a later entry in force under the other name of the rule.
+bool is_superseded(const OverrideEntry& entry, const OverrideTable& table, WallTime wall,
+                   const SecretCallers& secrets);
 
 /// For the table and the saved file.
 RuntimeOverride stored_form(RuntimeOverride what, const SecretCallers& secrets);

@@ -103,6 +103,7 @@ struct OverrideView {
   std::string set_on;  ///< name of the node that received it from the client
   WallTime set_at;
   std::optional<WallTime> expires_at;
+  LimitUnit unit = LimitUnit::requests;  ///< of its rule on this node
 };
 
 /// How full the bounded tables and queues are. For checks.

@@ -224,7 +224,7 @@ tl::expected<OverrideView, std::string> EngineDriver::set_override(
   if (!set) return tl::unexpected(explain(set.error(), what, engine_->counts().overrides.max));
   const auto& rules = engine_->rules().rules;
   const bool is_known = what.rule.empty() || std::any_of(rules.begin(), rules.end(), [&](const Rule& rule) {
-                          return rule.name == what.rule;
+                          return rule.is_named(what.rule);
                         });
   if (!is_known) monitor_.report(Incident::override_orphaned, 1, shown(what.rule));
   return std::move(*set);

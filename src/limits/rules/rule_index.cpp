@@ -36,6 +36,7 @@ void RuleIndex::build(const RuleSet& set, const KeyedHash& hash) {
     const Rule& rule = set.rules[i];
     const std::string_view domain = rule.domain.empty() ? set.domain : rule.domain;
     rule_by_name_.emplace(rule.name, i);
+    if (!rule.renamed_from.empty()) rule_by_name_.emplace(rule.renamed_from, i);
     PrincipalHasher hasher(hash, domain, rule.counted_name());
     if (rule.by) hasher.add_keys(*rule.by);
     rules_[i].key_state = hasher.state();
@@ -105,7 +106,8 @@ void RuleIndex::set_override(const RuleSet& set, std::span<const RuntimeOverride
 
   for (std::uint32_t i = 0; i < rules_.size(); ++i) {
     if (rules_[i].exceptions != nullptr) rules_[i].exceptions->clear_override();
-    const auto own = learning_of_rule.find(set.rules[i].name);
+    auto own = learning_of_rule.find(set.rules[i].counted_name());
+    if (own == learning_of_rule.end()) own = learning_of_rule.find(set.rules[i].name);
     rules_[i].terms =
         own_terms(set, set.rules[i], own == learning_of_rule.end() ? learning_of_all : own->second);
   }

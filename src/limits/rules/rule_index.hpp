@@ -54,7 +54,7 @@ class RuleIndex {
   /// The domain of the rule set first, then all others that rules have.
   std::vector<std::string_view> domain_names() const;
 
-  /// The position of the rule with this name; nothing if there is none.
+  /// The position of the rule with this present or first name; nothing if there is none.
   std::optional<std::uint32_t> find_rule(std::string_view name) const;
 
   /// Rules that do not apply to a request that this rule matches.

@@ -144,8 +144,10 @@ struct Rule {
   std::string from;                   ///< "rules.yaml:12", for display; empty: built in
   std::string renamed_from;           ///< its first name; empty: `name`
 
-  /// The name in the keys of its counters.
+  /// The name in the keys of its counters, and in its runtime overrides.
   const std::string& counted_name() const { return renamed_from.empty() ? name : renamed_from; }
+  /// True for its present and its first name.
+  bool is_named(std::string_view text) const { return text == name || text == counted_name(); }
 
   /// The shortest window of its limits and its overrides, in seconds.
   std::uint32_t window_s_smallest() const;

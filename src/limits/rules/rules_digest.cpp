@@ -75,6 +75,7 @@ class Digest {
   std::uint64_t operator()(const Rule& rule) const {
     return fields()
         .text(1, rule.name)
+        .text(24, rule.renamed_from)
         .text(2, rule.domain.empty() ? rules_.domain : rule.domain)
         .list(3, rule.match, *this)
         .number(4, rule.exact ? 1 : 0)

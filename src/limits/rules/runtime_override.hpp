@@ -65,7 +65,7 @@ Learning learning_of(const RuleSet& set, const Rule& rule, const RuntimeOverride
   const RuntimeOverride* for_all = nullptr;
   for (const RuntimeOverride& runtime : overrides) {
     if (runtime.kind != RuntimeOverride::Kind::learning) continue;
-    if (runtime.rule == rule.name) return {runtime.learning, &runtime};
+    if (rule.is_named(runtime.rule)) return {runtime.learning, &runtime};
     if (runtime.rule.empty()) for_all = &runtime;
   }
   if (for_all != nullptr && for_all->learning) return {true, for_all};

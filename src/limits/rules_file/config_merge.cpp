@@ -34,6 +34,7 @@ class Merge {
   void take_learning();
   void take_settings();
   void take_names();
+  void check_first_names();
   void check_replacements();
   void warn_of_twins();
   void warn_of_defaults();
@@ -129,6 +130,27 @@ void Merge::take_names() {
                       "each rule needs its own",
                       in_quotes(placed.rule.name),
                       at(*earlier->second.document, earlier->second.placed->place)));
+    }
+  }
+}
+
+void Merge::check_first_names() {
+  std::map<std::string_view, Where> by_first_name;
+  for (ConfigDocument& document : documents_) {
+    for (PlacedRule& placed : document.rules) {
+      const std::string& first = placed.rule.renamed_from;
+      if (first.empty()) continue;
+      const auto named = by_name_.find(first);
+      const Where other = named != by_name_.end()
+                              ? named->second
+                              : by_first_name.emplace(first, Where{&document, &placed}).first->second;
+      if (other.placed != &placed)
+        complain(
+            document.errors, document, placed.place,
+            fmt::format("rule: renamed_from: expected a name that no other rule uses, found {}, as in rule "
+                        "{} in {}; counters and runtime overrides are kept by it, so change one of the two",
+                        in_quotes(first), in_quotes(other.placed->rule.name),
+                        at(*other.document, other.placed->place)));
     }
   }
 }
@@ -290,6 +312,7 @@ tl::expected<ConfigFile, std::vector<ConfigError>> Merge::run() {
   take_learning();
   take_settings();
   take_names();
+  check_first_names();
   check_replacements();
   warn_of_twins();
   warn_of_defaults();

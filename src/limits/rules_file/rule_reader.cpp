@@ -49,6 +49,7 @@ PlacedRule RuleReader::read(const YamlNode& node, const std::string& file) {
   placed_.place = node.place();
   rule_.from = fmt::format("{}:{}", file, placed_.place.line);
   read_plain_keys(node);
+  if (rule_.renamed_from == rule_.name) rule_.renamed_from.clear();  // it has its first name again
   if (by_) read_by(*by_);
   if (expected_cost_) read_expected_cost(*expected_cost_);
   if (reader_.errors_count() == errors_before) demand_the_whole(node);
@@ -122,7 +123,10 @@ void RuleReader::read_plain_keys(const YamlNode& node) {
        {"overrides", later(overrides_)},
        {"enforcing", later(enforcing_)},
        {"ignoring", later(ignoring_)},
-       {"replaces", [&](const YamlNode& value) { read_replaces(value); }}});
+       {"replaces", [&](const YamlNode& value) { read_replaces(value); }},
+       {"renamed_from", [&](const YamlNode& value) {
+          rule_.renamed_from = reader_.read_name(value, "rule: renamed_from").value_or("");
+        }}});
 }
 
 void RuleReader::read_rule_match(const YamlNode& node) {

@@ -123,6 +123,7 @@ class RulesTable {
   pairsOf(rule) {
     const from = (text) => ` — ${shown(text, 200)}`;
     const pairs = [["Domain", shown(rule.domain)], ["Limits", limitsText(rule.limits.value, rule.at_once) + from(rule.limits.from)], ["Learning", (rule.learning.value ? "yes" : "no") + from(rule.learning.from)]];
+    if (rule.renamed_from !== undefined) pairs.push(["Renamed from", shown(rule.renamed_from)]);
     for (const key of ["algorithm", "admission", "when_isolated", "when_full"]) pairs.push([key.replace("_", " "), rule[key].value + from(rule[key].from)]);
     if (rule.expected_cost !== undefined) pairs.push(["Expected cost", shown(rule.expected_cost)]);
     if (rule.lease !== undefined) pairs.push(["Lease", shown(rule.lease)]);

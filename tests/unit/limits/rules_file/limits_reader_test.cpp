@@ -80,6 +80,16 @@ TEST_SUITE("rules_file.limits_reader") {
                              ", learning: true", ", expected_cost: 1", ", ignoring: [a]"})
       CHECK(warnings_of(first + budget_item("b", "tokens: 1, per: 1s", more)).empty());
   }
+
+  TEST_CASE("the first name of a budget belongs to no other rule") {
+    const std::string limit = "usd: 1, per: month";
+    const std::string renamed = budget_file(limit, ", renamed_from: old");
+    CHECK(only_rule(renamed).counted_name() == "old");
+    CHECK(only_rule(budget_file(limit, ", renamed_from: plan")).renamed_from.empty());
+    check_first_says(errors_of(renamed + budget_item("old", limit)), "no other rule uses");
+    check_first_says(errors_of(renamed + budget_item("b", limit, ", renamed_from: old")),
+                     "no other rule uses");
+  }
 }
 
 }  // namespace starling
