@@ -2,9 +2,9 @@
 
 #include <fmt/format.h>
 
-#include <charconv>
 #include <chrono>
 
+#include "base/amount_text.hpp"
 #include "counter/window.hpp"
 #include "rules/duration_text.hpp"
 #include "rules/rules.hpp"
@@ -21,19 +21,25 @@ void add_end(Json& body, const OverrideFlags& flags) {
 std::optional<Json> parse_limit(std::string_view text) {
   const std::size_t slash = text.find('/');
   if (slash == std::string_view::npos) return std::nullopt;
-  Hits requests = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + slash, requests);
-  if (error != std::errc{} || end != text.data() + slash || requests > limit_requests_max)
-    return std::nullopt;
-  const std::string_view per = text.substr(slash + 1);
+  const std::string_view number = text.substr(0, slash);
+  const std::string per(text.substr(slash + 1));
   if (!parse_limit_window_s(per)) return std::nullopt;
-  return Json{{"requests", requests}, {"per", std::string(per)}};
+  if (const auto amount = parse_amount_in_unit(number); amount && amount->hits <= limit_requests_max)
+    return Json{{"amount", std::string(number)}, {"per", per}};
+  const auto hits = parse_amount(number, LimitUnit::requests);
+  if (!hits || *hits > limit_requests_max) return std::nullopt;
+  // "50.00" means money, and "1.000" a thousand. As hits, either would lock the caller out.
+  if (number.find('.') != std::string_view::npos &&
+      number.find_first_not_of(".0123456789") == std::string_view::npos)
+    return std::nullopt;
+  return Json{{"requests", *hits}, {"per", per}};
 }
 
 std::string wrong_limit(const std::string& text) {
   if (parse_limit(text)) return {};
   return fmt::format(
-      "expected REQUESTS/WINDOW with a calendar period, such as 50000/month, or a window of whole seconds "
+      "expected AMOUNT/WINDOW: a whole number or an amount with its unit, at most 10^14 hits, and a calendar "
+      "period, such as 50usd/month, or a window of whole seconds "
       "from 1s to 366d, such as 2000/10s, found \"{}\"",
       printable(text));
 }

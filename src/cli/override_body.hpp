@@ -24,7 +24,8 @@ struct OverrideFlags {
   std::string as;       ///< name of the person or program that makes the change
 };
 
-/// "2000/10s" as `{"requests":2000,"per":"10s"}`; nothing if it is not a valid limit.
+/// "2000/10s" as `{"requests":2000,"per":"10s"}`, and with a unit as `{"amount":"50usd",...}`; nothing if it
+/// is not a valid limit.
 std::optional<Json> parse_limit(std::string_view text);
 /// The error for a value of `--limit` or `--expires`; empty if the value is valid.
 std::string wrong_limit(const std::string& text);

@@ -187,8 +187,9 @@ void add_override(CLI::App& app, int& exit_code) {
             "Callers that it applies to, such as principal=alice or area=eu-* [default: all callers]");
   CLI::Option* limit =
       set_command
-          ->add_option("--limit", setting->flags.limits, "New limit, such as 2000/10s; may be repeated")
-          ->type_name("REQUESTS/WINDOW")
+          ->add_option("--limit", setting->flags.limits,
+                       "New limit, such as 2000/10s, 50usd/month or 10GB/day; may be repeated")
+          ->type_name("AMOUNT/WINDOW")
           ->allow_extra_args(false)
           ->check(expecting(wrong_limit));
   set_command->add_flag("--unlimited", setting->flags.unlimited, "Remove all limits")->excludes(limit);
@@ -197,7 +198,7 @@ void add_override(CLI::App& app, int& exit_code) {
   set_command->callback([setting, &exit_code] {
     const OverrideFlags& flags = setting->flags;
     require(flags.unlimited || !flags.limits.empty(),
-            "expected --limit REQUESTS/WINDOW or --unlimited, found neither");
+            "expected --limit AMOUNT/WINDOW or --unlimited, found neither");
     require(twice(flags.match).empty(), twice(flags.match));
     exit_code = set(*setting, limits_body(flags));
   });

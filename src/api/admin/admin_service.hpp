@@ -22,7 +22,9 @@ namespace starling::admin {
 struct OverrideChange {
   RuntimeOverride what;
   std::optional<std::chrono::milliseconds> expires_in;
-  std::string set_by;  ///< the operator who sets it, for display
+  std::string set_by;                           ///< the operator who sets it, for display
+  std::vector<std::optional<LimitUnit>> units;  ///< in which each limit was given; not set: in hits
+  std::string warning;                          ///< about a text that may be meant otherwise
 };
 
 class AdminService {

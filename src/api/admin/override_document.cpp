@@ -50,7 +50,7 @@ Json override_entry_document(const OverrideView& view, const OverrideReach& reac
           {"rule", what.rule},
           {"match", match_document(what.match)},
           {"principal", what.principal},
-          {"limits", limits_document(what.limits)},
+          {"limits", limits_document(what.limits, view.unit)},
           {"unlimited", what.unlimited},
           {"learning", what.learning},
           {"set_by", view.set_by},

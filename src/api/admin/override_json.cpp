@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "admin/json_body.hpp"
+#include "base/amount_text.hpp"
 #include "base/shown_text.hpp"
 #include "counter/window.hpp"
 #include "health/override_texts.hpp"
@@ -50,6 +51,7 @@ class Reader {
   void read_match(const JsonBody& value);
   void read_limits(const JsonBody& value);
   Limit read_limit(const JsonBody& value);
+  Hits read_amount(const std::string& key, const JsonBody& value);
   void read_expires(const JsonBody& value);
 
   OverrideChange change_;
@@ -166,12 +168,11 @@ Limit Reader::read_limit(const JsonBody& value) {
     return limit;
   }
   for (const auto& [key, member] : value.items()) {
-    if (key == "requests") {
-      has_requests = true;
-      if (!member.is_number_unsigned() || member.get<Hits>() > limit_requests_max)
-        expected("limits: requests", fmt::format("a whole number from 0 to {}", limit_requests_max), member);
-      else
-        limit.requests = member.get<Hits>();
+    if (key == "amount" && value.contains("requests")) continue;  // lists have both
+    if (key == "amount" || parse_unit(key)) {
+      if (std::exchange(has_requests, true))
+        fail("limits: a limit: expected one amount, found two; remove one");
+      limit.requests = read_amount(key, member);
     } else if (key == "per") {
       has_per = true;
       const auto window_s =
@@ -180,14 +181,38 @@ Limit Reader::read_limit(const JsonBody& value) {
         expected("limits: per",
                  "whole seconds from 1s to 366d, such as 1s, 10s, 1m, 1h, 1d, or day, week, month or year",
                  member);
+      if (window_s && change_.warning.empty())
+        change_.warning = limit_window_advice(member.get_ref<const std::string&>());
       limit.window_s = window_s.value_or(window_s_min);
     } else {
-      fail(fmt::format("limits: unknown key {}; expected requests and per", in_quotes(key)));
+      fail(fmt::format("limits: unknown key {}; expected per, and requests or a unit such as usd",
+                       in_quotes(key)));
     }
   }
   if (!has_requests) fail("limits: a limit: expected `requests`, found none");
   if (!has_per) fail(R"(limits: a limit: expected `per`, found none; for example "per":"10s")");
   return limit;
+}
+
+Hits Reader::read_amount(const std::string& key, const JsonBody& value) {
+  std::optional<LimitUnit>& unit = change_.units.emplace_back();
+  if (key == "requests") {
+    if (value.is_number_unsigned() && value.get<Hits>() <= limit_requests_max) return value.get<Hits>();
+    expected("limits: requests", fmt::format("a whole number from 0 to {}", limit_requests_max), value);
+    return 0;
+  }
+  const std::string text = value.is_string()   ? value.get<std::string>()
+                           : value.is_number() ? value.dump()
+                                               : "";
+  unit = parse_unit(key);
+  const auto amount = parse_amount_in_unit(unit ? text + key : text);
+  if (amount) unit = amount->unit;
+  if (amount && amount->hits <= limit_requests_max) return amount->hits;
+  expected("limits: " + key,
+           unit ? fmt::format("an amount from 0 to {}", format_amount(limit_requests_max, *unit))
+                : "an amount with its unit, such as \"50 usd\"",
+           value);
+  return 0;
 }
 
 void Reader::read_expires(const JsonBody& value) {

@@ -9,6 +9,7 @@
 #include "admin/admin_json.hpp"
 #include "admin/override_document.hpp"
 #include "admin/override_json.hpp"
+#include "base/amount_text.hpp"
 #include "base/shown_text.hpp"
 
 namespace starling::admin {
@@ -38,6 +39,32 @@ tl::expected<std::size_t, std::string> offset_of(const http::CheckQuery& query) 
                                         in_quotes(fmt::format("{}={}", entry.key, entry.value))));
   }
   return offset;
+}
+
+/// Refuses limits in another unit than that of the rule. The result is a hint if hits may be meant as money.
+tl::expected<std::string, std::string> compare_units(const OverrideChange& change, const RuleSet& set) {
+  const auto rule = std::find_if(set.rules.begin(), set.rules.end(),
+                                 [&](const Rule& each) { return each.is_named(change.what.rule); });
+  const bool is_known = rule != set.rules.end();
+  std::string hint;
+  for (std::size_t i = 0; i < change.units.size(); ++i) {
+    const std::optional<LimitUnit> unit = change.units[i];
+    const Hits hits = change.what.limits[i].requests;
+    if (unit && !is_known)
+      return tl::unexpected(fmt::format(
+          "rule: expected a rule that counts {}, found no rule {} on this node; ask a node that has it",
+          name(*unit), in_quotes(change.what.rule)));
+    if (unit && *unit != rule->unit)
+      return tl::unexpected(
+          fmt::format("limits: expected {0}, the unit of rule {1}, found {2}; give the limit in {0}",
+                      name(rule->unit), in_quotes(rule->name), name(*unit)));
+    if (!unit && is_known && hits_per(rule->unit) != 1 && hits != 0)
+      hint = fmt::format(
+          "a number without a unit is in millionths, so {0} is {1} {2}; for {0} {2} write {0}{2}, or "
+          "\"{2}\":{0} in JSON",
+          hits, format_amount(hits, rule->unit), name(rule->unit));
+  }
+  return hint;
 }
 
 }  // namespace
@@ -102,6 +129,12 @@ void OverridesApi::set(const http::RequestView& request, http::Response& respons
     response.set_message(400, change.error());
     return;
   }
+  const auto rules = service_.rules();
+  const auto hint = compare_units(*change, *rules);
+  if (!hint) {
+    response.set_message(400, hint.error());
+    return;
+  }
   const auto view = service_.set_override(*change);
   if (!view) {
     response.set_message(400, view.error());
@@ -109,9 +142,9 @@ void OverridesApi::set(const http::RequestView& request, http::Response& respons
   }
   std::vector<OverrideView> others;
   if (OverrideReach::depends_on_others(view->what)) others = service_.runtime_overrides();
-  const auto rules = service_.rules();
   Json document = override_entry_document(*view, OverrideReach(*rules, others));
-  if (const std::string warning = service_.warning_about(change->what); !warning.empty()) {
+  for (const std::string& warning : {*hint, change->warning, service_.warning_about(change->what)}) {
+    if (warning.empty()) continue;
     auto& note = document["note"].get_ref<std::string&>();
     note.append(note.empty() ? "" : "; ").append(warning);
   }

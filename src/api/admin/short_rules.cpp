@@ -31,7 +31,7 @@ void append_text(std::string& out, std::string_view key, std::string_view value)
   append_json_string(out, value);
 }
 
-void append_limits(std::string& out, const std::vector<Limit>& limits, LimitUnit unit = LimitUnit::requests) {
+void append_limits(std::string& out, const std::vector<Limit>& limits, LimitUnit unit) {
   out += '[';
   for (const Limit& limit : limits) {
     if (out.back() != '[') out += ',';
@@ -63,7 +63,7 @@ void append_match(std::string& out, const std::vector<Matcher>& match) {
 
 /// Appends the limits of the override for the whole rule (null: none), and the number of overrides that name
 /// the rule.
-void append_runtime(std::string& out, std::span<const OverrideView* const> overrides) {
+void append_runtime(std::string& out, std::span<const OverrideView* const> overrides, LimitUnit unit) {
   const RuntimeOverride* whole = nullptr;
   for (const OverrideView* view : overrides)
     if (whole == nullptr && view->what.kind == Kind::limits && view->what.match.empty()) whole = &view->what;
@@ -72,7 +72,7 @@ void append_runtime(std::string& out, std::span<const OverrideView* const> overr
   else if (whole->unlimited)
     out += "\"unlimited\"";
   else
-    append_limits(out, whole->limits);
+    append_limits(out, whole->limits, unit);
   fmt::format_to(std::back_inserter(out), R"(,"live_count":{})", overrides.size());
 }
 
@@ -116,7 +116,7 @@ void ShortRules::append(const RuleSet& set, const Rule& rule, const ShownValues&
   append_text(text_, "from", rule.from.empty() ? "built-in" : rule.from);
   append_key(text_, "live_limits");
   places.runtime_begin = text_.size();
-  append_runtime(text_, {});
+  append_runtime(text_, {}, rule.unit);
   places.runtime_end = text_.size();
   append_key(text_, "overrides_count");
   fmt::format_to(std::back_inserter(text_), "{}", rule.overrides.size());
@@ -148,7 +148,7 @@ std::string ShortRules::text_with(const std::vector<OverrideView>& overrides, co
     out += text_of(index.learning(set, rule).learning);
     copied = places.learning_end;
     copy_until(places.runtime_begin);
-    append_runtime(out, about_it);
+    append_runtime(out, about_it, rule.unit);
     copied = places.runtime_end;
   }
   copy_until(text_.size());

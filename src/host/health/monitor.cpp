@@ -238,6 +238,16 @@ void Monitor::log_resolution(const Resolution& resolution) {
       "neighborhood");
 }
 
+void Monitor::log_override(const Notice& notice, std::string_view change) {
+  const OverrideView& view = *notice.changed;
+  const std::string text =
+      fmt::format("override {} {} {}", change, describe(view.what, view.unit), story_of(view, Loop::wall()));
+  // The message names the rule already; only programs that read JSON need it as a field.
+  if (settings_.log_format == LogFormat::json)
+    return log_->info({{"rule", view.what.rule}, {"via", origin_text(notice.peer)}}, "{}", text);
+  log_->info({{"via", origin_text(notice.peer)}}, "{}", text);
+}
+
 void Monitor::notify(const Notice& notice) {
   const auto about_peer = [&](LogLevel level, std::string_view what) {
     peer_log_.say({.level = level,
@@ -246,10 +256,6 @@ void Monitor::notify(const Notice& notice) {
                    .origin = origin_text(notice.peer),
                    .address = notice.endpoint},
                   Loop::now());
-  };
-  const auto told = [&](std::string_view what) {
-    log_->info({{"rule", notice.changed->what.rule}, {"via", origin_text(notice.peer)}}, "override {} {} {}",
-               what, describe(notice.changed->what), story_of(*notice.changed, Loop::wall()));
   };
   switch (notice.kind) {
     case Notice::Kind::peer_alive:
@@ -289,11 +295,11 @@ void Monitor::notify(const Notice& notice) {
     case Notice::Kind::own_origin_from_afar:
       return report(Incident::own_origin_from_afar, 1, fmt::format("via={}", origin_text(notice.peer)));
     case Notice::Kind::override_set:
-      return told("set");
+      return log_override(notice, "set");
     case Notice::Kind::override_cleared:
-      return told("deleted");
+      return log_override(notice, "deleted");
     case Notice::Kind::override_expired:
-      return told("expired");
+      return log_override(notice, "expired");
     case Notice::Kind::overrides_taken_in:
       return log_->info({{"count", notice.detail}, {"via", origin_text(notice.peer)}},
                         "overrides received from a peer");

@@ -69,6 +69,7 @@ class Monitor {
   static constexpr std::uint32_t decisions_per_sample = 61;
 
   void log_resolution(const Resolution& resolution);
+  void log_override(const Notice& notice, std::string_view change);
   void observe_totals(const EngineCounts& counts, Instant now);
   void update_figures(const EngineCounts& counts, Instant now);
   Standstill::Clocks clocks() const;

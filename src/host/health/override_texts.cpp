@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "base/amount_text.hpp"
 #include "base/shown_text.hpp"
 #include "counter/window.hpp"
 #include "rules/duration_text.hpp"
@@ -9,11 +10,12 @@
 namespace starling {
 namespace {
 
-std::string limits_text(const std::vector<Limit>& limits) {
+std::string limits_text(const std::vector<Limit>& limits, LimitUnit unit = LimitUnit::requests) {
+  const std::string unit_text = unit == LimitUnit::requests ? "" : fmt::format(" {}", name(unit));
   std::string text;
   for (const Limit& limit : limits)
-    text += fmt::format("{}{} per {}", text.empty() ? "" : ", ", limit.requests,
-                        format_limit_window(limit.window_s));
+    text += fmt::format("{}{}{} per {}", text.empty() ? "" : ", ", format_amount(limit.requests, unit),
+                        unit_text, format_limit_window(limit.window_s));
   return text;
 }
 
@@ -83,14 +85,14 @@ std::string explain(OverrideFlaw flaw, const RuntimeOverride& what) {
 
 }  // namespace
 
-std::string describe(const RuntimeOverride& what) {
+std::string describe(const RuntimeOverride& what, LimitUnit unit) {
   std::string text = fmt::format("{} rule={}", name(what.kind), what.rule.empty() ? "all" : shown(what.rule));
   if (!what.principal.empty()) text += fmt::format(" principal={}", shown(what.principal));
   for (const Matcher& matcher : what.match)
     text += fmt::format(" {}={}", shown(matcher.key), shown(matcher.to_string()));
   if (what.kind == RuntimeOverride::Kind::learning) text += what.learning ? ": on" : ": off";
   if (what.unlimited) text += ": unlimited";
-  if (!what.limits.empty()) text += ": " + limits_text(what.limits);
+  if (!what.limits.empty()) text += ": " + limits_text(what.limits, unit);
   return text;
 }
 
