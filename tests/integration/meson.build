@@ -30,6 +30,7 @@ foreach theme : [
   'http_hostile',
   'settings',
   'reload',
+  'edits',
   'keys',
   'network',
   'regions',

@@ -4,6 +4,7 @@ health_sources = files(
   'advice_log.cpp',
   'denial_log.cpp',
   'differing_rules.cpp',
+  'edit_watch.cpp',
   'incident_texts.cpp',
   'incidents.cpp',
   'key_advice.cpp',

@@ -39,6 +39,7 @@ void Monitor::start(Engine& engine, Instant started, Effects& effects) {
   if (settings_.log_denials && log_->should_log(LogLevel::info))
     denial_log_ = std::make_unique<DenialLog>(log_, settings_.secret_keys);
   compare_keys();
+  edits_.on_rules(engine_->shared_rules());
   watched_at_ = Loop::now();
   standstill_ = Standstill(clocks());
   update_figures(engine_->counts(), watched_at_);
@@ -164,6 +165,7 @@ NodeStatus Monitor::status(const SavedCounts& saved) const {
   status.only_learns = engine_->only_learns(now, Loop::wall());
   status.listed_as = engine_->listed_as();
   status.wall = Loop::wall();
+  status.edits = edits_.texts(status.wall);
   status.is_waking = standstill_.is_waking(now);
   status.figures.requests = sample_.requests();
   status.last_request = sample_.last(now);
@@ -338,6 +340,7 @@ void Monitor::reload_failed(std::string error, bool vanished) {
 
 void Monitor::on_rules(std::string from) {
   compare_keys();
+  edits_.on_rules(engine_->shared_rules());
   facts_.rules_from = std::move(from);
   ++facts_.reloads.ok;
   last_reload_ = Loop::now();

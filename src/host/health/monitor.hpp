@@ -8,6 +8,7 @@
 #include "engine/engine.hpp"
 #include "health/advice_log.hpp"
 #include "health/denial_log.hpp"
+#include "health/edit_watch.hpp"
 #include "health/key_standing.hpp"
 #include "health/node_counts.hpp"
 #include "health/peer_log.hpp"
@@ -102,6 +103,7 @@ class Monitor {
   UnmatchedRequests unmatched_;
   MissingKeys missing_keys_;
   DifferingRules differing_rules_;
+  EditWatch edits_{loop_, log_};
   std::function<void()> look_;
   Instant watched_at_{};
   std::uint64_t decisions_at_watch_ = 0;

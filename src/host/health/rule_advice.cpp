@@ -111,6 +111,8 @@ void advise_on_rules(const NodeStatus& status, AdviceList& out) {
   advise_on_untold(status, out);
   advise_on_forwarded(status, out);
   advise_on_differing(status, out);
+  // Notes, because an edit that is meant leaves nothing to do.
+  for (const std::string& edit : status.edits) out.note("rule_edited", "{}", edit);
 }
 
 std::string describe_unmatched(const UnmatchedViews& views) {

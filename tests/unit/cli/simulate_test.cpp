@@ -55,7 +55,7 @@ TEST_SUITE("cli.simulate") {
         {"--limit /1s", "REQUESTS/WINDOW"},
         {"--limit 1000/", "REQUESTS/WINDOW"},
         {"--limit 0/1s", "from 1 to"},
-        {"--limit 1000000001/1s", "from 1 to"},
+        {"--limit 100000000000001/1s", "from 1 to"},
         {"--limit 10/0s", "1s to 366d"},
         {"--limit 10/500ms", "whole seconds"},
         {"--limit 10/1500ms", "whole seconds"},

@@ -6,6 +6,7 @@ unit_sources = files(
   'matching_test.cpp',
   'network_test.cpp',
   'principal_hash_test.cpp',
+  'rule_edits_test.cpp',
   'rule_finder_test.cpp',
   'rule_index_test.cpp',
   'rule_overrides_test.cpp',
