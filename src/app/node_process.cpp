@@ -79,7 +79,10 @@ class NodeProcess {
                .keys = std::move(inputs.keys)},
               log),
         front_ends_(loop, loop_meter_, node_, settings_, log, admin::WriteAccess(std::move(inputs.token)),
-                    descriptors_to_connections(settings_, log)) {}
+                    descriptors_to_connections(settings_, log)) {
+    node_.health().edits().dispose_by(
+        [&loop](std::shared_ptr<const void> old) { delete_in_background(loop, std::move(old)); });
+  }
 
   /// Error: one line.
   tl::expected<void, std::string> start();

@@ -83,7 +83,8 @@ class Edits(ClusterCase):
             self.assertIn("expected usd, the unit of rule", self.say(node, setting + wrong + "/month", 1))
         self.assertIn("50usd/month", self.say(node, setting + "50.00/month", 2))
         self.assertIn("no rule", self.say(node, "override set --rule other --limit 5usd/month", 1))
-        for command in ("override list", "rules", "status"):
+        self.assertEqual(node.get("/v1/status").json()["rules"][0]["live_limits"][0]["amount"], "50 usd")  # for the page
+        for command in ("override list", "rules"):
             self.assertIn("50 usd per month", self.say(node, command))
         self.assertEqual(self.say(node, "check -o wide --hits 5e6 user=a").count("50 usd per month"), 2)
         node.wait_log("50 usd per month")

@@ -30,15 +30,15 @@ void EditWatch::on_rules(std::shared_ptr<const RuleSet> rules) {
 void EditWatch::compare() {
   if (job_.is_running() || compared_ == latest_) return;
   const bool is_quick = is_quick_to_compare(*compared_) && is_quick_to_compare(*latest_);
-  // It may be the last owner of the old rules, which are then deleted in the thread too.
-  auto find = [before = std::exchange(compared_, latest_), after = latest_, earlier = edits_,
-               wall = Loop::wall()]() -> Edits {
+  auto find = [after = latest_, earlier = edits_, wall = Loop::wall()](const RuleSet& before) -> Edits {
     return std::make_shared<std::vector<RuleEdit>>(
-        edits_after({.before = *before, .after = *after}, *earlier, wall));
+        edits_after({.before = before, .after = *after}, *earlier, wall));
   };
-  if (is_quick) return take(find());
-  job_.start([this, find = std::move(find)]() -> BackgroundJob::Sequel {
-    return [this, edits = find()] {
+  if (is_quick) return take(find(*std::exchange(compared_, latest_)));
+  job_.start([this, find = std::move(find), before = compared_, after = latest_]() -> BackgroundJob::Sequel {
+    return [this, after, edits = find(*before)] {
+      auto old = std::exchange(compared_, after);
+      if (dispose_) dispose_(std::move(old));
       take(edits);
       compare();
     };
@@ -47,7 +47,7 @@ void EditWatch::compare() {
 
 void EditWatch::take(Edits edits) {
   edits_.swap(edits);
-  if (edits->size() > logged_max) run_in_background(loop_, [old = std::move(edits)] {});
+  if (dispose_ && edits->size() > logged_max) dispose_(std::move(edits));
   std::size_t count = 0;
   for (const RuleEdit& edit : *edits_)
     if (edit.is_new && ++count <= logged_max) log_->warn({{"rule", edit.rule}}, "{}", edit.text);

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstddef>
+#include <functional>
 #include <memory>
 #include <string>
 #include <utility>
@@ -21,7 +22,11 @@ class EditWatch {
   static constexpr std::size_t logged_max = 100;  ///< of one change
   static constexpr std::size_t listed_max = 10;
 
-  EditWatch(Loop& loop, Log log) : loop_(loop), log_(std::move(log)), job_(loop) {}
+  EditWatch(Loop& loop, Log log) : log_(std::move(log)), job_(loop) {}
+
+  /// Gets large data that is no longer needed, to delete it in a thread. Without one it is deleted at once.
+  using Dispose = std::function<void(std::shared_ptr<const void>)>;
+  void dispose_by(Dispose dispose) { dispose_ = std::move(dispose); }
 
   /// Call it with the first rules too.
   void on_rules(std::shared_ptr<const RuleSet> rules);
@@ -34,7 +39,7 @@ class EditWatch {
   void compare();
   void take(Edits edits);
 
-  Loop& loop_;
+  Dispose dispose_;
   Log log_;
   std::shared_ptr<const RuleSet> compared_;
   std::shared_ptr<const RuleSet> latest_;

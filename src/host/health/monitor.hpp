@@ -55,6 +55,7 @@ class Monitor {
   void on_files_accepted();
   /// `error`: one line for the operator. `vanished`: the configuration could not be read at all.
   void reload_failed(std::string error, bool vanished = false);
+  EditWatch& edits() { return edits_; }
   KeyStanding& keys() { return keys_; }
 
   /// Counts `count` more occurrences of an incident, for the log (with a bounded rate) and for the advice.
