@@ -55,7 +55,11 @@ struct FakeService final : CheckService {
     limits[1].allowed = allowed && !learned;
     limits[1].enforced = !learned;
     if (!matched) return {.allowed = allowed, .limits = {}};
-    return {.allowed = allowed, .limits = limits, .tightest = &limits[allowed ? 0 : 1], .learned = learned};
+    const bool first_waits_longer = !limits[0].allowed && limits[0].enforced;
+    return {.allowed = allowed,
+            .limits = limits,
+            .tightest = &limits[allowed || first_waits_longer ? 0 : 1],
+            .learned = learned};
   }
   WallTime decided_at() const override { return wall; }
   bool ready() const override { return true; }
