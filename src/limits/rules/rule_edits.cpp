@@ -184,9 +184,9 @@ std::vector<RuleEdit> edits_after(const RulesChange& change, std::span<const Rul
     if (before[i] == nullptr) continue;
     const Rule& rule = change.after.rules[i];
     const RuleCounting is = counting_of(change.after, rule);
-    auto was = std::make_shared<const RuleCounting>(counting_of(change.before, *before[i]));
+    const auto was = std::make_shared<const RuleCounting>(counting_of(change.before, *before[i]));
     std::string text = edit_text(*was, is, wall);
-    RuleEdit edit{.rule = rule.name, .until = wall + worth_telling_for(*was), .before = std::move(was)};
+    RuleEdit edit{.rule = rule.name, .until = wall + worth_telling_for(*was), .before = was};
     if (const auto found = standing.find(before[i]->name); found != standing.end()) {
       edit.is_new = !text.empty();
       edit.until = edit.is_new ? std::max(edit.until, found->second->until) : found->second->until;

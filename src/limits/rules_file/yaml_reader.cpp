@@ -42,10 +42,11 @@ void YamlReader::read_map(const YamlNode& node, std::string_view what, Fields fi
   if (!node.is_map()) return expected(node, what, "a map");
   for (const YamlEntry& entry : node.entries()) {
     const std::string_view key = read_text(entry.key);
-    const auto unit = parse_unit(key);
-    const std::string_view meant = unit ? name(*unit) : key;
-    const auto* const field =
-        std::find_if(fields.begin(), fields.end(), [&](const Field& f) { return f.first == meant; });
+    const auto find = [&](std::string_view wanted) {
+      return std::find_if(fields.begin(), fields.end(), [&](const Field& f) { return f.first == wanted; });
+    };
+    const auto* field = find(key);
+    if (const auto unit = field == fields.end() ? parse_unit(key) : std::nullopt) field = find(name(*unit));
     if (field == fields.end())
       error(entry.place(),
             fmt::format("{}: unknown key {}; expected one of: {}", what, in_quotes(key), names_of(fields)));

@@ -47,8 +47,7 @@ std::size_t digits_after_comma(std::string_view line) {
 
 /// What is wrong with a line wherever the parser stops.
 std::string flaw_in(std::string_view line) {
-  if (line.find('\r') != std::string_view::npos)
-    return "lines end with a bare carriage return (CR): save the file with LF or CRLF line ends";
+  if (line.find('\r') != std::string_view::npos) return "lines end with a bare carriage return (CR): use LF";
   if (line.starts_with("```")) return "it has a Markdown code fence: delete it";
   if (const std::size_t begin = line.find("{{"); begin != std::string_view::npos &&
                                                  !line.substr(0, begin).ends_with('$') &&

@@ -61,7 +61,8 @@ TEST_SUITE("yaml.line_hints") {
     CHECK(hint("```yaml").find("code fence") != std::string::npos);
     CHECK(hint("{requests: 10,000, per: 1m}").find("without a comma") != std::string::npos);
     CHECK(hint("a: [10,100]").empty());
-    CHECK(hint("{a: 10, b: 1000,5}").empty());
+    CHECK(hint("{a: 10, b: 1000,5}") == "; write decimals with a point instead of a comma, such as 25.50");
+    CHECK(hint("{a: 10, b: 1000,c: [1,5]}").empty());
   }
 
   TEST_CASE("if the text is no YAML, the cause can be in an earlier line") {
