@@ -68,6 +68,11 @@ Instant Egress::next(Purpose purpose) const {
   return filled_at_ + Duration(static_cast<std::int64_t>(seconds * ns_per_s)) + std::chrono::microseconds(2);
 }
 
+std::size_t Egress::lazy_datagrams_max() const {
+  const std::int64_t bytes = std::max<std::int64_t>(balance_bytes_ - reserve(Purpose::repair), 0);
+  return static_cast<std::size_t>(bytes) / (wire::datagram_bytes_max + datagram_overhead_bytes);
+}
+
 void Egress::on_sent(Purpose purpose, std::span<const std::byte> datagram) {
   const std::size_t bytes = datagram.size();
   KindTraffic& by_kind = by_kind_[wire::index_of(wire::kind_of(datagram))];

@@ -2,10 +2,10 @@
 ///
 /// One token bucket of bytes serves all purposes. Each purpose must leave a reserve to the more important
 /// ones: urgent counts and heartbeats may empty the bucket; acks leave an eighth of it; retransmissions,
-/// catch-up, repair and overrides leave a quarter; the periodic flush leaves half. So in a burst (a thousand
-/// counters become urgent, ten nodes join, a partition heals) the packets on which accuracy depends are still
-/// sent at once, and the rest waits. Nothing is dropped here: a purpose that must wait can ask for the time
-/// of its next attempt.
+/// catch-up, repair and overrides leave a quarter; the periodic flush goes on only above half. So in a burst
+/// (a thousand counters become urgent, ten nodes join, a partition heals) the packets on which accuracy
+/// depends are still sent at once, and the rest waits. Nothing is dropped here: a purpose that must wait can
+/// ask for the time of its next attempt.
 ///
 /// For what happens without such an order see valkey#2277 and consul#5567.
 #pragma once
@@ -58,6 +58,9 @@ class Egress {
   /// counted as deferred and can be repeated at `next`.
   bool may_send(Purpose purpose, Instant now);
   Instant next(Purpose purpose) const;
+  /// How many full datagrams the periodic flush may send in one go, after `may_send`. It stops at the reserve
+  /// of repair: urgent counts would have to wait until an overdraft is paid off.
+  std::size_t lazy_datagrams_max() const;
 
   /// `datagram` is complete with its header, as wire::Encoder returns it.
   void on_sent(Purpose purpose, std::span<const std::byte> datagram);

@@ -182,6 +182,7 @@ void Gossip::on_heartbeat(const Membership::Heard& heard, const wire::Heartbeat&
     publish_everything(now);
     // Some of it may have been urgent for the other peers.
     if (origins_[own_origin].watermark > before) push_to_all(before, Purpose::urgent, now, effects);
+    push_continued(Purpose::urgent, now, effects);
   } else {
     doubt_ack(stream, heartbeat.ack);
   }
@@ -262,8 +263,9 @@ void Gossip::forget(CounterRow counter, OriginIndex origin, Version version) {
 }
 
 void Gossip::on_tick(Instant now, Effects& effects) {
-  flush(now, effects);
-  push_continued(now, effects);
+  // Apart, because only a single packet overtakes the older counts on their way to a peer.
+  flush_urgent(now, effects);
+  flush_lazy(now, effects);
   tick_streams(now, effects);
   if (next_sweep_ <= now) {
     drop_stale_rows(now);

@@ -59,9 +59,9 @@ struct GossipSizes {
 struct GossipCounts {
   std::uint64_t entries_sent = 0;  ///< entries in deltas, repeated ones included
   std::uint64_t entries_received = 0;
-  /// Flushes because a limit was near, together with deferred counts that were due.
+  /// Flushes because a limit was near.
   std::uint64_t urgent_flushes = 0;
-  std::uint64_t lazy_flushes = 0;  ///< periodic flushes alone
+  std::uint64_t lazy_flushes = 0;  ///< periodic flushes
 };
 
 class Gossip {
@@ -191,7 +191,7 @@ class Gossip {
   /// Publishes what waits in `long_due_`, once it is decided under which origin.
   void publish_long(Instant now);
   /// Sends what was published under the origin that this node continues. Peers that miss it pull it.
-  void push_continued(Instant now, Effects& effects);
+  void push_continued(Purpose purpose, Instant now, Effects& effects);
   void compose_bequests(OriginId to, wire::Heartbeat& heartbeat);
   void divide_estate();
   bool is_whole(const wire::Bequest& right) const;
@@ -218,7 +218,9 @@ class Gossip {
   void pass_on(const wire::Delta& delta, Instant now, Effects& effects);
   void tick_streams(Instant now, Effects& effects);
   void drop_stale_rows(Instant now);
-  void flush(Instant now, Effects& effects);
+  void flush_urgent(Instant now, Effects& effects);
+  void flush_lazy(Instant now, Effects& effects);
+  void send_due(Purpose purpose, Instant now, Effects& effects);
   void watch(OriginId origin, Stream& stream);
 
   Options options_;

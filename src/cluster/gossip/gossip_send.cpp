@@ -14,35 +14,44 @@ constexpr Duration ack_allowance = milliseconds(40);
 constexpr Duration retransmit_min = milliseconds(60);
 constexpr Duration retransmit_max = milliseconds(2000);
 constexpr std::uint32_t backoff_doublings_max = 5;
+/// About as many counts fit into a delta.
+constexpr std::size_t entries_per_datagram = 56;
 
 }  // namespace
 
-void Gossip::flush(Instant now, Effects& effects) {
-  if (queue_.urgent_at() <= now && !outbox_.may_send(Purpose::urgent, now))
-    queue_.postpone_urgent(outbox_.next(Purpose::urgent));
-  if (queue_.lazy_at() <= now && !outbox_.may_send(Purpose::lazy, now))
-    queue_.postpone_lazy(outbox_.next(Purpose::lazy));
-  due_.clear();
-  const bool urgent = queue_.take_due(now, due_);
-  if (due_.empty() && (long_due_.empty() || !succession_.decided())) return;
-  ++(urgent ? counts_.urgent_flushes : counts_.lazy_flushes);
-  const Version before = origins_[own_origin].watermark;
-  publish(due_, now);
-  push_to_all(before, urgent ? Purpose::urgent : Purpose::lazy, now, effects);
-}
-
-void Gossip::send_urgent(Instant now, Effects& effects) {
+void Gossip::flush_urgent(Instant now, Effects& effects) {
   if (queue_.urgent_at() <= now && !outbox_.may_send(Purpose::urgent, now))
     queue_.postpone_urgent(outbox_.next(Purpose::urgent));
   due_.clear();
   queue_.take_urgent(now, due_);
-  if (!due_.empty()) {
-    ++counts_.urgent_flushes;
-    const Version before = origins_[own_origin].watermark;
-    publish(due_, now);
-    push_to_all(before, Purpose::urgent, now, effects);
-    push_continued(now, effects);
-  }
+  if (due_.empty()) return;
+  ++counts_.urgent_flushes;
+  send_due(Purpose::urgent, now, effects);
+}
+
+void Gossip::flush_lazy(Instant now, Effects& effects) {
+  if (queue_.lazy_at() <= now && !outbox_.may_send(Purpose::lazy, now))
+    queue_.postpone_lazy(outbox_.next(Purpose::lazy));
+  std::size_t counters_max = PublishQueue::lazy_per_turn_max;
+  if (!streams_.empty())
+    counters_max = std::clamp(outbox_.lazy_datagrams_max() / streams_.size() * entries_per_datagram,
+                              entries_per_datagram, counters_max);
+  due_.clear();
+  queue_.take_due(now, due_, counters_max);
+  if (due_.empty() && (long_due_.empty() || !succession_.decided())) return;
+  ++counts_.lazy_flushes;
+  send_due(Purpose::lazy, now, effects);
+}
+
+void Gossip::send_due(Purpose purpose, Instant now, Effects& effects) {
+  const Version before = origins_[own_origin].watermark;
+  publish(due_, now);
+  push_to_all(before, purpose, now, effects);
+  push_continued(purpose, now, effects);
+}
+
+void Gossip::send_urgent(Instant now, Effects& effects) {
+  flush_urgent(now, effects);
   tick_streams(now, effects);
 }
 
@@ -183,7 +192,7 @@ void Gossip::begin_leave(Instant now, Effects& effects) {
   leaving_ = true;
   succession_.decide([](const wire::Bequest&) { return false; });
   publish_everything(now);
-  push_continued(now, effects);
+  push_continued(Purpose::urgent, now, effects);
   for (auto& [origin, stream] : streams_) {
     const Peer* peer = membership_.find(origin);
     if (peer == nullptr || !peer->live()) continue;

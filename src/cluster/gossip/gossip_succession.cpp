@@ -23,11 +23,11 @@ void Gossip::publish_long(Instant now) {
   if (continued_ != own_origin) origins_.note_held(continued_);
 }
 
-void Gossip::push_continued(Instant now, Effects& effects) {
+void Gossip::push_continued(Purpose purpose, Instant now, Effects& effects) {
   if (continued_ == own_origin) return;
   const Origin& origin = origins_[continued_];
   while (continued_sent_ < origin.watermark) {
-    if (!outbox_.may_send(Purpose::lazy, now)) {
+    if (!outbox_.may_send(purpose == Purpose::urgent ? purpose : Purpose::repair, now)) {
       continued_sent_ = origin.watermark;  // the peers see by the heartbeats what they miss
       return;
     }
@@ -37,7 +37,7 @@ void Gossip::push_continued(Instant now, Effects& effects) {
     continued_sent_ = delta_.to;
     for (const auto& [id, stream] : streams_) {
       const Peer* peer = membership_.find(id);
-      if (peer != nullptr && peer->live()) send_delta(delta_, *peer, Purpose::lazy, effects);
+      if (peer != nullptr && peer->live()) send_delta(delta_, *peer, purpose, effects);
     }
   }
 }

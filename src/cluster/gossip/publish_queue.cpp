@@ -106,10 +106,10 @@ bool PublishQueue::take_urgent(Instant now, std::vector<CounterRow>& due) {
   return true;
 }
 
-bool PublishQueue::take_due(Instant now, std::vector<CounterRow>& due) {
+bool PublishQueue::take_due(Instant now, std::vector<CounterRow>& due, std::size_t lazy_max) {
   const bool urgent = take_urgent(now, due);
   if (!empty() && beat_at_ <= now) {
-    if (take_lazy(lazy_per_turn_max, due)) next_beat(now);
+    if (take_lazy(lazy_max, due)) next_beat(now);
   }
   return urgent;
 }

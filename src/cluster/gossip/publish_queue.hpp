@@ -67,8 +67,8 @@ class PublishQueue {
   void forget(CounterRow counter);
 
   /// Moves what is due at `now` from the queues to the end of `due`. Of a periodic flush it takes at most
-  /// `lazy_per_turn_max` counters; the rest stays due. Returns true if urgent counters were due.
-  bool take_due(Instant now, std::vector<CounterRow>& due);
+  /// `lazy_max` counters; the rest stays due. Returns true if urgent counters were due.
+  bool take_due(Instant now, std::vector<CounterRow>& due, std::size_t lazy_max = lazy_per_turn_max);
   /// The same for urgent counters only.
   bool take_urgent(Instant now, std::vector<CounterRow>& due);
   /// Takes everything.

@@ -4,6 +4,7 @@ unit_sources = files(
   'calls_test.cpp',
   'engine_test.cpp',
   'expiry_clock_test.cpp',
+  'flush_order_test.cpp',
   'keys_test.cpp',
   'overrides_test.cpp',
   'refunds_test.cpp',
