@@ -40,7 +40,8 @@ class CounterStore final : public GossipStore {
   bool is_long(CounterRow counter) const override {
     return counters_.window_of(counter).length_s >= long_window_s;
   }
-  Version publish_as(CounterRow counter, OriginIndex heir, Version version) override {
+  Version publish_as(CounterRow counter, OriginIndex heir, Version version, Instant now) override {
+    guard_.on_moved(counter, counters_.own_hits(counter), now);
     limiter_.usage().on_moving(counter, counters_);
     return counters_.publish_as(counter, heir, version);
   }

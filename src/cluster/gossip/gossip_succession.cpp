@@ -16,7 +16,7 @@ void Gossip::publish_long(Instant now) {
     origin.watermark = Version{origin.watermark.value + 1};
     const Version before = continued_ == own_origin
                                ? store_.publish_own(counter, origin.watermark, now)
-                               : store_.publish_as(counter, continued_, origin.watermark);
+                               : store_.publish_as(counter, continued_, origin.watermark, now);
     origin.log.move(counter, before, origin.watermark);
   }
   long_due_.clear();

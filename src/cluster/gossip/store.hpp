@@ -37,7 +37,7 @@ class GossipStore {
   virtual bool is_long(CounterRow counter) const = 0;
   /// Publishes this node's hits in `counter` as those of `heir`, which this node continues. Returns the
   /// version at which the share of `heir` was published before; 0: never.
-  virtual Version publish_as(CounterRow counter, OriginIndex heir, Version version) = 0;
+  virtual Version publish_as(CounterRow counter, OriginIndex heir, Version version, Instant now) = 0;
 
   /// True if the entry's window is over by this node's clock, so that no node needs the entry any more.
   virtual bool is_over(const wire::DeltaEntry& entry) const = 0;

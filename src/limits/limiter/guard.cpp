@@ -19,19 +19,25 @@ Hits Guard::unseen(CounterRow counter, Hits own, const ClusterState& around) {
       known.has_pending = false;
     }
   }
-  return saturating_sub(own, known.settled);
+  return saturating_sub(counted_here(counter, own), known.settled);
 }
 
 void Guard::on_published(CounterRow counter, Hits hits, Instant now) {
   by_demand_.on_published(counter, hits, now);
   if (counter.value >= rows_.size() || !rows_[counter.value].followed) return;
   Row& known = rows_[counter.value];
-  known.latest = hits;
+  known.latest = counted_here(counter, hits);
   known.latest_at = now;
   if (known.has_pending) return;
   known.has_pending = true;
-  known.pending = hits;
+  known.pending = known.latest;
   known.pending_at = now;
+}
+
+void Guard::on_moved(CounterRow counter, Hits hits, Instant now) {
+  if (counter.value >= rows_.size() || !rows_[counter.value].followed) return;
+  on_published(counter, hits, now);
+  rows_[counter.value].moved = counted_here(counter, hits);
 }
 
 void Guard::forget(CounterRow counter) {

@@ -53,6 +53,13 @@ class Guard {
   /// Call this when this node's count in `counter` has been sent to every peer. Does nothing if the counter
   /// is not tracked.
   void on_published(CounterRow counter, Hits hits, Instant now);
+  /// The same if these `hits` leave this node's count for that of the origin which it continues
+  /// (`gossip/succession.hpp`). Here they remain hits of this node.
+  void on_moved(CounterRow counter, Hits hits, Instant now);
+  /// All hits of this node in a tracked counter: `own`, and those that were moved.
+  Hits counted_here(CounterRow counter, Hits own) const {
+    return saturating_add(own, rows_[counter.value].moved);
+  }
   /// Call this when the counter is removed: its row may be reused for another counter.
   void forget(CounterRow counter);
 
@@ -75,6 +82,7 @@ class Guard {
     Hits settled = 0;  ///< published at least D ago
     Hits pending = 0;  ///< published at `pending_at`
     Hits latest = 0;   ///< published, the last time at `latest_at`
+    Hits moved = 0;    ///< published under another origin; included in the three above
     Instant pending_at{};
     Instant latest_at{};
     bool has_pending = false;

@@ -95,7 +95,7 @@ bool Limiter::guard_admits(std::size_t index, Hits remaining, const ClusterState
                                    .exact = divided(*applied.claims[index].rule, around)};
     if (Guard::admits(spending, around)) return true;
     return has_window(status.kind()) && counters.has_own(row) &&
-           Guard::admits_busiest(spending, counters.own_hits(row), status.used);
+           Guard::admits_busiest(spending, guard_.counted_here(row, counters.own_hits(row)), status.used);
   }
   DemandGuard& guard = guard_.by_demand();
   const bool admits = guard.admits({.counter = applied.counters[index],

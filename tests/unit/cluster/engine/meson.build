@@ -9,6 +9,7 @@ unit_sources = files(
   'overrides_test.cpp',
   'refunds_test.cpp',
   'repair_test.cpp',
+  'restart_test.cpp',
   'rules_digest_test.cpp',
   'rules_exchange_test.cpp',
   'second_addresses_test.cpp',
