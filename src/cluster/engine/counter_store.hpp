@@ -46,6 +46,9 @@ class CounterStore final : public GossipStore {
     return counters_.publish_as(counter, heir, version);
   }
 
+  bool is_saved(const wire::DeltaEntry& entry) const override {
+    return entry.window_s >= saved_window_s_min || is_call_window(entry.window_s);
+  }
   bool is_over(const wire::DeltaEntry& entry) const override {
     const Window window{.length_s = entry.window_s, .id = entry.window_id};
     return counters_.retention().is_over(window, wall_);

@@ -130,12 +130,11 @@ class Gossip {
   /// Receives datagrams, as this node would send them.
   using Write = std::function<void(std::span<const std::byte>)>;
   /// Writes the counts of all origins that are new since the last call, as plain deltas that claim nothing,
-  /// without windows shorter than `saved_window_s_min`. Looks at about `entries_max` counts, and returns
+  /// as far as `GossipStore::is_saved` wants them. Looks at about `entries_max` counts, and returns
   /// false if there are more: call it again.
   bool save(wire::Encoder& plain, std::size_t entries_max, const Write& write);
   /// The next calls write everything again.
   void save_anew();
-  static constexpr std::uint32_t saved_window_s_min = 3600;
   /// Takes counts that `save` has written, perhaps in an earlier run of this node.
   Result<void> restore(const wire::Delta& delta, Instant now);
 

@@ -17,7 +17,7 @@ bool Gossip::save(wire::Encoder& plain, std::size_t entries_max, const Write& wr
       origin.log.ascend(origin.saved, [&](Version version, CounterRow counter) {
         wire::DeltaEntry next{.version = version};
         store_.read(counter, index, next);
-        if (next.window_s >= saved_window_s_min) {
+        if (store_.is_saved(next)) {
           if (!size.add(next)) return false;
           delta_.entries.push_back(next);
         }

@@ -39,6 +39,8 @@ class GossipStore {
   /// version at which the share of `heir` was published before; 0: never.
   virtual Version publish_as(CounterRow counter, OriginIndex heir, Version version, Instant now) = 0;
 
+  /// True if a later run of this node needs the entry.
+  virtual bool is_saved(const wire::DeltaEntry& entry) const = 0;
   /// True if the entry's window is over by this node's clock, so that no node needs the entry any more.
   virtual bool is_over(const wire::DeltaEntry& entry) const = 0;
 

@@ -18,6 +18,9 @@ namespace starling {
 /// node must count as itself.
 inline constexpr std::uint32_t long_window_s = 2 * 24 * 3600;
 
+/// From this length on, the counts of a limit are saved for later runs.
+inline constexpr std::uint32_t saved_window_s_min = 3600;
+
 inline constexpr std::uint32_t window_s_min = 1;
 inline constexpr std::uint32_t window_s_max = 366U * 24 * 3600;  ///< a year
 

@@ -52,6 +52,25 @@ TEST_SUITE("engine.restart") {
       net.pass(milliseconds(200));
     }
   }
+
+  TEST_CASE("a lease that is repeated after a restart of all nodes is recognised") {
+    RuleSet rules = one_limit(1000, 3600);
+    rules.rules[0].expected_cost = 10;
+    rules.rules[0].lease_s = 60;
+    Net net(rules);
+    Net::Side& first = net.add();
+    net.settle();
+    const Entry entry{"principal", "alice"};
+    const Descriptor descriptor{std::span(&entry, 1)};
+    const std::string lease(
+        first.engine->decide({.descriptors = std::span(&descriptor, 1)}, net.now, net.wall()).lease);
+    const CallCost cost{.hits = 100};
+    const Request report{.lease = lease, .costs = std::span(&cost, 1)};
+    CHECK(first.engine->decide(report, net.now, net.wall()).lease_end == LeaseEnd::ended);
+    Net::Side& second = Backup::of_stopped(net, first).start(net);
+    CHECK(second.engine->decide(report, net.now, net.wall()).lease_end == LeaseEnd::repeated);
+    CHECK(net.total(second, "alice") == 100);
+  }
 }
 
 }  // namespace
