@@ -136,6 +136,7 @@ Result<void> Gossip::on_delta(const wire::Delta& delta, const Address& from, boo
   }
   const auto index = origins_.intern(delta.origin);
   if (!index) return tl::unexpected(index.error());
+  look_for_clash(*index, delta, now);
   const Result<void> outcome = join(*index, delta.entries, now);
   origins_.note_held(*index);
   Origin& origin = origins_[*index];
@@ -204,6 +205,10 @@ void Gossip::on_heartbeat(const Membership::Heard& heard, const wire::Heartbeat&
   }
   stream.heirship = heartbeat.heirship;
   stream.counts_as = heartbeat.counts_as;
+  // A peer that still wants an origin only claims it, and gives way.
+  if (continued_ != own_origin && heartbeat.counts_as == counts_as() &&
+      heartbeat.heirship != wire::Heirship::wants)
+    end_clash(peer.origin, now);
   succession_.on_heirship(peer.origin, heartbeat.heirship);
   on_ack(stream, peer, heartbeat.ack, now, effects);
   on_holdings(peer, heartbeat, now, effects);
@@ -266,6 +271,7 @@ void Gossip::on_tick(Instant now, Effects& effects) {
   // Apart, because only a single packet overtakes the older counts on their way to a peer.
   flush_urgent(now, effects);
   flush_lazy(now, effects);
+  push_clashed(now, effects);
   tick_streams(now, effects);
   if (next_sweep_ <= now) {
     drop_stale_rows(now);
@@ -322,15 +328,10 @@ bool Gossip::joined() const {
 }
 
 void Gossip::finish_join() {
+  choose_origin();
   joining_ = false;
   for (std::size_t row = 1; row < origins_.rows_count(); ++row)
     origins_[OriginIndex{static_cast<std::uint32_t>(row)}].join_target = Version{};
-  succession_.decide([this](const wire::Bequest& right) { return is_whole(right); });
-  const auto& continued = succession_.continued();
-  const auto index = continued ? origins_.index_of(continued->origin) : std::nullopt;
-  if (!index) return;
-  continued_ = *index;
-  continued_sent_ = origins_[*index].watermark;
 }
 
 bool Gossip::everything_acked() const {

@@ -28,6 +28,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
 #include <set>
 #include <span>
 #include <utility>
@@ -138,7 +139,7 @@ class Gossip {
   /// Takes counts that `save` has written, perhaps in an earlier run of this node.
   Result<void> restore(const wire::Delta& delta, Instant now);
 
-  /// Rights to count under an origin (`succession.hpp`) that come from elsewhere than from a peer. This node
+  /// Rights to count under an origin (`succession.hpp`) that an earlier run has saved. This node
   /// must hold all of the origin's counts already.
   void inherit(const wire::Bequest& right);
   /// The rights that this node leaves behind and that no peer could take. This node must have left.
@@ -194,6 +195,15 @@ class Gossip {
   void compose_bequests(OriginId to, wire::Heartbeat& heartbeat);
   void divide_estate();
   bool is_whole(const wire::Bequest& right) const;
+  bool is_contested(const wire::Bequest& right) const;
+  void choose_origin();
+  /// Call before the delta is merged.
+  void look_for_clash(OriginIndex index, const wire::Delta& delta, Instant now);
+  /// `witness` has shown that another node counts, or has counted, under the origin that this one continues.
+  void end_clash(OriginId witness, Instant now);
+  void push_clashed(Instant now, Effects& effects);
+  /// Sends `delta_` to all live peers.
+  void broadcast(Purpose purpose, Effects& effects);
   /// Sends the versions that were not sent to the peer yet. Those above `before` are new.
   void send_new(Stream& stream, const Peer& peer, Purpose purpose, Version before, Instant now,
                 Effects& effects);
@@ -246,6 +256,12 @@ class Gossip {
   Succession succession_;
   OriginIndex continued_ = own_origin;  // the origin under which this node counts in long windows
   Version continued_sent_;
+  struct Clash {
+    OriginId origin;
+    OriginId witness;
+    Version sent;
+  };
+  std::optional<Clash> clash_;        // until its counts are sent again
   bool has_counted_long_ = false;     // under its own origin
   std::vector<CounterRow> long_due_;  // counters of long windows with unpublished hits
   bool has_ended_ = false;

@@ -54,7 +54,9 @@ void Gossip::on_holdings(const Peer& peer, const wire::Heartbeat& heartbeat, Ins
     if (*index == continued_) {
       const auto stream = streams_.find(peer.origin);
       if (stream != streams_.end()) stream->second.continued_held = holding.watermark;
-      continue;  // nobody else can hold more
+      const Version published = origins_[continued_].watermark;
+      if (holding.watermark < published || (holding.watermark == published && holding.beyond == 0)) continue;
+      end_clash(peer.origin, now);
     }
     Origin& origin = origins_[*index];
     const Peer* itself = membership_.find(holding.origin);

@@ -51,6 +51,7 @@ Result<void> Gossip::restore(const wire::Delta& delta, Instant now) {
   if (delta.origin == options_.self) return fail(ErrorCode::from_self);
   const auto index = origins_.intern(delta.origin);
   if (!index) return tl::unexpected(index.error());
+  look_for_clash(*index, delta, now);
   const Result<void> outcome = join(*index, delta.entries, now);
   origins_.note_held(*index);
   return outcome;

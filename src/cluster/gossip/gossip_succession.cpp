@@ -1,5 +1,7 @@
 // The part of Gossip that publishes counts of long windows, under the origin that this node continues.
 #include <algorithm>
+#include <utility>
+#include <vector>
 
 #include "gossip/gossip.hpp"
 
@@ -35,17 +37,90 @@ void Gossip::push_continued(Purpose purpose, Instant now, Effects& effects) {
     delta_.origin = origin.id;
     delta_.partial = false;
     continued_sent_ = delta_.to;
-    for (const auto& [id, stream] : streams_) {
-      const Peer* peer = membership_.find(id);
-      if (peer != nullptr && peer->live()) send_delta(delta_, *peer, purpose, effects);
-    }
+    broadcast(purpose, effects);
   }
+}
+
+void Gossip::broadcast(Purpose purpose, Effects& effects) {
+  for (const auto& [id, stream] : streams_) {
+    const Peer* peer = membership_.find(id);
+    if (peer != nullptr && peer->live()) send_delta(delta_, *peer, purpose, effects);
+  }
+}
+
+void Gossip::choose_origin() {
+  succession_.check([this](const wire::Bequest& right) { return is_contested(right); },
+                    !membership_.has_neighborhood() || (membership_.everybody_listed_is_here() && joined()));
+  succession_.decide([this](const wire::Bequest& right) { return is_whole(right); });
+  const auto& continued = succession_.continued();
+  const auto index = continued ? origins_.index_of(continued->origin) : std::nullopt;
+  if (!index) return;
+  continued_ = *index;
+  continued_sent_ = origins_[*index].watermark;
+}
+
+bool Gossip::is_contested(const wire::Bequest& right) const {
+  const Origin* origin = origins_.find(right.origin);
+  if (origin != nullptr &&
+      std::max({origin->watermark, origin->log.newest(), origin->join_target}) > right.version)
+    return true;
+  // A peer may hold later versions beyond a gap, as it does with all that it has read from files.
+  if (origin != nullptr && origin->pull_theirs != 0 && origin->pull_packets_left == pull_packets_max)
+    return true;
+  return std::any_of(streams_.begin(), streams_.end(), [&](const auto& item) {
+    const Peer* peer = membership_.find(item.first);
+    return item.second.counts_as == right.origin && peer != nullptr && peer->live();
+  });
+}
+
+void Gossip::look_for_clash(OriginIndex index, const wire::Delta& delta, Instant now) {
+  if (index == continued_ && delta.to > origins_[index].watermark) end_clash(delta.sender, now);
+}
+
+/// The two nodes have given the same versions to different counts, so neither watermarks nor hashes show who
+/// lacks what. Therefore each gives its counts new versions, far beyond a gap and at a distance of its own.
+/// There they spread like the last counts of a killed node.
+void Gossip::end_clash(OriginId witness, Instant now) {
+  constexpr std::uint64_t distances_count = 65'521;
+  constexpr std::uint64_t distance_step = std::uint64_t{1} << 26;
+  const Version inherited = succession_.continued().value_or(wire::Bequest{}).version;
+  succession_.renounce();
+  const OriginIndex index = std::exchange(continued_, own_origin);
+  Origin& origin = origins_[index];
+  std::uint64_t next = origin.watermark.value + (1 + options_.self.value % distances_count) * distance_step;
+  std::vector<wire::DeltaEntry> entries;
+  origin.log.ascend(inherited, [&](Version, CounterRow counter) {
+    if (++next > version_max.value) return false;
+    store_.read(counter, index, entries.emplace_back(wire::DeltaEntry{.version = Version{next}}));
+    return true;
+  });
+  (void)join(index, entries, now);  // cannot fail: the shares exist
+  origin.watermark = inherited;
+  clash_ = Clash{.origin = origin.id, .witness = witness, .sent = inherited};
+}
+
+void Gossip::push_clashed(Instant now, Effects& effects) {
+  if (!clash_) return;
+  Clash& clash = *clash_;
+  const std::optional<OriginIndex> index = origins_.index_of(clash.origin);
+  for (std::uint32_t packet = 0; index && clash.sent < origins_[*index].log.newest(); ++packet) {
+    if (packet == pull_packets_max || !outbox_.may_send(Purpose::repair, now)) return;
+    const PublishLog& log = origins_[*index].log;
+    pager_.fill_page(log, *index, clash.sent, log.newest(), delta_);
+    delta_.origin = clash.origin;
+    delta_.partial = true;
+    clash.sent = delta_.to;
+    broadcast(Purpose::repair, effects);
+    delta_.partial = false;
+  }
+  effects.notify(Notice{.kind = Notice::Kind::own_origin_from_afar, .peer = clash.witness});
+  clash_.reset();
 }
 
 bool Gossip::is_whole(const wire::Bequest& right) const {
   const Origin* origin = origins_.find(right.origin);
   const Peer* peer = membership_.find(right.origin);
-  return origin != nullptr && origin->watermark >= right.version && (peer == nullptr || !peer->live());
+  return origin != nullptr && origin->whole() >= right.version && (peer == nullptr || !peer->live());
 }
 
 void Gossip::inherit(const wire::Bequest& right) {
@@ -53,12 +128,12 @@ void Gossip::inherit(const wire::Bequest& right) {
   if (!index || *index == own_origin) return;
   Origin& origin = origins_[*index];
   origin.watermark = std::max(origin.watermark, right.version);
-  succession_.take(right);
+  succession_.claim(right);
 }
 
 void Gossip::compose_bequests(OriginId to, wire::Heartbeat& heartbeat) {
   heartbeat.heirship = succession_.heirship();
-  heartbeat.counts_as = continued_ == own_origin ? OriginId{} : origins_[continued_].id;
+  heartbeat.counts_as = continued_ == own_origin ? succession_.claimed() : origins_[continued_].id;
   heartbeat.bequests.clear();
   if (heartbeat.state != wire::NodeState::left) {
     heartbeat.bequests = succession_.hand_over(to);
@@ -92,7 +167,7 @@ void Gossip::divide_estate() {
   // A later run of this node will trust that its files have all counts of these.
   std::erase_if(estate_, [this](const wire::Bequest& right) {
     const Origin* origin = origins_.find(right.origin);
-    return origin == nullptr || origin->watermark < right.version;
+    return origin == nullptr || origin->whole() < right.version;
   });
 }
 

@@ -7,6 +7,7 @@ namespace starling {
 
 void Succession::decide(const std::function<bool(const wire::Bequest&)>& is_whole) {
   if (std::exchange(decided_, true)) return;
+  claims_.clear();
   const auto chosen = std::find_if(spare_.begin(), spare_.end(), is_whole);
   if (chosen == spare_.end()) return;
   continued_ = *chosen;
@@ -19,7 +20,24 @@ void Succession::take(const wire::Bequest& given) {
   if (known != turns_.end() && known->second >= given.turn) return;  // this node has had it already
   if (known == turns_.end() && turns_.size() >= 16 * rights_max) turns_.erase(turns_.begin());
   turns_[given.origin] = given.turn;
+  std::erase_if(spare_, [&](const wire::Bequest& older) { return older.origin == given.origin; });
   spare_.push_back(given);
+}
+
+void Succession::claim(const wire::Bequest& saved) {
+  if (!decided_ && claims_.size() < rights_max) claims_.push_back(saved);
+}
+
+void Succession::check(const std::function<bool(const wire::Bequest&)>& is_contested, bool has_heard_all) {
+  std::erase_if(spare_, is_contested);
+  if (has_heard_all && std::none_of(claims_.begin(), claims_.end(), is_contested))
+    for (const wire::Bequest& right : claims_) take(right);
+  claims_.clear();
+}
+
+void Succession::renounce() {
+  continued_.reset();
+  spare_.clear();
 }
 
 void Succession::on_heirship(OriginId peer, wire::Heirship heirship) {

@@ -15,6 +15,11 @@
 /// - `turn` grows with each change of hands, so a heartbeat that arrives again does not bring a right back.
 /// - The heir begins only when it holds all that its predecessor has published.
 ///
+/// A right that no peer can take is saved, and what is saved can be copied. So such a right is only a *claim*
+/// at first: the node names it while it joins, and drops it unless every listed node has answered and none
+/// contests it. Two nodes that count under one origin nevertheless both go back to their own as soon as they
+/// notice it (`Gossip::end_clash`).
+///
 /// A right can be lost, by a crash or a lost packet. Then the origin stays as it is until its windows end,
 /// and the next node counts under its own.
 ///
@@ -54,6 +59,16 @@ class Succession {
 
   /// Takes a right that was given to this node.
   void take(const wire::Bequest& given);
+  /// Notes a right that was saved. It is lost unless `check` confirms it before `decide`.
+  void claim(const wire::Bequest& saved);
+  /// The first origin that this node claims; 0: none.
+  OriginId claimed() const { return claims_.empty() ? OriginId{} : claims_.front().origin; }
+  /// Drops the rights that another node uses, has used or claims. The claims become rights if this node
+  /// `has_heard_all` and none of them is contested: one copy shows that all are copies.
+  void check(const std::function<bool(const wire::Bequest&)>& is_contested, bool has_heard_all);
+  /// This node counts under its own origin from now on. Its spare rights may be copies too, and are dropped.
+  void renounce();
+
   /// Call for each heartbeat of a live peer.
   void on_heirship(OriginId peer, wire::Heirship heirship);
   /// The peer is gone. What was given to it is lost, because it may have used it.
@@ -74,6 +89,7 @@ class Succession {
   bool decided_ = false;
   std::optional<wire::Bequest> continued_;
   std::vector<wire::Bequest> spare_;
+  std::vector<wire::Bequest> claims_;
   std::map<OriginId, std::uint32_t> turns_;  ///< the highest turn of each origin that this node has had
   std::map<OriginId, std::vector<wire::Bequest>> given_;  ///< to peers that have not decided yet
 };

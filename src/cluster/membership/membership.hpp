@@ -149,6 +149,7 @@ class Membership {
   }
   /// True if DNS lists addresses, and each is our own or a live peer's.
   bool everybody_listed_is_here() const;
+  bool has_neighborhood() const { return options_.has_neighborhood; }
   Duration heartbeat_interval() const;
   /// D, the peer delay: how long a hit may be on its way to the peers (`peer_delay.hpp`). It is the largest
   /// delay that any live node has measured, rounded up to a power of two from 1 ms to 64 ms. So it is the

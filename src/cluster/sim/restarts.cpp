@@ -183,6 +183,13 @@ class RestartRun {
     if (!file.records.empty() && draw_.chance(0.5)) simulation_.damage(file.records.back());
   }
 
+  /// With the wills, as a snapshot of the whole machine would copy them.
+  void copy_to_all(NodeIndex from) {
+    tell(fmt::format("the last file of node {} is copied to all nodes", from));
+    for (NodeIndex each = 0; each < disks_.size(); ++each)
+      if (each != from) disks_[each].push_back(disks_[from].back());
+  }
+
   void act() {
     const NodeIndex node = draw_.below(disks_.size());
     switch (draw_.below(8)) {
@@ -206,6 +213,7 @@ class RestartRun {
       case 5:
         tell("all nodes stop in order");
         for (NodeIndex each = 0; each < disks_.size(); ++each) leave(each);
+        if (draw_.chance(0.5)) copy_to_all(node);
         return start_all();
       case 6: {
         LinkOptions bad;

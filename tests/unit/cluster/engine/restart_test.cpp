@@ -71,6 +71,80 @@ TEST_SUITE("engine.restart") {
     CHECK(second.engine->decide(report, net.now, net.wall()).lease_end == LeaseEnd::repeated);
     CHECK(net.total(second, "alice") == 100);
   }
+
+  TEST_CASE("two nodes with the same will lose no hit") {
+    Restarted net;
+    Net::Side& a = net.backup.start(net);
+    SUBCASE("together") {}
+    SUBCASE("one after the other") {
+      net.settle();
+    }
+    SUBCASE("cut off from each other") {
+      net.copies = [](const Net::Datagram& datagram, std::size_t to) { return datagram.from == to ? 1 : 0; };
+    }
+    Net::Side& b = net.backup.start(net);
+    net.resolve();
+    net.pass(milliseconds(2100));
+    net.ask(a, "alice", 300);
+    net.ask(b, "alice", 400);
+    net.pass(seconds(1));
+    net.copies = [](const Net::Datagram&, std::size_t) { return 1; };
+    net.pass(seconds(7));
+    CHECK(net.total(a, "alice") == 701);
+    CHECK(net.total(b, "alice") == 701);
+  }
+
+  TEST_CASE("an old backup does not continue an origin that has counted on since") {
+    Restarted net;
+    Net::Side& heir = net.start_alone();
+    net.ask(heir, "alice", 10);
+    Backup newer = Backup::of_stopped(net, heir);
+    newer.will.clear();
+    SUBCASE("a peer has the later counts") {
+      newer.start(net);
+    }
+    SUBCASE("another file has them") {
+      net.backup.records = newer.records;
+    }
+    Net::Side& late = net.backup.start(net);
+    net.settle();
+    CHECK(late.engine->counts_as() == late.engine->origin());
+    CHECK(net.total(late, "alice") == 11);
+  }
+
+  TEST_CASE("a node that had no room for all counts of an origin does not continue it") {
+    Restarted net;
+    Net::Side& leaving = net.start_alone();
+    net.add();
+    net.settle();
+    net.ask(leaving, "bob");
+    Backup::of_stopped(net, leaving);
+    EngineOptions small = net.options_for(OriginId{4});
+    small.counters_max = 1;
+    Net::Side& full = net.add(small);
+    net.settle();
+    CHECK(full.engine->counts_as() == full.engine->origin());
+  }
+
+  TEST_CASE("two nodes under one origin end that when they meet, and all agree") {
+    Restarted net;
+    Net::Side& a = net.start_alone();
+    Net::Side& b = net.start_alone();
+    net.ask(a, "at a", 3);  // both get the same version
+    net.ask(b, "at b", 4);
+    net.pass(seconds(1));
+    net.settle();
+    net.ask(a, "alice", 300);
+    net.ask(b, "alice", 400);
+    Net::Side& c = net.add();
+    net.resolve();
+    net.pass(seconds(2));
+    for (Net::Side* side : {&a, &b, &c}) {
+      CHECK(net.total(*side, "at a") == 3);
+      CHECK(net.total(*side, "at b") == 4);
+      CHECK(net.total(*side, "alice") == 701);
+    }
+  }
 }
 
 }  // namespace
