@@ -98,6 +98,46 @@ class SavedCounts(SavedCase):
             self.kill_and_start(nodes)
             self.wait_totals(nodes, before + 15, principal="alice")
 
+    def test_copies_that_have_counted_apart_lose_nothing(self):
+        first = self.saving_node(1).wait_ready()
+        first.hit(1, principal="alice")
+        self.assertEqual(first.terminate(), 0)
+        shutil.copytree(self.state_dir(1), self.state_dir(2))
+        for node in (first.start(), self.saving_node(2)):
+            node.wait_ready().hit(10, principal="alice")
+            self.assertEqual(node.terminate(), 0)
+        shutil.copytree(self.state_dir(2), self.state_dir(1), dirs_exist_ok=True)
+        self.assertEqual(first.start().wait_ready().total(principal="alice"), 21)
+
+    def test_a_running_node_takes_in_what_a_stopped_one_has_left(self):
+        old = self.saving_node(1).wait_ready()
+        old.hit(1, principal="alice")
+        self.wait_saved(old)
+        new = self.node(2, config=self.month(), state_dir=self.state_dir(1), max_counters="10000", **fast).wait_ready()
+        old.hit(5, principal="alice")
+        self.assertEqual(old.terminate(), 0)
+        self.wait_totals([new], 6, principal="alice")
+
+    def test_a_file_that_has_grown_since_it_was_read_stays(self):
+        old = self.saving_node(1).wait_ready()
+        self.wait_saved(old)
+        new = self.node(2, config=self.month(), state_dir=self.state_dir(1), max_counters="10000", state_interval="60s").wait_ready()
+        old.hit(5, principal="alice")
+        self.assertEqual([old.terminate(), new.terminate()], [0, 0])
+        self.assertEqual(new.start().wait_ready().total(principal="alice"), 5)
+
+    def test_unfinished_files_are_read_and_removed(self):
+        node = self.saving_node(1).wait_ready()
+        node.hit(5, principal="alice")
+        self.assertEqual(node.terminate(), 0)
+        folder = self.state_dir(1)
+        next(folder.iterdir()).rename(folder / "killed.counts.new")
+        (folder / "empty.counts.new").touch()
+        os.utime(folder / "empty.counts.new", (0, 0))
+        self.assertEqual(node.start().wait_ready().total(principal="alice"), 5)
+        wait_equal("unfinished files", lambda: list(folder.glob("*.new")), [])
+        self.assertEqual(node.status()["saved"]["problems"], [])
+
     def test_problems_are_told_and_the_node_works(self):
         folder = self.state_dir(1)
         folder.mkdir()

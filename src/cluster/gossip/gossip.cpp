@@ -78,7 +78,8 @@ void Gossip::publish_everything(Instant now) {
   publish(due_, now);
 }
 
-/// Merges all entries that can be merged. Returns the error of the first entry that was refused.
+/// Merges all entries that can be merged. Of several errors it returns table_full, by which the caller knows
+/// that counts are missing.
 Result<void> Gossip::join(OriginIndex index, std::span<const wire::DeltaEntry> entries, Instant now) {
   Origin& origin = origins_[index];
   Result<void> outcome;
@@ -103,7 +104,8 @@ Result<void> Gossip::join(OriginIndex index, std::span<const wire::DeltaEntry> e
       } else {
         const bool missed = entry.version > origin.watermark && !store_.is_over(entry);
         if (missed) origin.refused.add(entry);
-        if (outcome) outcome = tl::unexpected(joined[i].error());
+        if (outcome || joined[i].error().code == ErrorCode::table_full)
+          outcome = tl::unexpected(joined[i].error());
       }
     }
     entries = entries.subspan(joined.size());

@@ -93,12 +93,14 @@ tl::expected<void, std::string> EngineDriver::start() {
                                       settings.max_counters));
   }
   if (!settings.state_dir.empty()) {
-    keeper_ = std::make_unique<StateKeeper>(loop_, *engine_,
-                                            StateKeeper::Options{.directory = settings.state_dir,
-                                                                 .node_name = name_,
-                                                                 .origin = origin_,
-                                                                 .interval = settings.state_interval},
-                                            log_);
+    keeper_ =
+        std::make_unique<StateKeeper>(loop_, *engine_,
+                                      StateKeeper::Options{.directory = settings.state_dir,
+                                                           .node_name = name_,
+                                                           .origin = origin_,
+                                                           .interval = settings.state_interval,
+                                                           .has_neighborhood = !settings.neighbors.empty()},
+                                      log_);
     keeper_->read();
     keeper_->start();
   }

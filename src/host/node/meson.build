@@ -4,6 +4,7 @@ node_lib = static_library('starling_node', discovery_sources, config_sources, he
   'given_secrets.cpp',
   'open_log.cpp',
   'saved_file.cpp',
+  'saved_folder.cpp',
   'service_manager.cpp',
   'state_keeper.cpp',
   dependencies: [engine_dep, rules_file_dep, log_dep, cares_dep], override_options: whole_folder)

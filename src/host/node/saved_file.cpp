@@ -10,6 +10,7 @@
 #include <cerrno>
 #include <cstdio>
 #include <cstring>
+#include <fstream>
 #include <memory>
 #include <string_view>
 
@@ -21,6 +22,7 @@ namespace {
 
 constexpr std::string_view first_line = "starling counts 1\n";
 constexpr std::size_t record_head_bytes = 8;
+constexpr std::string_view will_mark = "WILL";
 
 std::string reason(int error) {
   return std::strerror(error);
@@ -39,6 +41,40 @@ std::uint32_t number_at(const std::byte* bytes) {
   std::uint32_t number = 0;
   for (int i = 0; i < 4; ++i) number |= std::to_integer<std::uint32_t>(bytes[i]) << (8 * i);
   return number;
+}
+
+SavedStamp saved_stamp_of(const struct stat& found) {
+  return {.inode = found.st_ino,
+          .size = static_cast<std::uint64_t>(found.st_size),
+          .written_s = found.st_mtim.tv_sec,
+          .written_ns = found.st_mtim.tv_nsec};
+}
+
+SavedStamp saved_stamp_of(int descriptor) {
+  struct stat found {};
+  return ::fstat(descriptor, &found) == 0 ? saved_stamp_of(found) : SavedStamp{};
+}
+
+/// What a will in this file begins with. Numbers of inodes are used again, so the time of birth is a part of
+/// it.
+std::vector<std::byte> will_head(int descriptor, WillScope scope) {
+  std::string place = fmt::format("{}", saved_stamp_of(descriptor).inode);
+  struct statx found {};
+  if (::statx(descriptor, "", AT_EMPTY_PATH, STATX_BTIME, &found) == 0 && (found.stx_mask & STATX_BTIME) != 0)
+    place += fmt::format(" {}.{}", found.stx_btime.tv_sec, found.stx_btime.tv_nsec);
+  if (scope == WillScope::boot) {
+    std::string boot;
+    std::ifstream("/proc/sys/kernel/random/boot_id") >> boot;
+    place += fmt::format(" {}:{} {}", found.stx_dev_major, found.stx_dev_minor, boot);
+  }
+  const auto mark = std::as_bytes(std::span(will_mark));
+  std::vector<std::byte> head(mark.begin(), mark.end());
+  put_number(head, check_of(std::as_bytes(std::span(place))));
+  return head;
+}
+
+bool record_begins_with(std::span<const std::byte> record, std::span<const std::byte> head) {
+  return record.size() >= head.size() && std::equal(head.begin(), head.end(), record.begin());
 }
 
 class LockedFile {
@@ -96,6 +132,15 @@ std::string SavedFile::append(std::span<const std::byte> records) {
   return {};
 }
 
+std::string SavedFile::append_will(std::span<const std::byte> will, WillScope scope) {
+  if (std::string error = append({}); !error.empty()) return error;
+  std::vector<std::byte> record = will_head(descriptor_, scope);
+  record.insert(record.end(), will.begin(), will.end());
+  std::vector<std::byte> framed;
+  append_saved_record(framed, record);
+  return append(framed);
+}
+
 std::string SavedFile::commit() {
   if (std::string error = append({}); !error.empty()) return error;
   if (::fdatasync(descriptor_) != 0) return reason(errno);
@@ -115,6 +160,7 @@ SavedRead read_saved_file(const std::string& path,
     read.error = reason(errno);
     return read;
   }
+  read.stamp = saved_stamp_of(::fileno(file.get()));
   std::setvbuf(file.get(), nullptr, _IOFBF, std::size_t{1} << 20);
   std::array<char, first_line.size()> line{};
   const std::size_t line_bytes = std::fread(line.data(), 1, line.size(), file.get());
@@ -140,10 +186,13 @@ SavedRead read_saved_file(const std::string& path,
     read.last_begins = read.size;
     read.size += head.size() + size;
     const std::span<const std::byte> bytes = std::span(record).first(size);
-    if (check_of(bytes) == number_at(head.data() + 4))
-      on_record(bytes);
-    else
+    read.will.clear();
+    if (check_of(bytes) != number_at(head.data() + 4))
       read.end = SavedRead::End::damaged;
+    else if (record_begins_with(bytes, std::as_bytes(std::span(will_mark))))
+      read.will.assign(bytes.begin(), bytes.end());
+    else
+      on_record(bytes);
   }
   if (std::ferror(file.get()) != 0) {
     read.end = SavedRead::End::unreadable;
@@ -152,17 +201,29 @@ SavedRead read_saved_file(const std::string& path,
   return read;
 }
 
-bool cut_saved_file(const std::string& path, std::uint64_t size_before, std::uint64_t size) {
+std::vector<std::byte> take_will(const std::string& path, SavedRead& read, WillScope scope) {
+  if (read.will.empty() || read.end != SavedRead::End::whole) return {};
   const LockedFile file(path, O_RDWR);
-  struct stat found {};
-  return file.lock() && ::fstat(file.get(), &found) == 0 &&
-         static_cast<std::uint64_t>(found.st_size) == size_before &&
-         ::ftruncate(file.get(), static_cast<off_t>(size)) == 0 && ::fsync(file.get()) == 0;
+  if (!file.lock() || saved_stamp_of(file.get()) != read.stamp) return {};
+  const std::vector<std::byte> head = will_head(file.get(), scope);
+  if (!record_begins_with(read.will, head)) return {};
+  if (::ftruncate(file.get(), static_cast<off_t>(read.last_begins)) != 0 || ::fsync(file.get()) != 0)
+    return {};
+  read.stamp = saved_stamp_of(file.get());
+  return {read.will.begin() + std::ssize(head), read.will.end()};
 }
 
-void remove_saved_file(const std::string& path) {
+std::optional<SavedStamp> stamp_if_abandoned(const std::string& path) {
   const LockedFile file(path, O_RDWR);
-  if (file.lock()) ::unlink(path.c_str());
+  return file.lock() ? std::optional(saved_stamp_of(file.get())) : std::nullopt;
+}
+
+void remove_saved_file(const std::string& path, const SavedStamp& read) {
+  const LockedFile file(path, O_RDWR);
+  // By its path: the writer may have put a new file there before it gave up the lock of this one.
+  struct stat found {};
+  if (file.lock() && ::stat(path.c_str(), &found) == 0 && saved_stamp_of(found) == read)
+    ::unlink(path.c_str());
 }
 
 }  // namespace starling

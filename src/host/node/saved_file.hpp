@@ -2,18 +2,41 @@
 /// the format.
 ///
 /// A file only grows, until a new one replaces it. So whatever stops the writer, everything before is intact.
+///
+/// It may end with a *will*, which only one node may ever take (`gossip/succession.hpp`). So the will names
+/// the inode that it was written to, and is void in a copy or a restored backup.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <span>
 #include <string>
+#include <string_view>
 #include <vector>
 
 namespace starling {
 
 inline constexpr std::string_view saved_file_ending = ".counts";
+/// Of a file before its first commit.
+inline constexpr std::string_view unfinished_file_ending = ".counts.new";
+
+/// Where a will is valid.
+enum class WillScope : std::uint8_t {
+  file,  ///< in the file that it was written to; a snapshot of the volume has the same file
+  boot,  ///< and only on the same device, until the machine restarts
+};
+
+/// Differs if a file was changed or replaced.
+struct SavedStamp {
+  std::uint64_t inode = 0;
+  std::uint64_t size = 0;
+  std::int64_t written_s = 0;
+  std::int64_t written_ns = 0;
+
+  friend bool operator==(const SavedStamp&, const SavedStamp&) = default;
+};
 
 /// Appends `record` to `out` as it stands in the file.
 void append_saved_record(std::vector<std::byte>& out, std::span<const std::byte> record);
@@ -29,6 +52,8 @@ class SavedFile {
   SavedFile& operator=(const SavedFile&) = delete;
 
   std::string append(std::span<const std::byte> records);
+  /// Nothing may follow it.
+  std::string append_will(std::span<const std::byte> will, WillScope scope);
   /// Makes sure that everything survives a power failure, and that it is found at `path`.
   std::string commit();
   std::uint64_t size() const { return size_; }
@@ -52,14 +77,19 @@ struct SavedRead {
   std::string error;
   std::uint64_t last_begins = 0;  ///< where the last record begins
   std::uint64_t size = 0;
+  SavedStamp stamp;             ///< from before the first byte was read
+  std::vector<std::byte> will;  ///< the last record, if it is one; for `take_will`
 };
 SavedRead read_saved_file(const std::string& path,
                           const std::function<void(std::span<const std::byte>)>& on_record);
 
-/// Cuts `path` off at `size`, if it still has `size_before` bytes and no process is writing it. True for at
-/// most one caller, also among several machines with a common volume.
-bool cut_saved_file(const std::string& path, std::uint64_t size_before, std::uint64_t size);
-/// Deletes the file unless a running process is writing it.
-void remove_saved_file(const std::string& path);
+/// Cuts the will off the file and returns it. Empty if it is void here, or if the file has changed since
+/// `read` or is being written. So at most one caller gets it, also among several machines with a common
+/// volume. Updates `read.stamp`.
+std::vector<std::byte> take_will(const std::string& path, SavedRead& read, WillScope scope);
+/// Nothing if a running process is writing the file, or if that cannot be told.
+std::optional<SavedStamp> stamp_if_abandoned(const std::string& path);
+/// Deletes the file unless it has changed since `read`, or a running process is writing it.
+void remove_saved_file(const std::string& path, const SavedStamp& read);
 
 }  // namespace starling

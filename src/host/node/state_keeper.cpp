@@ -20,10 +20,14 @@ using std::chrono::milliseconds;
 
 /// Number of counts that are looked at in one turn of the loop: less than 0.2 ms.
 constexpr std::size_t entries_per_turn = 1000;
+constexpr std::size_t records_per_turn = 8;
+/// Between two attempts to read a file for which the table had no room.
+constexpr Duration reread_pause = std::chrono::minutes(1);
 constexpr std::uint64_t turn_every_ms = 2;
 constexpr std::size_t bytes_per_job = std::size_t{1} << 20;
 /// A file is replaced when it has more than this beside what it began with, and is twice as large.
 constexpr std::uint64_t growth_min = std::uint64_t{1} << 20;
+constexpr std::size_t file_problems_max = 100;
 constexpr Duration disk_patience = std::chrono::seconds(5);
 
 /// Names of nodes come from users, those of files must be harmless.
@@ -43,6 +47,7 @@ StateKeeper::StateKeeper(Loop& loop, Engine& engine, Options options, Log log)
     : loop_(loop), engine_(engine), options_(std::move(options)), log_(std::move(log)) {
   while (options_.directory.size() > 1 && options_.directory.ends_with('/')) options_.directory.pop_back();
   path_ = fmt::format("{}/{}", options_.directory, file_name_of(options_.node_name, options_.origin));
+  folder_ = SavedFolder(path_);
   counts_.directory = options_.directory;
 }
 
@@ -50,40 +55,44 @@ void StateKeeper::read() {
   std::error_code error;
   if (std::filesystem::create_directories(options_.directory, error))
     std::filesystem::permissions(options_.directory, std::filesystem::perms::owner_all, error);
-  std::vector<std::string> paths;
-  for (auto entry = std::filesystem::directory_iterator(options_.directory, error);
-       !error && entry != std::filesystem::directory_iterator(); entry.increment(error))
-    if (entry->path().extension() == saved_file_ending) paths.push_back(entry->path().string());
-  if (error)
+  const std::vector<std::string> paths = folder_.list(error);
+  if (error) {
     counts_.problems.push_back(fmt::format("{}: {}", in_quotes(options_.directory), error.message()));
-  std::sort(paths.begin(), paths.end());
+    log_->warn("--state-dir: {}", counts_.problems.back());
+  }
   for (const std::string& path : paths) read_file(path);
   counts_.counters_read = engine_.sizes().counters;
   for (const std::string& line : replaceable_by_all(path_)) log_->warn("{}", line);
-  for (const std::string& problem : counts_.problems) log_->warn("--state-dir: {}", problem);
   log_->info(
       {{"directory", options_.directory}, {"files", counts_.files_read}, {"counters", counts_.counters_read}},
       "saved counts");
 }
 
 void StateKeeper::read_file(const std::string& path) {
-  const Instant now = Loop::now();
+  SavedRead read = read_saved_file(path, [this](std::span<const std::byte> record) { restore(record); });
+  const SavedFolder::Fate fate = conclude(path, read);
+  if (fate == SavedFolder::Fate::superseded) engine_.inherit(take_will(path, read, will_scope()));
+  folder_.on_read(path, read.stamp, fate);
+}
+
+void StateKeeper::restore(std::span<const std::byte> record) {
   const WallTime wall = Loop::wall();
-  std::size_t ahead = 0;
-  std::size_t full = 0;
-  std::size_t foreign = 0;
-  std::vector<std::byte> last;
-  const SavedRead read = read_saved_file(path, [&](std::span<const std::byte> record) {
-    last.assign(record.begin(), record.end());
-    const Result<void> taken = engine_.restore(record, now, wall);
-    if (taken) return;
-    if (taken.error().code == ErrorCode::wrong_cluster) ++foreign;
-    if (taken.error().code == ErrorCode::table_full) ++full;
-    if (taken.error().code == ErrorCode::window_out_of_range && engine_.is_from_the_future(record, wall))
-      ++ahead;
-  });
-  const auto problem = [&](std::string_view what) {
-    counts_.problems.push_back(fmt::format("{}: {}", in_quotes(path), what));
+  const Result<void> taken = engine_.restore(record, Loop::now(), wall);
+  if (taken) return;
+  if (taken.error().code == ErrorCode::wrong_cluster) refused_.foreign = true;
+  if (taken.error().code == ErrorCode::table_full) refused_.full = true;
+  if (engine_.is_from_the_future(record, wall)) refused_.ahead = true;
+}
+
+SavedFolder::Fate StateKeeper::conclude(const std::string& path, const SavedRead& read) {
+  using Fate = SavedFolder::Fate;
+  const Refused refused = std::exchange(refused_, {});
+  const std::string subject = fmt::format("{}: ", in_quotes(path));
+  std::erase_if(counts_.problems, [&](const std::string& former) { return former.starts_with(subject); });
+  const auto problem = [&](std::string_view what, Fate fate = Fate::kept) {
+    log_->warn("--state-dir: {}{}", subject, what);
+    if (counts_.problems.size() < file_problems_max) counts_.problems.push_back(subject + std::string(what));
+    return fate;
   };
   switch (read.end) {
     case SavedRead::End::whole:
@@ -93,19 +102,32 @@ void StateKeeper::read_file(const std::string& path) {
       problem("damaged; its counts are missing as far as no other file has them");
       break;
     case SavedRead::End::other:
+      if (read.stamp.size == 0 && path.ends_with(unfinished_file_ending)) return Fate::superseded;
       return problem("expected counts that this version can read, found something else; it is left alone");
     case SavedRead::End::unreadable:
+      // Another node may have renamed or deleted it since it was listed.
+      if (std::error_code error; !std::filesystem::exists(path, error) && !error) return Fate::kept;
       return problem(read.error);
   }
   ++counts_.files_read;
-  if (foreign > 0) return problem("of a cluster with another --cluster name; it is left alone");
-  if (ahead > 0)
+  if (refused.foreign) return problem("of a cluster with another --cluster name; it is left alone");
+  if (refused.ahead)
     return problem("has counts from the future: set this machine's clock, and start the node again");
-  if (full > 0) return problem("has more counters than --max-counters allows");
-  if (read.end == SavedRead::End::whole && engine_.has_rights(last) &&
-      cut_saved_file(path, read.size, read.last_begins))
-    engine_.inherit(last);
-  superseded_.push_back(path);
+  if (refused.full) return problem("has more counters than --max-counters allows", Fate::waits_for_room);
+  return Fate::superseded;
+}
+
+bool StateKeeper::take_in(SavedFolder::Loaded& loaded) {
+  for (std::size_t i = 0; i < records_per_turn && !loaded.records.empty(); ++i) {
+    restore(loaded.records.front());
+    loaded.records.pop_front();
+  }
+  if (!loaded.records.empty()) return false;
+  SavedFolder::Fate fate = conclude(loaded.path, loaded.read);
+  // Only a node that starts can use a will.
+  if (fate == SavedFolder::Fate::superseded && !loaded.read.will.empty()) fate = SavedFolder::Fate::kept;
+  folder_.on_read(loaded.path, loaded.read.stamp, fate);
+  return true;
 }
 
 void StateKeeper::wake_after(milliseconds delay) {
@@ -120,15 +142,21 @@ void StateKeeper::start() {
 
 void StateKeeper::Job::run() {
   error = file->append(bytes);
+  if (error.empty() && !will.empty()) error = file->append_will(will, will_scope);
   if (error.empty() && commits) error = file->commit();
-  if (error.empty())
-    for (const std::string& path : superseded) remove_saved_file(path);
+  if (error.empty() && commits) {
+    in_place = file;
+    folder.remove_superseded();
+    if (!is_last) loaded = folder.load_unread();
+  }
   is_done = true;
 }
 
 void StateKeeper::begin_pass() {
   is_collecting_ = true;
   pass_began_ = Loop::now();
+  if (pass_began_ >= next_reread_ && engine_.has_room() && folder_.on_room())
+    next_reread_ = pass_began_ + reread_pause;
   const bool has_grown = file_ && first_bytes_ > 0 && file_->size() > 2 * first_bytes_ + growth_min;
   if (file_ && !has_grown) return;
   file_ = std::make_shared<SavedFile>(path_);
@@ -146,15 +174,16 @@ void StateKeeper::submit(bool commits) {
   job_->file = file_;
   job_->bytes = std::exchange(bytes_, {});
   job_->commits = commits;
-  if (commits) job_->superseded = std::exchange(superseded_, {});
+  job_->in_place = std::exchange(in_place_, nullptr);
+  job_->folder = std::exchange(folder_, {});
 }
 
 void StateKeeper::harvest() {
   const std::shared_ptr<Job> job = std::exchange(job_, nullptr);
-  if (!job->error.empty()) {
-    superseded_.insert(superseded_.end(), job->superseded.begin(), job->superseded.end());
-    return failed(job->error);
-  }
+  in_place_ = std::move(job->in_place);
+  folder_ = std::move(job->folder);
+  loaded_ = std::move(job->loaded);
+  if (!job->error.empty()) return failed(job->error);
   if (!job->commits) return;
   saved_at_ = pass_began_;
   counts_.file_bytes = file_->size();
@@ -175,6 +204,8 @@ void StateKeeper::failed(const std::string& error) {
 void StateKeeper::on_timer() {
   if (job_ && !job_->is_done) return;
   if (job_) harvest();
+  if (loaded_ && !take_in(*loaded_)) return;
+  loaded_.reset();
   if (!is_collecting_) {
     const Duration since = Loop::now() - pass_began_;
     const auto left = std::chrono::duration_cast<milliseconds>(options_.interval - since);
@@ -192,12 +223,16 @@ void StateKeeper::finish() {
   if (!timer_) return;
   uv_timer_stop(timer_.get());
   if (job_ && !await_job()) return;
+  // A pass that has begun does not return to the origins that it has written, so another one follows.
+  while (is_collecting_ && !collect(entries_per_turn)) {
+  }
   if (!is_collecting_) begin_pass();
   while (!collect(entries_per_turn)) {
   }
-  const std::vector<std::byte> will = engine_.will(Loop::now(), Loop::wall());
-  if (!will.empty()) append_saved_record(bytes_, will);
   submit(true);
+  job_->is_last = true;
+  job_->will = engine_.will(Loop::now(), Loop::wall());
+  job_->will_scope = will_scope();
   // Not in libuv's threads: a stuck disk may hold all of them.
   try {
     std::thread([job = job_] { job->run(); }).detach();

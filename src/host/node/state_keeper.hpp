@@ -4,7 +4,8 @@
 /// Each run of a node has a file of its own, and writes into it what is new every `interval`. At its start a
 /// node reads all files of the directory. Counts are merged like those of peers, so it does not matter which
 /// node wrote a file, how old it is, or how often it is read. When the node's own file has everything, the
-/// files that it has read are deleted, unless a running node writes them.
+/// files that it has read are deleted, unless they have changed since or a running node writes them. After
+/// each write it looks for a file that a stopped node has left, and merges it in small parts.
 ///
 /// A failed write never stops the node. It begins a new file with the next interval.
 #pragma once
@@ -27,6 +28,7 @@
 #include "io/loop.hpp"
 #include "log/log.hpp"
 #include "node/saved_file.hpp"
+#include "node/saved_folder.hpp"
 
 namespace starling {
 
@@ -37,6 +39,7 @@ class StateKeeper {
     std::string node_name;
     OriginId origin;
     std::chrono::milliseconds interval{5000};
+    bool has_neighborhood = false;
   };
 
   /// `loop` and `engine` must outlive this object.
@@ -57,14 +60,34 @@ class StateKeeper {
     std::shared_ptr<SavedFile> file;
     std::vector<std::byte> bytes;
     bool commits = false;
-    std::vector<std::string> superseded;  ///< to be deleted after the commit
+    bool is_last = false;
+    std::vector<std::byte> will;
+    WillScope will_scope = WillScope::file;
+    std::shared_ptr<SavedFile> in_place;  ///< as `in_place_`
+    SavedFolder folder;
+    std::optional<SavedFolder::Loaded> loaded;
     std::string error;
     std::atomic<bool> is_done = false;
 
     void run();
   };
 
+  /// Why the engine has not taken all records of a file.
+  struct Refused {
+    bool foreign = false;
+    bool ahead = false;
+    bool full = false;
+  };
+
+  /// Nodes of a cluster may run on clones of one volume. A single node keeps its origin when its machine
+  /// restarts.
+  WillScope will_scope() const { return options_.has_neighborhood ? WillScope::boot : WillScope::file; }
   void read_file(const std::string& path);
+  void restore(std::span<const std::byte> record);
+  /// Call after the last record of a file. Reports its problem, if it has one.
+  SavedFolder::Fate conclude(const std::string& path, const SavedRead& read);
+  /// Merges the next records. False if there are more.
+  bool take_in(SavedFolder::Loaded& loaded);
   void wake_after(std::chrono::milliseconds delay);
   void on_timer();
   void begin_pass();
@@ -85,7 +108,13 @@ class StateKeeper {
   std::shared_ptr<SavedFile> file_;  ///< null: the next pass begins a new one
   std::shared_ptr<Job> job_;         ///< that is running
   std::vector<std::byte> bytes_;     ///< not given to a job yet
-  std::vector<std::string> superseded_;
+  /// The file at `path_`. It stays locked until the next one has replaced it, so that nobody deletes that
+  /// one.
+  std::shared_ptr<SavedFile> in_place_;
+  SavedFolder folder_;                         ///< the job has it while one runs
+  std::optional<SavedFolder::Loaded> loaded_;  ///< merged between two passes
+  Refused refused_;                            ///< of the file that is being merged
+  Instant next_reread_{};
   std::uint64_t first_bytes_ = 0;  ///< size of the file after its first commit
   bool is_collecting_ = false;
   Instant pass_began_{};

@@ -18,6 +18,12 @@ std::vector<std::byte> framed(const std::vector<std::string>& texts) {
   return bytes;
 }
 
+void write_with_will(SavedFile& file, WillScope scope) {
+  CHECK(file.append(framed({"one"})).empty());
+  CHECK(file.append_will(framed({"will"}), scope).empty());
+  CHECK(file.commit().empty());
+}
+
 struct ReadBack {
   SavedRead read;
   std::vector<std::string> texts;
@@ -71,22 +77,54 @@ TEST_SUITE("node.saved_file") {
   TEST_CASE("a file that is being written is neither cut nor deleted by others") {
     const ScratchDirectory at;
     const std::string path = (at / "a.counts").string();
-    std::uint64_t size = 0;
     {
       SavedFile file(path);
-      CHECK(file.append(framed({"one", "will"})).empty());
-      CHECK(file.commit().empty());
-      size = file.size();
-      CHECK_FALSE(cut_saved_file(path, size, 18));
-      remove_saved_file(path);
+      write_with_will(file, WillScope::file);
+      SavedRead read = read_back(path).read;
+      CHECK(take_will(path, read, WillScope::file).empty());
+      CHECK_FALSE(stamp_if_abandoned(path));
+      remove_saved_file(path, read.stamp);
       CHECK(std::filesystem::exists(path));
     }
-    const SavedRead read = read_back(path).read;
-    CHECK(cut_saved_file(path, size, read.last_begins));
-    CHECK_FALSE(cut_saved_file(path, size, read.last_begins));  // only one of several gets it
+    SavedRead read = read_back(path).read;
+    SavedRead other = read;
+    CHECK(take_will(path, read, WillScope::file) == framed({"will"}));
+    CHECK(take_will(path, other, WillScope::file).empty());  // only one of several gets it
     CHECK(read_back(path).texts == std::vector<std::string>{"one"});
-    remove_saved_file(path);
+    CHECK(read_back(path).read.will.empty());
+    remove_saved_file(path, read.stamp);
     CHECK_FALSE(std::filesystem::exists(path));
+  }
+
+  TEST_CASE("a will is void in a copy and in another scope, but not in a file that was renamed") {
+    const ScratchDirectory at;
+    {
+      SavedFile file((at / "a.counts").string());
+      write_with_will(file, WillScope::boot);
+    }
+    std::filesystem::copy_file(at / "a.counts", at / "copy.counts");
+    std::filesystem::rename(at / "a.counts", at / "b.counts");
+    const auto is_valid = [](const std::filesystem::path& path, WillScope scope) {
+      SavedRead read = read_back(path.string()).read;
+      return !take_will(path.string(), read, scope).empty();
+    };
+    CHECK_FALSE(is_valid(at / "copy.counts", WillScope::boot));
+    CHECK_FALSE(is_valid(at / "b.counts", WillScope::file));
+    CHECK(is_valid(at / "b.counts", WillScope::boot));
+  }
+
+  TEST_CASE("a file that has grown since it was read is not deleted") {
+    const ScratchDirectory at;
+    const std::string path = (at / "a.counts").string();
+    SavedStamp read;
+    {
+      SavedFile file(path);
+      CHECK(file.commit().empty());
+      read = read_back(path).read.stamp;
+      CHECK(file.append(framed({"one"})).empty());
+    }
+    remove_saved_file(path, read);
+    CHECK(std::filesystem::exists(path));
   }
 
   TEST_CASE("a folder that is gone is an error, not a lost file") {
