@@ -46,6 +46,7 @@ class CounterStore final : public GossipStore {
     return counters_.publish_as(counter, heir, version);
   }
 
+  bool has_room() const override { return !counters_.full(); }
   bool is_saved(const wire::DeltaEntry& entry) const override {
     return entry.window_s >= saved_window_s_min || is_call_window(entry.window_s);
   }

@@ -104,6 +104,7 @@ Result<void> Gossip::join(OriginIndex index, std::span<const wire::DeltaEntry> e
       } else {
         const bool missed = entry.version > origin.watermark && !store_.is_over(entry);
         if (missed) origin.refused.add(entry);
+        if (missed && joined[i].error().code == ErrorCode::table_full) origin.refetch.on_refused();
         if (outcome || joined[i].error().code == ErrorCode::table_full)
           outcome = tl::unexpected(joined[i].error());
       }
@@ -142,8 +143,8 @@ Result<void> Gossip::on_delta(const wire::Delta& delta, const Address& from, boo
   const Result<void> outcome = join(*index, delta.entries, now);
   origins_.note_held(*index);
   Origin& origin = origins_[*index];
-  // Refused entries do not hold the watermark back: sending them to this node again would not help. But what
-  // this node passes on to peers claims no more than `whole()`.
+  // Refused entries do not hold the watermark back: sending them again helps only when there is room. But
+  // what this node passes on to peers claims no more than `whole()`.
   if (!believed) return outcome;
   if (!delta.partial && delta.to > origin.watermark) {
     if (delta.from <= origin.watermark) {
@@ -302,6 +303,7 @@ void Gossip::drop_stale_rows(Instant now) {
     const OriginIndex index{static_cast<std::uint32_t>(row)};
     Origin& origin = origins_[index];
     origin.refused.forget([this](const wire::DeltaEntry& entry) { return store_.is_over(entry); });
+    if (index != continued_ && store_.has_room() && origin.refetch.begins(now)) origin.reopen_refused();
     // If a node with a full table forgot the result of its pull, it would ask for the same counts again.
     const bool in_vain = (!origin.refused.empty() || !origin.differences.empty()) &&
                          now < origin.pull_until + asked_in_vain_kept &&

@@ -79,6 +79,26 @@ void Refusals::add(const wire::DeltaEntry& refused) {
   if (newer_.ends_last.window_s == 0 || end_s(refused) > end_s(newer_.ends_last)) newer_.ends_last = refused;
 }
 
+bool Refetch::begins(Instant now) {
+  if (now < next_at_) return false;
+  if (!is_wanted_) {
+    if (now >= next_at_ + pause_max) pause_ = {};
+    return false;
+  }
+  is_wanted_ = false;
+  pause_ = std::clamp(2 * pause_, pause_min, pause_max);
+  next_at_ = now + pause_;
+  return true;
+}
+
+void Origin::reopen_refused() {
+  if (refused.empty()) return;
+  watermark = whole();
+  refused = {};
+  beyond.clear();
+  differences = {};
+}
+
 Result<OriginIndex> OriginTable::intern(OriginId id) {
   STARLING_CHECK(id != OriginId{});
   const auto found = index_.find(id);

@@ -106,12 +106,30 @@ class Refusals {
   Generation newer_;
 };
 
+/// Decides when to fetch again what a full table has refused. An attempt makes a peer send everything after
+/// the first refused version. So the pause doubles while the table fills up again and again.
+class Refetch {
+ public:
+  static constexpr Duration pause_min = std::chrono::seconds(2);
+  static constexpr Duration pause_max = std::chrono::seconds(64);
+
+  void on_refused() { is_wanted_ = true; }
+  /// Call while there is room. True if an attempt begins now.
+  bool begins(Instant now);
+
+ private:
+  bool is_wanted_ = false;
+  Duration pause_{};
+  Instant next_at_{};
+};
+
 struct Origin {
   OriginId id;              ///< 0: the row is free
   Version watermark;        ///< everything up to here was received, as far as its windows are live
   Claims beyond;            ///< what was received beyond a gap
   Differences differences;  ///< differences to peers beyond a gap
   Refusals refused;         ///< entries of this origin that were refused here
+  Refetch refetch;
   PublishLog log;
   Version saved;                 ///< up to here its long windows were written by `Gossip::save`
   bool is_held = false;          ///< live counts of it are held here; never true for row 0
@@ -136,6 +154,9 @@ struct Origin {
   /// Up to here this node can claim towards peers that it holds everything. What was refused here may fit
   /// into a peer's table.
   Version whole() const { return std::min(watermark, Version{refused.lowest().value - 1}); }
+  /// Treats what was refused as never received. Acks and holdings then show a gap, which peers close like any
+  /// other.
+  void reopen_refused();
 };
 
 class OriginTable {

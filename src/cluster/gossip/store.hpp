@@ -44,6 +44,9 @@ class GossipStore {
   /// True if the entry's window is over by this node's clock, so that no node needs the entry any more.
   virtual bool is_over(const wire::DeltaEntry& entry) const = 0;
 
+  /// True if `join` can take a new counter.
+  virtual bool has_room() const = 0;
+
   struct Joined {
     CounterRow counter;
     Version published_before;  ///< the previous version of this share; 0: the share is new

@@ -5,6 +5,7 @@ unit_sources = files(
   'engine_test.cpp',
   'expiry_clock_test.cpp',
   'flush_order_test.cpp',
+  'full_table_test.cpp',
   'keys_test.cpp',
   'overrides_test.cpp',
   'refunds_test.cpp',

@@ -26,6 +26,7 @@ struct FakeStore final : GossipStore {
   bool is_long(CounterRow) const override { return false; }
   Version publish_as(CounterRow, OriginIndex, Version, Instant) override { return {}; }
   bool is_saved(const wire::DeltaEntry&) const override { return false; }
+  bool has_room() const override { return false; }
   bool is_over(const wire::DeltaEntry&) const override { return false; }
   void join(OriginIndex, std::span<const wire::DeltaEntry>, std::span<Result<Joined>> joined) override {
     for (Result<Joined>& each : joined) each = fail(ErrorCode::table_full);

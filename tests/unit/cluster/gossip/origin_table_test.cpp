@@ -106,6 +106,16 @@ TEST_SUITE("gossip.origin_table refusals") {
     CHECK(refusals.lowest() > Version{90});
   }
 
+  TEST_CASE("a table that fills up again and again fetches ever less often, and soon again after a calm") {
+    Refetch refetch;
+    std::vector<int> begun_s;
+    for (int s = 0; s < 404; ++s) {
+      if (s < 191 || s >= 400) refetch.on_refused();
+      if (refetch.begins(Instant(std::chrono::seconds(s)))) begun_s.push_back(s);
+    }
+    CHECK(begun_s == std::vector{0, 2, 6, 14, 30, 62, 126, 190, 400, 402});
+  }
+
   TEST_CASE("a window at the end of time overflows nothing") {
     Refusals refusals;
     refusals.add(refused_entry(1, 366U * 24 * 3600, hits_max));
