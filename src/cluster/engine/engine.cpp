@@ -71,6 +71,7 @@ Engine::Engine(EngineOptions options, RuleSet rules, Instant now)
       plain_encoder_(hash_.cluster_tag()),
       plain_decoder_(hash_.cluster_tag()) {
   begin_join(now);
+  spare_windows_.on_rules(limiter_.rules());
   STARLING_CHECK(options_.origin != OriginId{});
   show(options_.keys);
   options_.keys = {};  // the sealer and the unsealer have copies; this one is wiped
@@ -114,6 +115,7 @@ Result<void> Engine::dispatch(const Endpoint& from, wire::Kind kind, std::size_t
       const bool is_for_us = (*delta)->recipient == options_.origin || !decoder_.seal();
       if (!decoder_.is_repeated() && is_for_us)
         membership_.on_sign_of_life((*delta)->sender, from.address, now, effects);
+      make_room(now, wall);
       return gossip_.on_delta(**delta, from.address, decoder_.is_repeated(), now, effects);
     }
     case wire::Kind::pull: {
@@ -275,10 +277,12 @@ CountedDecision Engine::decide(const Request& request, Instant now, WallTime wal
   overrides_.apply_if_due(now, wall);
   const Limiter::Found found = limiter_.find(request, wall, counters_);
   for (std::size_t i = 0; i < found.rows.size(); ++i) {
-    if (found.rows[i] == no_counter_row)
+    if (found.rows[i] == no_counter_row) {
       top_.expect(found.counters[i].key);
-    else
+      make_room(now, wall);  // the rows are only guesses so far
+    } else {
       gossip_.prefetch(found.rows[i]);
+    }
   }
   const CountedDecision decision =
       limiter_.decide_found(request, cluster_state(now, wall), counters_, begins);
@@ -316,6 +320,8 @@ void Engine::on_tick(Instant now, WallTime wall, Effects& effects) {
     overrides_.tend(now, wall, ended_by, effects);
     expire(ended_by, now);
   }
+  // Decisions make room for new counters only, not for new shares.
+  if (table_full_ || gossip_.waits_for_room() || counters_.has_crowded_shares()) make_room(now, wall);
   top_.on_tick(cluster_state(now, wall));
   if (table_full_ && now - table_full_noticed_ >= table_full_notice_interval) {
     table_full_ = false;
@@ -339,12 +345,20 @@ void Engine::send_urgent(Instant now, WallTime wall, Effects& effects) {
   gossip_.send_urgent(now, effects);
 }
 
-void Engine::expire(WallTime ended_by, Instant now) {
-  const auto forget = [this](CounterRow counter, OriginIndex origin, Version told_at) {
+CounterTable::Forget Engine::forgetter() {
+  return [this](CounterRow counter, OriginIndex origin, Version told_at) {
     gossip_.forget(counter, origin, told_at);
     if (origin == own_origin) limiter_.guard().forget(counter);
   };
-  const std::size_t gone = counters_.expire(ended_by, expire_per_tick_max, forget);
+}
+
+void Engine::drop_spare_counters(Instant now, WallTime wall) {
+  counts_.counters_expired += spare_windows_.give_way(counters_, override_table(), membership_,
+                                                      ExpiryClock(expiry_clock_).at(now, wall), forgetter());
+}
+
+void Engine::expire(WallTime ended_by, Instant now) {
+  const std::size_t gone = counters_.expire(ended_by, expire_per_tick_max, forgetter());
   counts_.counters_expired += gone;
   const bool all = counters_.next_expiry_ms() > ms_since_epoch(ended_by);
   next_expiry_check_ = all ? now + expiry_check_interval : now;
@@ -400,6 +414,7 @@ PreparedRules Engine::replace_rules(PreparedRules rules) {
   membership_.set_rules_digest(rules.digest);
   rules.indexed = limiter_.replace_rules(std::move(rules.indexed));
   secrets_.on_rules();
+  spare_windows_.on_rules(limiter_.rules());
   return rules;
 }
 

@@ -38,6 +38,7 @@
 #include "engine/expiry_clock.hpp"
 #include "engine/rules_exchange.hpp"
 #include "engine/runtime_overrides.hpp"
+#include "engine/spare_windows.hpp"
 #include "engine/view.hpp"
 #include "engine/vitals_exchange.hpp"
 #include "gossip/gossip.hpp"
@@ -218,6 +219,9 @@ class Engine {
     return top_.top(query, cluster_state(now, wall), effects);
   }
   EngineSizes sizes() const;
+  /// True if a counter of such a window was removed before its expiry, for lack of room.
+  bool has_given_way(const Window& window) const { return spare_windows_.has_given_way(window); }
+  bool has_room() const { return !counters_.full(); }
   VitalsExchange& vitals() { return vitals_; }
   RulesExchange& rules_exchange() { return rules_exchange_; }
   /// True if there are limits, and all rules with limits are in learning mode.
@@ -242,6 +246,13 @@ class Engine {
   void update_state(Instant now, WallTime wall, Effects& effects);
   void say_goodbye(Instant now, WallTime wall, Effects& effects);
   void expire(WallTime ended_by, Instant now);
+  /// Call before counters may be added, while no row of an ended window is held.
+  void make_room(Instant now, WallTime wall) {
+    if (counters_.is_crowded()) [[unlikely]]
+      drop_spare_counters(now, wall);
+  }
+  void drop_spare_counters(Instant now, WallTime wall);
+  CounterTable::Forget forgetter();
   void show(const wire::KeyRing& keys);
   ClusterState cluster_state(Instant now, WallTime wall) const;
   void publish(std::span<const Charge> charges, Instant now);
@@ -272,6 +283,7 @@ class Engine {
   Instant join_deadline_{};
   Instant leave_deadline_ = never;
   ExpiryClock expiry_clock_;
+  SpareWindows spare_windows_;
   Instant next_expiry_check_{};
   WallTime wall_{};  // of the last input
   Instant table_full_noticed_{};

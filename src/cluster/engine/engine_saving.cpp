@@ -56,6 +56,7 @@ Result<void> Engine::restore(std::span<const std::byte> saved, Instant now, Wall
     case wire::Kind::delta: {
       const auto delta = plain_decoder_.delta();
       if (!delta) return tl::unexpected(delta.error());
+      make_room(now, wall);
       return gossip_.restore(**delta, now);
     }
     case wire::Kind::overrides: {

@@ -299,11 +299,13 @@ void Gossip::drop_stale_rows(Instant now) {
     if (is_gone) succession_.forget(item.first);
     return is_gone;
   });
+  waits_for_room_ = false;
   for (std::size_t row = 1; row < origins_.rows_count(); ++row) {
     const OriginIndex index{static_cast<std::uint32_t>(row)};
     Origin& origin = origins_[index];
     origin.refused.forget([this](const wire::DeltaEntry& entry) { return store_.is_over(entry); });
     if (index != continued_ && store_.has_room() && origin.refetch.begins(now)) origin.reopen_refused();
+    waits_for_room_ = waits_for_room_ || origin.refetch.is_wanted();
     // If a node with a full table forgot the result of its pull, it would ask for the same counts again.
     const bool in_vain = (!origin.refused.empty() || !origin.differences.empty()) &&
                          now < origin.pull_until + asked_in_vain_kept &&

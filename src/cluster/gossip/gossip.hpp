@@ -164,6 +164,8 @@ class Gossip {
   };
   Lag lag(const Peer& peer, Instant now) const;
 
+  /// True if refused counts are still to be fetched.
+  bool waits_for_room() const { return waits_for_room_; }
   GossipSizes sizes() const;
   const GossipCounts& counts() const { return counts_; }
   std::size_t origins_count() const { return origins_.origins_count(); }
@@ -248,6 +250,7 @@ class Gossip {
     bool is_urgent = false;
     Instant last_at{};
   } far_;
+  bool waits_for_room_ = false;
   bool leaving_ = false;
   bool joining_ = true;
   // Deadlines of streams; those of former peers stay for at most 2 s.

@@ -114,6 +114,7 @@ class Refetch {
   static constexpr Duration pause_max = std::chrono::seconds(64);
 
   void on_refused() { is_wanted_ = true; }
+  bool is_wanted() const { return is_wanted_; }
   /// Call while there is room. True if an attempt begins now.
   bool begins(Instant now);
 

@@ -56,7 +56,9 @@ void Simulation::fail_check(const std::string& broken) {
 }
 
 bool Simulation::may_have_forgotten(NodeIndex node, const Window& window) const {
-  return WindowRetention{}.expires_ms(window) <= ms_since_epoch(nodes_[node].wall_highest);
+  if (WindowRetention{}.expires_ms(window) <= ms_since_epoch(nodes_[node].wall_highest)) return true;
+  return is_up(node) && nodes_[node].engine->has_given_way(window) &&
+         window.end_ms() <= ms_since_epoch(std::max(wall_highest_, wall(node)));
 }
 
 void Simulation::check(NodeIndex node, Ledger::Counter& counter, bool admitted_now) {
@@ -300,6 +302,8 @@ std::string Simulation::disagreement(WallTime since) {
   const std::uint64_t passed_ms = ms_since_epoch(wall_highest_);
   const auto judged = [&](const Ledger::Counter& counter) {
     const Window& window = counter.id.window;
+    for (NodeIndex node = 0; node < nodes_.size(); ++node)
+      if (may_have_forgotten(node, window)) return false;
     return window.id.value * window.length_ms() >= ms_since_epoch(since) &&
            WindowRetention{}.expires_ms(window) > passed_ms;
   };

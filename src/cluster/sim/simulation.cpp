@@ -71,6 +71,7 @@ WallTime Simulation::wall(NodeIndex node) const {
 }
 
 void Simulation::set_clock_skew(NodeIndex index, WallClock::duration skew) {
+  wall_highest_ = std::max(wall_highest_, wall(index));
   nodes_[index].skew = skew;
 }
 

@@ -1,16 +1,28 @@
 #include "counter/counter_table.hpp"
 
 #include <array>
+#include <iterator>
 
 #include "base/check.hpp"
 
 namespace starling {
+namespace {
+
+constexpr std::uint32_t headroom_max = 1024;
+
+std::size_t crowded_from(std::uint32_t places) {
+  return places - std::min(places / 8, headroom_max);
+}
+
+}  // namespace
 
 CounterTable::CounterTable(Options options)
     : options_(options),
       index_(options.counters_max),
       counters_(options.counters_max),
-      windows_(options.counters_max) {
+      windows_(options.counters_max),
+      counters_crowded_(crowded_from(options.counters_max)),
+      components_crowded_(crowded_from(options.components_max)) {
   STARLING_CHECK(options.counters_max > 0 && options.counters_max < none / 2);
   STARLING_CHECK(options.components_max > 0 && options.components_max < none);
 }
@@ -31,6 +43,7 @@ std::uint32_t CounterTable::window_row(const Window& window) {
   const auto [bucket, fresh] =
       buckets_.try_emplace(Bucket{options_.retention.expires_ms(window), window}, free_window_);
   if (!fresh) return bucket->second;
+  ++windows_begun_;
   // There are never more windows with counters than counters, so a row is always free.
   if (free_window_ == none)
     bucket->second = windows_used_++;
@@ -159,8 +172,7 @@ void CounterTable::for_each_component(const CounterId& id,
   });
 }
 
-std::size_t CounterTable::release(std::uint32_t row, const Forget& forget) {
-  const std::size_t components_before = components_count_;
+void CounterTable::release(std::uint32_t row, const Forget& forget) {
   Counter& counter = counters_[row];
   if (counter.has_own) {
     forget(CounterRow{row}, own_origin, Version{counter.own_version.value()});
@@ -175,27 +187,33 @@ std::size_t CounterTable::release(std::uint32_t row, const Forget& forget) {
   counter = Counter{.next = free_counter_};
   free_counter_ = row;
   --counters_count_;
-  return components_before - components_count_;
+}
+
+CounterTable::Buckets::iterator CounterTable::release_one(Buckets::iterator bucket, const Forget& forget) {
+  LiveWindow& window = windows_[bucket->second];
+  const std::uint32_t counter = window.first;
+  window.first = counters_[counter].next;
+  release(counter, forget);
+  if (window.first != none) return bucket;
+  window = LiveWindow{.window = {.length_s = 0}, .first = free_window_};  // matches no requested window
+  free_window_ = bucket->second;
+  return buckets_.erase(bucket);
 }
 
 std::size_t CounterTable::expire(WallTime wall, std::size_t budget, const Forget& forget) {
-  std::size_t gone = 0;
-  std::size_t components_gone = 0;
-  while (components_gone < budget && !buckets_.empty() &&
-         buckets_.begin()->first.first <= ms_since_epoch(wall)) {
-    const std::uint32_t row = buckets_.begin()->second;
-    LiveWindow& window = windows_[row];
-    const std::uint32_t counter = window.first;
-    window.first = counters_[counter].next;
-    const bool is_last = window.first == none;
-    components_gone += release(counter, forget);
-    ++gone;
-    if (!is_last) continue;
-    buckets_.erase(buckets_.begin());
-    window = LiveWindow{.window = {.length_s = 0}, .first = free_window_};  // matches no requested window
-    free_window_ = row;
-  }
-  return gone;
+  const std::size_t counters_before = counters_count_;
+  const std::size_t components_before = components_count_;
+  while (components_before - components_count_ < budget && !buckets_.empty() &&
+         buckets_.begin()->first.first <= ms_since_epoch(wall))
+    release_one(buckets_.begin(), forget);
+  return counters_before - counters_count_;
+}
+
+std::size_t CounterTable::give_way(const std::function<bool(const Window&)>& is_spare, const Forget& forget) {
+  const std::size_t counters_before = counters_count_;
+  for (auto bucket = buckets_.begin(); bucket != buckets_.end() && is_crowded();)
+    bucket = is_spare(bucket->first.second) ? release_one(bucket, forget) : std::next(bucket);
+  return counters_before - counters_count_;
 }
 
 std::uint64_t CounterTable::next_expiry_ms() const {

@@ -69,7 +69,7 @@ struct Component {
   Version version;  ///< at which its origin last published it; 0: never
 };
 
-/// A `CounterRow` is valid until the next `expire`.
+/// A `CounterRow` is valid until the next `expire` or `give_way`.
 class CounterTable {
  public:
   struct Options {
@@ -238,6 +238,15 @@ class CounterTable {
   using Forget = std::function<void(CounterRow, OriginIndex, Version)>;
   std::size_t expire(WallTime wall, std::size_t budget, const Forget& forget);
 
+  /// True if so little room is left that the next requests or packets may use it up.
+  bool is_crowded() const { return counters_count_ >= counters_crowded_ || has_crowded_shares(); }
+  bool has_crowded_shares() const { return components_count_ >= components_crowded_; }
+  /// Removes counters of the windows that `is_spare` selects, as `expire` does, but only while the table is
+  /// crowded. O(windows + removed components).
+  std::size_t give_way(const std::function<bool(const Window&)>& is_spare, const Forget& forget);
+  /// How often a window has got its first counter.
+  std::uint64_t windows_begun() const { return windows_begun_; }
+
   /// When the next counter expires, in ms since the epoch; the maximum if there is none.
   std::uint64_t next_expiry_ms() const;
 
@@ -278,6 +287,7 @@ class CounterTable {
 
   // By (expiry in ms, window).
   using Bucket = std::pair<std::uint64_t, Window>;
+  using Buckets = std::map<Bucket, std::uint32_t>;
 
   std::uint32_t hash_of(const CounterId& id) const {
     __extension__ using Wide = unsigned __int128;
@@ -310,22 +320,27 @@ class CounterTable {
     ++refused_count_;
     return fail(ErrorCode::table_full);
   }
-  /// Returns the number of removed components.
-  std::size_t release(std::uint32_t row, const Forget& forget);
+  /// Removes one counter of the bucket's window. Returns the bucket, or the next one if that was its last
+  /// counter.
+  Buckets::iterator release_one(Buckets::iterator bucket, const Forget& forget);
+  void release(std::uint32_t row, const Forget& forget);
 
   Options options_;
   GrowingIndex index_;
   ZeroedArray<Counter> counters_;
   ZeroedArray<LiveWindow> windows_;
-  std::map<Bucket, std::uint32_t> buckets_;  // rows of `windows_`
-  std::uint32_t newest_window_ = 0;          // row of the window to which a counter was added last
-  std::uint32_t counters_used_ = 0;          // rows that were ever used, free ones included
+  Buckets buckets_;                  // rows of `windows_`
+  std::uint32_t newest_window_ = 0;  // row of the window to which a counter was added last
+  std::uint32_t counters_used_ = 0;  // rows that were ever used, free ones included
   std::uint32_t windows_used_ = 0;
   std::uint32_t free_counter_ = none;
   std::uint32_t free_window_ = none;
   std::size_t counters_count_ = 0;
   std::size_t components_count_ = 0;
   std::uint64_t refused_count_ = 0;
+  std::uint64_t windows_begun_ = 0;
+  std::size_t counters_crowded_;
+  std::size_t components_crowded_;
 };
 
 }  // namespace starling

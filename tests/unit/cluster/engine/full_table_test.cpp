@@ -46,6 +46,87 @@ TEST_SUITE("engine.full_table") {
     net.pass(seconds(11));
     CHECK(net.total(net.sides[0], "alice") == 600);
   }
+
+  TEST_CASE("an ended window gives way, unless there is room or a decision needs it") {
+    RuleSet rules = one_limit(10, 60);
+    int callers = 70;
+    bool stays = true;
+    SUBCASE("fixed") {
+      stays = false;
+    }
+    SUBCASE("with room") {
+      callers = 40;
+    }
+    SUBCASE("sliding") {
+      rules.rules[0].algorithm = Algorithm::sliding_window;
+    }
+    SUBCASE("of the length of calls") {
+      rules.rules[0].limits[0].window_s = 67;
+    }
+    SmallTable net(rules);
+    net.ask_many(callers);
+    net.now += seconds(rules.rules[0].limits[0].window_s);
+    net.ask_many(callers);
+    CHECK((net.small().counts().counters_expired == 0) == stays);
+    if (!stays) CHECK(net.small().counts().uncounted == 0);
+  }
+
+  TEST_CASE("ended windows give way to the counts of a peer, unless it has other rules") {
+    SmallTable net(one_limit(10, 2));
+    Net::Side& peer = net.add();
+    bool is_same = true;
+    SUBCASE("the same rules") {}
+    SUBCASE("other rules") {
+      is_same = false;
+      peer.engine->replace_rules(one_limit(11, 2));
+    }
+    net.settle();
+    net.ask_many(95);
+    net.pass(seconds(2));
+    net.ask_many(10, 1);
+    net.pass(seconds(1));
+    CHECK((net.small().counts().counters_refused == 0) == is_same);
+  }
+
+  TEST_CASE("an idle node makes room for what it has refused") {
+    SmallTable net(one_limit(10, 60));
+    net.ask_many(100);
+    Net::Side& peer = net.add();
+    for (Net::Side& side : net.sides) side.engine->replace_rules(one_limit(10, 3600));
+    net.now += seconds(57);
+    net.settle();
+    net.ask(peer, "alice", 10);
+    net.pass(seconds(1));
+    REQUIRE(net.total(net.sides[0], "alice") == 0);
+    net.pass(seconds(5));
+    CHECK(net.total(net.sides[0], "alice") == 10);
+  }
+
+  TEST_CASE("an ended month gives way, and a running one never, whatever its billing day") {
+    const auto month_from = [](std::uint32_t day) {
+      const auto calendar = find_calendar({.starts_on = day, .time_zone = "Pacific/Auckland"});
+      return Limit{10, envelope_s_of(Period::month), calendar.value_or(no_calendar)};
+    };
+    RuleSet rules = RuleSet::built_in();
+    rules.rules[0].limits = {month_from(1)};
+    SmallTable plain(rules);
+    plain.ask_many(70);
+    plain.now += hours(17 * 24);  // 1 February
+    plain.ask_many(70);
+    CHECK(plain.small().counts().uncounted == 0);
+
+    for (std::uint32_t day = 1; day <= 31; ++day) {
+      const Limit hers = month_from(day);
+      rules.rules[0].overrides = {
+          {.match = {{.key = "principal", .kind = Matcher::Kind::equal, .text = "alice"}}, .limits = {hers}}};
+      SmallTable net(rules);
+      net.ask(net.sides[0], "alice", 10);
+      const std::uint64_t end_s = period_at(hers.calendar, net.wall()).end_s;
+      net.now += seconds(end_s - 1 - ms_since_epoch(net.wall()) / 1000);
+      net.ask_many(120);
+      CHECK_FALSE(net.ask(net.sides[0], "alice"));
+    }
+  }
 }
 
 }  // namespace

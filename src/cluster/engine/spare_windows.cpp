@@ -1,0 +1,89 @@
+#include "engine/spare_windows.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "rules/limit_window.hpp"
+#include "usage/call_counters.hpp"
+
+namespace starling {
+namespace {
+
+bool all_have_our_rules(const Membership& membership) {
+  return std::all_of(membership.peers().begin(), membership.peers().end(), [&](const auto& item) {
+    return !item.second.live() || item.second.rules_digest == membership.rules_digest();
+  });
+}
+
+}  // namespace
+
+void SpareWindows::on_rules(const RuleSet& rules) {
+  for (const Rule& rule : rules.rules) {
+    // Between regions the guard takes the demand from the previous window, unless that is long.
+    const bool slides = rule.algorithm == Algorithm::sliding_window;
+    const auto note_all = [&](const std::vector<Limit>& limits) {
+      for (const Limit& limit : limits)
+        note(limit, slides || (rule.admission == Admission::guarded && limit.calendar == no_calendar &&
+                               limit.window_s < long_window_s));
+    };
+    any_slides_ = any_slides_ || slides;
+    note_all(rule.limits);
+    for (const Override& each : rule.overrides) note_all(each.limits);
+  }
+  overrides_digest_.reset();
+}
+
+void SpareWindows::note(const Limit& limit, bool reads_previous) {
+  if (is_call_window(limit.window_s)) return;
+  Needs& needs = by_length_[limit.window_s];
+  needs.reads_previous = needs.reads_previous || reads_previous;
+  if (limit.calendar != no_calendar) needs.calendars.insert(limit.calendar);
+}
+
+/// A runtime override has a calendar of the rules or the default one, and may belong to a sliding rule.
+void SpareWindows::note_overrides(const OverrideTable& overrides) {
+  std::set<std::uint32_t> lengths;
+  overrides.visit_after(0, [&](OverrideTable::Place, const OverrideEntry& entry) {
+    for (const Limit& limit : entry.what.limits) lengths.insert(limit.window_s);
+    return true;
+  });
+  for (const std::uint32_t length_s : lengths) {
+    Limit limit{.window_s = length_s};
+    const Period period = period_of_window(length_s);
+    if (period != Period::none)
+      limit.calendar = find_calendar({.period = period, .starts_on = first_of(period)}).value_or(no_calendar);
+    note(limit, any_slides_ && period == Period::none);
+  }
+}
+
+void SpareWindows::judge(WallTime wall) {
+  for (auto& [length_s, needs] : by_length_) {
+    needs.oldest = needs.reads_previous ? WindowId{} : Window::at(wall, length_s).id;
+    for (const CalendarId calendar : needs.calendars)
+      needs.oldest = std::min(needs.oldest, WindowId{period_at(calendar, wall).start_s / length_s});
+  }
+  in_vain_at_.reset();
+}
+
+std::size_t SpareWindows::give_way(CounterTable& counters, const OverrideTable& overrides,
+                                   const Membership& membership, WallTime wall,
+                                   const CounterTable::Forget& forget) {
+  if (std::exchange(overrides_digest_, overrides.digest()) != overrides.digest()) {
+    note_overrides(overrides);
+    judged_s_.reset();
+  }
+  const std::uint64_t now_s = ms_since_epoch(wall) / 1000;
+  if (std::exchange(judged_s_, now_s) != now_s) judge(wall);
+  if (in_vain_at_ == counters.windows_begun()) return 0;
+  const auto is_spare = [this](const Window& window) {
+    const auto needs = by_length_.find(window.length_s);
+    if (needs == by_length_.end() || window.id >= needs->second.oldest) return false;
+    needs->second.whole_from = std::max(needs->second.whole_from, WindowId{window.id.value + 1});
+    return true;
+  };
+  const std::size_t gone = all_have_our_rules(membership) ? counters.give_way(is_spare, forget) : 0;
+  if (counters.is_crowded()) in_vain_at_ = counters.windows_begun();
+  return gone;
+}
+
+}  // namespace starling

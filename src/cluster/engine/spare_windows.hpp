@@ -1,0 +1,60 @@
+/// Finds the ended windows that no decision needs, and lets them give way in a table that is nearly full.
+///
+/// A counter does not tell its rule, only its window. So windows are judged by their length, and stay in
+/// doubt: if no rule here has that length, if any rule with it reads the previous window, or while a peer has
+/// other rules. Former rules count too, because an edit may be undone.
+///
+/// The hard case is a calendar period. Its envelope (`rules/limit_window.hpp`) has usually ended while it
+/// still runs, and holds periods of all billing days and zones. An envelope is spare when the running periods
+/// of all calendars have begun in later ones.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+
+#include "counter/counter_table.hpp"
+#include "membership/membership.hpp"
+#include "overrides/override_table.hpp"
+#include "rules/rules.hpp"
+
+namespace starling {
+
+class SpareWindows {
+ public:
+  /// Call with each set of rules. O(limits).
+  void on_rules(const RuleSet& rules);
+
+  /// Removes spare counters while the table is crowded, and returns their number. O(1) if there were none in
+  /// the same second.
+  std::size_t give_way(CounterTable& counters, const OverrideTable& overrides, const Membership& membership,
+                       WallTime wall, const CounterTable::Forget& forget);
+  /// True if counters of this window, or of a later one with its length, were removed.
+  bool has_given_way(const Window& window) const {
+    const auto needs = by_length_.find(window.length_s);
+    return needs != by_length_.end() && window.id < needs->second.whole_from;
+  }
+
+ private:
+  /// What the limits with one window length need.
+  struct Needs {
+    bool reads_previous = false;
+    std::set<CalendarId> calendars;
+    WindowId oldest;      ///< the first window that is needed at `judged_s_`
+    WindowId whole_from;  ///< no counter was removed from this window on
+  };
+
+  void note(const Limit& limit, bool reads_previous);
+  void note_overrides(const OverrideTable& overrides);
+  void judge(WallTime wall);
+
+  std::map<std::uint32_t, Needs> by_length_;
+  bool any_slides_ = false;
+  std::optional<std::uint64_t> overrides_digest_;
+  std::optional<std::uint64_t> judged_s_;    // windows and periods end at whole seconds
+  std::optional<std::uint64_t> in_vain_at_;  // `CounterTable::windows_begun` when nothing spare was left
+};
+
+}  // namespace starling
