@@ -304,7 +304,10 @@ void Gossip::drop_stale_rows(Instant now) {
     const OriginIndex index{static_cast<std::uint32_t>(row)};
     Origin& origin = origins_[index];
     origin.refused.forget([this](const wire::DeltaEntry& entry) { return store_.is_over(entry); });
-    if (index != continued_ && store_.has_room() && origin.refetch.begins(now)) origin.reopen_refused();
+    if (index != continued_ && store_.has_room() && origin.refetch.begins(now)) {
+      origin.reopen_refused();
+      ++counts_.refetches;
+    }
     waits_for_room_ = waits_for_room_ || origin.refetch.is_wanted();
     // If a node with a full table forgot the result of its pull, it would ask for the same counts again.
     const bool in_vain = (!origin.refused.empty() || !origin.differences.empty()) &&

@@ -63,6 +63,7 @@ struct GossipCounts {
   /// Flushes because a limit was near.
   std::uint64_t urgent_flushes = 0;
   std::uint64_t lazy_flushes = 0;  ///< periodic flushes
+  std::uint64_t refetches = 0;     ///< attempts to get what a full table has refused
 };
 
 class Gossip {

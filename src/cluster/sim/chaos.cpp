@@ -35,6 +35,8 @@ constexpr Duration rest = seconds(3);
 constexpr Duration rest_after_forgeries = seconds(15);
 constexpr Duration quiet = seconds(2);
 constexpr int quiet_tries = 6;
+/// Nodes fetch what they have refused whenever windows end and leave room. That must end within this time.
+constexpr Duration refetches_end_within = 2 * Refetch::pause_max;
 /// Nodes send 5 heartbeats/s to each peer, with a jitter of 10 %, and a few to addresses that do not
 /// answer.
 constexpr double heartbeats_per_link_s_max = 7;
@@ -144,6 +146,8 @@ class Chaos {
   bool hears_in_time() const;
   void agree();
   std::array<std::uint64_t, purposes_count> sent() const;
+  std::uint64_t refetches() const;
+  std::array<std::uint64_t, purposes_count> pass_without_refetch(Instant deadline);
   void fall_quiet();
 
   ChaosReport report_;
@@ -498,6 +502,25 @@ std::array<std::uint64_t, purposes_count> Chaos::sent() const {
   return sum;
 }
 
+std::uint64_t Chaos::refetches() const {
+  std::uint64_t sum = 0;
+  for (NodeIndex node = 0; node < cast_.nodes; ++node)
+    sum += simulation_->engine(node).counts().gossip.refetches;
+  return sum;
+}
+
+/// Runs until no node has begun to fetch refused counts for `quiet`. Returns `sent()` of that interval's
+/// start.
+std::array<std::uint64_t, purposes_count> Chaos::pass_without_refetch(Instant deadline) {
+  for (;;) {
+    const auto sent_before = sent();
+    const std::uint64_t refetches_before = refetches();
+    simulation_->run_until(simulation_->now() + quiet);
+    if (refetches() == refetches_before || simulation_->now() >= deadline) return sent_before;
+    simulation_->run_until(simulation_->now() + rest);
+  }
+}
+
 /// Requires that the nodes send only heartbeats. The end of a window can start a few more queries between
 /// nodes that had to refuse counts, so one quiet interval among several is enough.
 void Chaos::fall_quiet() {
@@ -507,9 +530,9 @@ void Chaos::fall_quiet() {
   // Nodes with full tables ask a fixed number of times for what they cannot hold, and far answers take
   // longer.
   const int tries = regions_.nodes_each == 0 ? quiet_tries : 2 * quiet_tries;
+  const Instant deadline = simulation_->now() + refetches_end_within;
   for (int i = 0; i < tries && (i == 0 || !said.empty()); ++i) {
-    const auto sent_before = sent();
-    simulation_->run_until(simulation_->now() + quiet);
+    const auto sent_before = pass_without_refetch(deadline);
     if (broken()) return;
     const auto sent_after = sent();
     const double quiet_s = static_cast<double>(quiet.count()) / 1e9;
