@@ -1,0 +1,105 @@
+"""A rules file as values, and its text. Amounts are in hits."""
+
+from dataclasses import dataclass
+from typing import NamedTuple
+
+from windows import Window
+
+AMOUNT_MAX = 10**14
+MONEY = ("usd", "krw")
+CALLERS = {
+    "ann": {"user": "ann", "team": "red", "tier": "gold"},
+    "bob": {"user": "bob", "team": "red", "tier": "free"},
+    "eve": {"user": "eve", "team": "blue", "tier": "gold"},
+}
+# Every file has a rule for each of these keys, whose callers fill a table. No other limit has these lengths, so their ended
+# windows must give way (docs/how-it-works.md).
+FILLERS = {"brief": Window("4s"), "long": Window("1000s")}
+
+
+class Limit(NamedTuple):
+    amount: int
+    window: Window
+
+    def __repr__(self) -> str:
+        return f"{self.amount}/{' '.join(filter(None, self.window))}"
+
+
+class FileOverride(NamedTuple):
+    user: str
+    limits: tuple[Limit, ...]  # none: unlimited
+    at_once: int = 0
+    learning: bool | None = None
+
+
+@dataclass(frozen=True)
+class Rule:
+    name: str
+    unit: str
+    limits: tuple[Limit, ...]
+    match: tuple[tuple[str, str], ...] = (("user", "*"),)
+    by: tuple[str, ...] | None = None
+    renamed_from: str = ""
+    replaces: int | None = None  # the place of that rule in the file
+    overrides: tuple[FileOverride, ...] = ()
+    sliding: bool = False
+    quota_mode: bool = False
+    learning: bool | None = None
+    count_denied: str = ""
+    when_full: str = ""
+    at_once: int = 0
+    expected_cost: int = 0
+    lease_s: int = 0
+
+    @property
+    def first_name(self) -> str:
+        return self.renamed_from or self.name
+
+    def matches(self, user: str) -> bool:
+        return all(value in ("*", CALLERS[user][key]) for key, value in self.match)
+
+    def principal(self, user: str) -> str:
+        keys = [key for key, value in self.match if value == "*"] if self.by is None else self.by
+        return ",".join(f"{key}={CALLERS[user][key]}" for key in sorted(keys))
+
+
+Rules = tuple[Rule, ...]
+
+
+def amount_text(hits: int, unit: str) -> str:
+    if unit not in MONEY:
+        return str(hits)
+    return f"{'-' if hits < 0 else ''}{abs(hits) // 10**6}.{abs(hits) % 10**6:06}"
+
+
+def file_text(rules: Rules) -> str:
+    fillers = [Rule(key, "requests", (Limit(1000, window),), ((key, "*"),)) for key, window in FILLERS.items()]
+    return "rules:\n" + "".join(f"  - {rule_text(rule, rules)}\n" for rule in (*rules, *fillers))
+
+
+def rule_text(rule: Rule, rules: Rules) -> str:
+    overrides = [_map(match=_map(user=each.user), limits=_limits(each.limits, rule.unit), unlimited=not each.limits and "true",
+                      at_once=each.at_once, learning=_flag(each.learning)) for each in rule.overrides]
+    return _map(
+        name=rule.name, renamed_from=rule.renamed_from, match=_map(**{key: f'"{value}"' for key, value in rule.match}),
+        by=rule.by is not None and f"[{', '.join(rule.by)}]", limits=_limits(rule.limits, rule.unit),
+        replaces=rule.replaces is not None and f"[{rules[rule.replaces].name}]", overrides=_list(overrides),
+        algorithm=rule.sliding and "sliding_window", quota_mode=rule.quota_mode and "true", learning=_flag(rule.learning),
+        count_denied=rule.count_denied, when_full=rule.when_full, at_once=rule.at_once,
+        expected_cost=rule.expected_cost and amount_text(rule.expected_cost, rule.unit), lease=rule.lease_s and f"{rule.lease_s}s")
+
+
+def _limits(limits: tuple[Limit, ...], unit: str) -> str:
+    return _list([_map(**{unit: amount_text(each.amount, unit)}, **each.window._asdict()) for each in limits])
+
+
+def _flag(value: bool | None) -> str:
+    return "" if value is None else str(value).lower()
+
+
+def _list(items: list[str]) -> str:
+    return f"[{', '.join(items)}]" if items else ""
+
+
+def _map(**values: object) -> str:
+    return "{" + ", ".join(f"{key}: {value}" for key, value in values.items() if value) + "}"
