@@ -87,9 +87,9 @@ class Calls(ClusterCase):
         (node,) = self.start()
         lease = self.begin(node)
         for query, reason in {
-            f"starling-lease={lease}x": "starling-lease: expected the header Starling-Lease of a check that a node of this cluster",
+            f"starling-lease={lease}x": "starling-lease: expected a lease of this cluster, the header Starling-Lease of a check",
             f"starling-lease={lease}&user=alice": "expected starling-lease, `hits` or a unit such as `tokens` or `usd`, found \"user\"",
-            f"starling-lease={lease}&tokens=many": "tokens: expected a whole number of at most 4294967295, found \"many\"",
+            f"starling-lease={lease}&tokens=many": "tokens: expected a whole number of at most 100000000000000, found \"many\"",
         }.items():
             answer = self.report(node, query)
             self.assertEqual(answer.status, 400)

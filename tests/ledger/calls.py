@@ -56,6 +56,13 @@ class Calls:
         """The call begins "within about a lease", taken as two, and would have run for one more."""
         self._loose_until.append(now + 3 * max([lease_ms, *(each.lease_ms.high for each in self.open)]))
 
+    def doubt_payments(self) -> None:
+        """Costs without a lease may be taken for the calls of a dead node."""
+        if any(each.is_orphan for each in self.open):
+            for call in self.open:
+                if call.is_paid:
+                    call.is_paid = call.is_certain = False
+
     def _loose(self, now: int) -> int:
         return sum(now <= until for until in self._loose_until)
 

@@ -61,9 +61,10 @@ class Engines:
         return [documents[text] for text in texts]
 
     def tops(self, by: str) -> list[list[Json]]:
-        for node in NODES:  # they ask their peers for names
-            self._send("top", node, by)
-        self.wait(TOP_RENEWED_WITHIN_MS)
+        for _ in range(3):  # they ask one peer after the other for names
+            for node in NODES:
+                self._send("top", node, by)
+            self.wait(TOP_RENEWED_WITHIN_MS // 3)
         return [self._ask("top", node, by) for node in NODES]
 
     def check(self, step: Check) -> Json:

@@ -179,7 +179,7 @@ class Judge:
             ledger.accounts |= {key: ledger.accounts[key].seen_as(used) for key, used in agreed.items() if key in ledger.accounts}
 
     def _compare_tops(self) -> None:
-        may_lack_names = any(isinstance(each, Restart | Lose) for each in self.played)
+        may_lack_names = any(isinstance(each, Restart | Lose | Full) for each in self.played)
         by = "hits" if may_lack_names or self._story.seed % 2 else "usage"  # a row without a name has no usage
         tops = self._cluster.tops(by)
         self._ledger.now = self._cluster.now()

@@ -201,6 +201,7 @@ class Ledger:
             for call in calls.open:
                 call.is_orphan |= call.node in nodes
                 call.is_certain &= call.lease_ms.low == call.lease_ms.high  # else the new nodes do not see it
+            calls.doubt_payments()
         if len(nodes) < len(NODES):
             return
         for key, account in self.accounts.items():

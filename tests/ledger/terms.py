@@ -40,7 +40,8 @@ class Policy:
         if runtime is None and not own:
             runtime = self.limits.get((rule.first_name, ""))
         if runtime is not None:
-            calendars = {each.window.per: each.window for each in rule.limits + limits}
+            others = tuple(each for other in reversed(rule.overrides) for each in other.limits)
+            calendars = {each.window.per: each.window for each in others + rule.limits + limits}
             limits = tuple(Limit(each.amount, calendars.get(each.window.per, each.window)) for each in runtime)
         at_once = (own.at_once if own and own.at_once else rule.at_once) if limits else 0
         counts_calls = limits and (at_once or rule.expected_cost or rule.lease_s or any(each.at_once for each in rule.overrides))

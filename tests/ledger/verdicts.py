@@ -8,7 +8,7 @@ from ledger import Ledger
 from rules import Limit
 from span import ZERO, Span, exactly, greatest, least
 from terms import Terms
-from usage import FULL_WAIT_MS, NEVER, reasons_at_once
+from usage import CALL_WAIT_MS, FULL_WAIT_MS, NEVER, reasons_at_once
 
 
 class Verdict:
@@ -73,7 +73,7 @@ class Verdict:
         running = self._ledger.calls[terms.owner].slots(self._ledger.now)
         reasons = reasons_at_once(running, terms.at_once)
         if self._is_full and terms.rule.when_full == "deny":
-            reasons["full"] = exactly(FULL_WAIT_MS)
+            reasons["full"] = exactly(CALL_WAIT_MS)
         expect("reason of at_once", about, reasons, row["denial"])
         if row["denial"] != "full":
             expect("remainder of at_once", about, (exactly(terms.at_once) - running - self._new_calls).at_least(0), row["remaining"])

@@ -5,6 +5,7 @@ from ledger import Key, Ledger
 from rules import CALLERS
 from span import Span
 from terms import Terms
+from windows import PERIODS
 
 
 def compare_counters(ledger: Ledger, applied: list[Terms], counters: list[Json], with_parts: bool) -> dict[Key, int]:
@@ -54,8 +55,12 @@ def _sums(ledger: Ledger) -> dict[tuple[str, str, str], dict[int, tuple[Span, Sp
     for terms in (terms for user in CALLERS for terms in ledger.policy.terms(user)):
         for limit in terms.limits:
             usage, begin = ledger.usage(terms, limit), ledger.key(terms, limit).begin
+            used, end = usage.used(), limit.window.around(ledger.now)[1]
+            since = begin if limit.window.per in PERIODS else 2 * begin - end
+            if not any(each.began >= since and each.terms.limits == terms.limits for each in ledger.calls[terms.owner].open):
+                used |= usage.booked + usage.slid_in()  # only older calls hold something
             windows = sums.setdefault((terms.rule.name, terms.owner[1], limit.window.per), {})
-            windows[begin] = (usage.used() | windows[begin][0] if begin in windows else usage.used(), usage.booked)
+            windows[begin] = (used | windows[begin][0] if begin in windows else used, usage.booked)
         if terms.at_once:
             slots = ledger.calls[terms.owner].slots(ledger.now)
             sums[terms.rule.name, terms.owner[1], AT_ONCE] = {0: (slots, slots)}

@@ -24,10 +24,7 @@ std::string read_cost(std::string_view key, std::string_view value, CallReport& 
         lease_name, in_quotes(key));
   if (is_missing(value)) return {};
   const LimitUnit unit = cost.unit.value_or(LimitUnit::requests);
-  std::string amount(value.substr(cost.is_refund ? 1 : 0));
-  if (const auto e = amount.find("e "); e != std::string::npos)
-    amount[e + 1] = '+';  // a query reads `+` as a space
-  const auto hits = parse_amount(amount, unit);
+  const auto hits = parse_amount(value.substr(cost.is_refund ? 1 : 0), unit);
   if (!hits || *hits > hits_per_request_max)
     return fmt::format("{}: expected {} of at most {}, found {}", key,
                        hits_per(unit) > 1 ? "an amount of money such as 0.0042," : "a whole number",

@@ -7,6 +7,7 @@
 #include "counter/counter_table.hpp"
 #include "gossip/store.hpp"
 #include "limiter/limiter.hpp"
+#include "usage/corrections.hpp"
 
 namespace starling {
 
@@ -47,9 +48,7 @@ class CounterStore final : public GossipStore {
   }
 
   bool has_room() const override { return !counters_.full(); }
-  bool is_saved(const wire::DeltaEntry& entry) const override {
-    return entry.window_s >= saved_window_s_min || is_call_window(entry.window_s);
-  }
+  bool is_saved(const wire::DeltaEntry& entry) const override { return starling::is_saved(id_of(entry)); }
   bool is_over(const wire::DeltaEntry& entry) const override {
     const Window window{.length_s = entry.window_s, .id = entry.window_id};
     return counters_.retention().is_over(window, wall_);

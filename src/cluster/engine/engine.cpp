@@ -275,14 +275,13 @@ void Engine::publish(std::span<const Charge> charges, Instant now) {
 
 CountedDecision Engine::decide(const Request& request, Instant now, WallTime wall, BeginsCall begins) {
   overrides_.apply_if_due(now, wall);
+  make_room(now, wall);
   const Limiter::Found found = limiter_.find(request, wall, counters_);
   for (std::size_t i = 0; i < found.rows.size(); ++i) {
-    if (found.rows[i] == no_counter_row) {
+    if (found.rows[i] == no_counter_row)
       top_.expect(found.counters[i].key);
-      make_room(now, wall);  // the rows are only guesses so far
-    } else {
+    else
       gossip_.prefetch(found.rows[i]);
-    }
   }
   const CountedDecision decision =
       limiter_.decide_found(request, cluster_state(now, wall), counters_, begins);
@@ -320,8 +319,7 @@ void Engine::on_tick(Instant now, WallTime wall, Effects& effects) {
     overrides_.tend(now, wall, ended_by, effects);
     expire(ended_by, now);
   }
-  // Decisions make room for new counters only, not for new shares.
-  if (table_full_ || gossip_.waits_for_room() || counters_.has_crowded_shares()) make_room(now, wall);
+  if (table_full_ || gossip_.waits_for_room()) make_room(now, wall);
   top_.on_tick(cluster_state(now, wall));
   if (table_full_ && now - table_full_noticed_ >= table_full_notice_interval) {
     table_full_ = false;

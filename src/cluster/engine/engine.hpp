@@ -96,6 +96,7 @@ class Engine {
   /// Returns what `decide` would return now, and counts nothing.
   CountedDecision peek(const Request& request, Instant now, WallTime wall) {
     overrides_.apply_if_due(now, wall);
+    make_room(now, wall);
     return limiter_.look(request, cluster_state(now, wall), counters_);
   }
 
@@ -216,6 +217,7 @@ class Engine {
   /// The callers with the most hits. Asks peers for missing names, so a later call may know more of them.
   TopView top(const TopQuery& query, Instant now, WallTime wall, Effects& effects) {
     clue_exchange_.push(now, effects);
+    overrides_.apply_if_changed(now, wall);
     return top_.top(query, cluster_state(now, wall), effects);
   }
   EngineSizes sizes() const;

@@ -10,6 +10,7 @@ Result<std::size_t> Engine::correct(const Request& request, std::string_view rul
                                     std::string_view by, Instant now, WallTime wall, Effects& effects,
                                     std::optional<std::uint32_t> window_s) {
   wall_ = wall;
+  make_room(now, wall);
   overrides_.apply_if_changed(now, wall);
   OverrideEntry entry{.what = {.kind = RuntimeOverride::Kind::limits, .rule = std::string(rule)},
                       .stamp = {},

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "rules/limit_window.hpp"
-#include "usage/call_counters.hpp"
 
 namespace starling {
 namespace {

@@ -47,6 +47,7 @@ Arrivals::Arrival Arrivals::next() {
     const double bursts = std::floor(active_ns_ / burst_ns);
     after_ns = bursts * static_cast<double>(options_.window.count()) + (active_ns_ - bursts * burst_ns);
   }
+  if (after_ns > 4e18) return {};  // later than any clock
   const auto chosen = std::upper_bound(cumulative_.begin(), cumulative_.end(), random_.unit());
   auto node = std::min(static_cast<std::size_t>(chosen - cumulative_.begin()), options_.nodes - 1);
   if (options_.spread == Spread::moving) {

@@ -3,22 +3,60 @@
 #include <algorithm>
 #include <cmath>
 
+#include "rules/matching.hpp"
 #include "usage/corrections.hpp"
 
 namespace starling {
 
+void CounterReader::note_override(const Rule& rule, const std::vector<Matcher>& match,
+                                  const std::vector<Limit>& limits) {
+  for (const Limit& limit : limits)
+    if (is_call_window(limit.window_s)) lengths_.insert(limit.window_s);
+  for (const Matcher& matcher : match) {
+    bool is_in_name = false;
+    for_each_caller_key(rule, [&](std::string_view key) { is_in_name = is_in_name || key == matcher.key; });
+    if (!is_in_name) by_other_keys_.insert(&rule);
+  }
+}
+
 void CounterReader::prepare(const ClusterState& around) {
   around_ = around;
-  if (rules_.lock() == limiter_.shared_rules()) return;
-  rules_ = limiter_.shared_rules();
-  lengths_.clear();
-  at_once_.clear();
-  for (const Rule& rule : limiter_.rules().rules) {
-    has_calls_ = has_calls_ || rule.lease_s > 0;
-    looks_back_ = looks_back_ || has_calls_ || rule.algorithm == Algorithm::sliding_window;
-    if (rule.at_once) at_once_[call_window_s(rule.lease_s)] = *rule.at_once;
-    for (const Limit& limit : rule.limits) lengths_.insert(limit.window_s);
+  const std::vector<Rule>& rules = limiter_.rules().rules;
+  if (rules_.lock() != limiter_.shared_rules()) {
+    rules_ = limiter_.shared_rules();
+    at_once_.clear();
+    by_other_keys_.clear();
+    for (const Rule& rule : rules) {
+      if (rule.lease_s > 0) call_lengths_.insert({call_window_s(rule.lease_s), cost_window_s});
+      looks_back_ = looks_back_ || rule.lease_s > 0 || rule.algorithm == Algorithm::sliding_window;
+      if (rule.at_once) at_once_[call_window_s(rule.lease_s)] = *rule.at_once;
+      note_override(rule, {}, rule.limits);
+      for (const Override& other : rule.overrides) note_override(rule, other.match, other.limits);
+    }
   }
+  for (const RuntimeOverride& runtime : limiter_.runtime_overrides())
+    if (const auto rule = limiter_.find_rule(runtime.rule))
+      note_override(rules[*rule], runtime.match, runtime.limits);
+}
+
+std::span<const Limit> CounterReader::limits_of(std::uint32_t rule, std::string_view principal) const {
+  if (const Terms* terms = limiter_.index().terms_of_all(rule)) return terms->limits;
+  // A fingerprint, a network or a text that was cut is not the value that overrides match.
+  const Rule& own = limiter_.rules().rules[rule];
+  if (by_other_keys_.contains(&own) || principal.find_first_of("~/") != std::string_view::npos ||
+      principal.ends_with("..."))
+    return {};
+  std::array<Entry, match_keys_max> entries;
+  std::size_t count = 0;
+  bool is_clear = true;
+  for_each_caller_key(own, [&](std::string_view key) {
+    const std::string_view part = principal.substr(0, principal.find(','));
+    principal.remove_prefix(std::min(part.size() + 1, principal.size()));
+    is_clear = is_clear && count < entries.size() && part.starts_with(key) && part.size() > key.size() + 1;
+    if (is_clear) entries[count++] = {.key = key, .value = part.substr(key.size() + 1)};
+  });
+  if (!is_clear || !principal.empty()) return {};
+  return limiter_.index().terms(rule, {.entries = std::span(entries).first(count)}).limits;
 }
 
 std::optional<CounterReader::Reading> CounterReader::read(const CounterId& id, bool needs_name) const {
@@ -49,10 +87,8 @@ std::optional<CounterReader::Reading> CounterReader::read_named(const CounterId&
                         .group = name.group,
                         .lease_s = rule.lease_s,
                         .expected_cost = rule.expected_cost};
-    if (const Terms* terms = limiter_.index().terms_of_all(*index);
-        terms != nullptr && has_window(account.kind))
-      for (const Limit& limit : terms->limits)
-        if (limit.window_s == id.window.length_s) name.limit = limit.requests;
+    for (const Limit& limit : limits_of(*index, name.principal))
+      if (has_window(account.kind) && limit.window_s == id.window.length_s) name.limit = limit.requests;
   }
   account.limit = name.limit;
   return Reading{
@@ -61,7 +97,7 @@ std::optional<CounterReader::Reading> CounterReader::read_named(const CounterId&
 
 std::optional<CounterReader::Reading> CounterReader::read_unnamed(const CounterId& id) const {
   const Usage& usage = limiter_.usage();
-  if (Refunds::is_mark(id.key)) return std::nullopt;
+  if (Refunds::is_mark(id.key) || looks_like_correction(id)) return std::nullopt;
   // Charges and refunds lead to each other. If nothing tells them apart, the refunds have the sum 0.
   if (const CounterId twin = Refunds::id_of(id);
       usage.has_refunds() && (names_.peek(twin.key) || corrections_of(twin, counters_) > 0))
@@ -77,11 +113,12 @@ std::optional<CounterReader::Reading> CounterReader::read_unnamed(const CounterI
 
 double CounterReader::doubt_in_call_window(const CounterId& id) const {
   if (lengths_.contains(id.window.length_s)) {
-    const bool is_caller = !has_calls_ && !limiter_.usage().has_refunds() && counters_.value(id) > 0;
+    const bool is_caller =
+        !call_lengths_.contains(id.window.length_s) && limiter_.usage().booked(id, counters_).sum() > 0;
     return is_caller ? 0 : 2 + static_cast<double>(counters_.value(id));
   }
   const auto at_once = at_once_.find(id.window.length_s);
-  if (at_once == at_once_.end()) return 1e-9;  // an override may have this length
+  if (at_once == at_once_.end()) return 1e-9;  // an override may have `at_once`
   // Callers near their limit first. That also puts most marks of leases last.
   const auto running = static_cast<double>(limiter_.usage().calls().slots_taken(id, around_, counters_));
   return 1 / (1 + std::abs(running - static_cast<double>(at_once->second)));

@@ -36,6 +36,9 @@ class CounterReader {
  private:
   std::optional<Reading> read_named(const CounterId& id, CounterName name) const;
   std::optional<Reading> read_unnamed(const CounterId& id) const;
+  /// The limits that the caller has now; empty if its name does not tell.
+  std::span<const Limit> limits_of(std::uint32_t rule, std::string_view principal) const;
+  void note_override(const Rule& rule, const std::vector<Matcher>& match, const std::vector<Limit>& limits);
   double doubt_in_call_window(const CounterId& id) const;
 
   const CounterTable& counters_;
@@ -43,9 +46,10 @@ class CounterReader {
   const NameBook& names_;
   ClusterState around_;
   std::weak_ptr<const RuleSet> rules_;     // that the following is about
-  bool has_calls_ = false;                 // stays, because their counters outlive an edit
+  std::set<std::uint32_t> call_lengths_;   // they stay, because their counters outlive an edit
   bool looks_back_ = false;                // a caller can use something without a hit in the current window
-  std::set<std::uint32_t> lengths_;        // of the windows of limits
+  std::set<std::uint32_t> lengths_;        // of limits whose windows look like those of calls
+  std::set<const Rule*> by_other_keys_;    // with overrides for keys that are not in the names of callers
   std::map<std::uint32_t, Hits> at_once_;  // by the length of the window of calls
 };
 

@@ -36,7 +36,7 @@ void TopBoard::note(const Request& request, const CountedDecision& decision, std
   const Rule* rule = status.rule_index == no_rule ? nullptr : &limiter_.rules().rules[status.rule_index];
   write_principal(rule, request.descriptors[first], text_, secrets_.keys());
   names_.put(id.key,
-             CounterName{.rule = status.rule,
+             CounterName{.rule = rule == nullptr ? status.rule : rule->counted_name(),
                          .principal = text_,
                          .window_s = id.window.length_s,
                          .limit = status.limit,
@@ -140,11 +140,13 @@ TopRow TopBoard::row_of(const CounterReader::Reading& reading, bool with_shares)
 
 void TopBoard::ask_for(const CounterId& id, Instant now, TopView& view) {
   std::vector<std::pair<Hits, OriginId>> holders;
-  counters_.for_each_component(counters_.find(id) == no_counter_row ? id.previous() : id,
-                               [&](const Component& component) {
-                                 if (component.origin != own_origin)
-                                   holders.emplace_back(component.hits, gossip_.origin_id(component.origin));
-                               });
+  const CounterId counted = counters_.find(id) == no_counter_row ? id.previous() : id;
+  counters_.for_each_component(counted, [&](const Component& component) {
+    // A share without hits is that of a check. Hits may have come with a lease, which has no name.
+    if (component.origin != own_origin)
+      holders.emplace_back(component.hits == 0 ? hits_max : component.hits,
+                           gossip_.origin_id(component.origin));
+  });
   std::sort(holders.begin(), holders.end(), std::greater<>());
   std::vector<OriginId> origins;
   origins.reserve(holders.size());

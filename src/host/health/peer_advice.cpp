@@ -122,7 +122,7 @@ void advise_on_peers(const NodeStatus& status, AdviceList& out) {
     out.add(
         "own_origin_from_afar",
         "Another sender uses this node's identity for its counts ({}); they are dropped. Make sure that only "
-        "nodes of this cluster can reach UDP {} and {}.",
+        "nodes of this cluster can reach UDP {} and {}, and that no node is the clone of a running machine.",
         lately, status.listeners.heartbeat.port, status.listeners.sync.port);
 }
 

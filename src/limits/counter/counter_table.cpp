@@ -31,14 +31,6 @@ CounterTable::~CounterTable() {
   for (std::uint32_t row = 0; row < counters_used_; ++row) counters_[row].others.clear();
 }
 
-Hits CounterTable::sum_of_clamped(CounterRow row, Hits component_max) const {
-  const Counter& counter = counters_[row.value];
-  Hits sum = std::min(counter.own.value(), component_max);
-  counter.others.for_each(
-      [&](const Shares::Share& share) { sum += std::min(share.hits.value(), component_max); });
-  return sum;
-}
-
 std::uint32_t CounterTable::window_row(const Window& window) {
   const auto [bucket, fresh] =
       buckets_.try_emplace(Bucket{options_.retention.expires_ms(window), window}, free_window_);

@@ -107,17 +107,6 @@ class CounterTable {
   Hits value(CounterRow row) const { return row == no_counter_row ? 0 : value_of(counters_[row.value]); }
   Hits value(const CounterId& id) const { return value(find(id)); }
 
-  /// The merged value with each component limited to `component_max`, so that a forged or faulty count can
-  /// use up one counter and nothing more. O(1) unless the plain sum exceeds `component_max`, then O(origins).
-  Hits value_clamped(CounterRow row, Hits component_max) const {
-    // If the sum does not exceed it, no single component does.
-    const Hits sum = value(row);
-    return sum <= component_max ? sum : sum_of_clamped(row, component_max);
-  }
-  Hits value_clamped(const CounterId& id, Hits component_max) const {
-    return value_clamped(find(id), component_max);
-  }
-
   /// Adds `hits` to the component of this node, up to `component_hits_max`. O(1), no allocation.
   /// Errors (state unchanged): table_full, window_out_of_range.
   Result<CounterRow> add_own(const CounterId& id, Hits hits, WallTime wall) {
@@ -239,8 +228,9 @@ class CounterTable {
   std::size_t expire(WallTime wall, std::size_t budget, const Forget& forget);
 
   /// True if so little room is left that the next requests or packets may use it up.
-  bool is_crowded() const { return counters_count_ >= counters_crowded_ || has_crowded_shares(); }
-  bool has_crowded_shares() const { return components_count_ >= components_crowded_; }
+  bool is_crowded() const {
+    return counters_count_ >= counters_crowded_ || components_count_ >= components_crowded_;
+  }
   /// Removes counters of the windows that `is_spare` selects, as `expire` does, but only while the table is
   /// crowded. O(windows + removed components).
   std::size_t give_way(const std::function<bool(const Window&)>& is_spare, const Forget& forget);
@@ -310,7 +300,6 @@ class CounterTable {
     return counter.key == id.key.value && windows_[counter.window].window == id.window;
   }
 
-  Hits sum_of_clamped(CounterRow row, Hits component_max) const;
   Result<CounterRow> add_first_own(CounterRow row, const CounterId& id, Hits hits, WallTime wall);
   Result<CounterRow> insert(const CounterId& id, WallTime wall);
   std::uint32_t window_row(const Window& window);

@@ -201,8 +201,9 @@ bool LimitFinder::add_budget(const Rule& rule, std::uint32_t rule_index, Asked a
     claim.asks = !asked.has_cost && asked.given_back == 0 && request.lease.empty();
     claim.group = rules_.index.key_state(rule_index);
     // What a large tenant's calls cost says nothing about those of a small one.
-    if (terms.source != LimitSource::rule && !terms.limits.empty())
-      claim.group = hash_(claim.group, ~terms.limits.front().requests);
+    if (!std::ranges::equal(terms.limits, rule.limits))
+      for (const Limit& limit : terms.limits)
+        claim.group = hash_(hash_(claim.group, ~limit.requests), limit.window_s);
   }
   if (!add_limits(claim, rule_index, asked, terms)) return false;
   if (terms.unlimited || !terms.at_once || !claim.asks) return true;

@@ -15,12 +15,16 @@ enum class Part : std::uint64_t { count, as_charges, as_refunds, lowers, raises 
 /// Corrections that nodes make without knowing of each other leave gaps in the numbers.
 constexpr Hits gap_max = 256;
 
+/// The highest 20 bits of all keys; one more if the corrected counter is saved.
+constexpr std::uint64_t correction_tag = 0xC0DE0;
+
 /// Keys are hashes, so odd multiples keep the parts apart. The constants must never change.
 CounterId part_of(const CounterId& charged, Part part, Hits number = 0) {
   const std::uint64_t which = 8 * number + static_cast<std::uint64_t>(part) + 1;
-  return {.key = CounterKey{charged.key.value + charged.window.id.value * 0xC2B2'AE3D'27D4'EB4F +
-                            which * 0x9E37'79B9'7F4A'7C15},
-          .window = correction_window(charged.window)};
+  const std::uint64_t mixed =
+      charged.key.value + charged.window.id.value * 0xC2B2'AE3D'27D4'EB4F + which * 0x9E37'79B9'7F4A'7C15;
+  const std::uint64_t tag = correction_tag + (is_saved(charged) ? 1 : 0);
+  return {.key = CounterKey{tag << 44 | mixed >> 20}, .window = correction_window(charged.window)};
 }
 
 std::int64_t largest_share(const CounterId& id, const CounterTable& counters) {
@@ -31,6 +35,16 @@ std::int64_t largest_share(const CounterId& id, const CounterTable& counters) {
 }
 
 }  // namespace
+
+bool looks_like_correction(const CounterId& id) {
+  return is_call_window(id.window.length_s) && id.key.value >> 45 == correction_tag >> 1;
+}
+
+bool is_saved(const CounterId& id) {
+  if (id.window.length_s > call_window_s(saved_window_s_min)) return true;
+  return is_call_window(id.window.length_s) ? id.key.value >> 44 != correction_tag
+                                            : id.window.length_s >= saved_window_s_min;
+}
 
 Hits corrections_of(const CounterId& charged, const CounterTable& counters) {
   return counters.value(part_of(charged, Part::count));

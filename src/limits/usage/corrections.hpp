@@ -19,6 +19,12 @@ namespace starling {
 /// How often the counter was corrected, as far as this node knows.
 Hits corrections_of(const CounterId& charged, const CounterTable& counters);
 
+/// True for the counters of corrections, and for one in 500,000 others with such a window.
+bool looks_like_correction(const CounterId& id);
+/// True if later runs need the counter: that of a long window, of calls, or of a correction of a saved
+/// counter. Without its counter a correction would be a credit.
+bool is_saved(const CounterId& id);
+
 /// Adds the corrections to `stored`, which has the values of the counters of charges and of refunds.
 Booked with_corrections(const CounterId& charged, Booked stored, const CounterTable& counters);
 

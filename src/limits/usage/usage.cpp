@@ -33,6 +33,11 @@ Balance Usage::balance(const Account& account, const ClusterState& around,
     return balance;
   }
   balance.current = has_refunds_ ? booked(id, counters).sum() : balance.stored;
+  // Later charges would be free in a share that cannot grow.
+  if (balance.stored >= component_hits_max)
+    counters.for_each_share(counters.find(id), [&](OriginIndex, Hits hits) {
+      if (hits == component_hits_max) balance.current = std::max(balance.current, limit_requests_max);
+    });
   if (account.slides && id.window.id.value > 0) {
     balance.previous = booked(id.previous(), counters).sum();
     balance.slid_in = weighted_previous(balance.previous, id.window, around.wall, account.limit);
@@ -114,16 +119,21 @@ void Usage::on_moving(CounterRow row, const CounterTable& counters) {
 }
 
 void Usage::settle(const ClusterState& around, CounterTable& counters) {
+  // A full table may have refused the rest of a correction, whose first part looks like a charge.
+  if (counters.full()) arrived_.clear();
+  absl::flat_hash_map<CounterId, Hits> taken_to;  // of what others have counted; each hit serves one refund
   for (const auto& refund : refunds_.waiting()) {
     const CounterId& id = refund->account.counter;
     if (!arrived_.contains(id.key) || refund->until <= around.now ||
         corrections_of(id, counters) > refund->corrections)
       continue;
+    refund->others = std::max(refund->others, taken_to[id]);
     const Hits due = std::min(refund->hits, saturating_sub(counted_elsewhere(counters, id), refund->others));
+    if (due == 0) continue;
     Hits rest = due;
     book_refund(refund->account, rest, around, counters);
     refund->hits -= due - rest;
-    refund->others += due - rest;
+    taken_to[id] = refund->others += due - rest;
   }
   arrived_.clear();
   refunds_.sweep(around.now);

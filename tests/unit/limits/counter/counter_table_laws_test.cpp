@@ -134,7 +134,7 @@ TEST_SUITE("counter.counter_table_laws") {
     }
   }
 
-  TEST_CASE("the value kept up to date is the saturating sum of the components; clamped, of the cut ones") {
+  TEST_CASE("the value kept up to date is the saturating sum of the components") {
     for (std::uint64_t seed = 1; seed <= seeds_count; ++seed) {
       CAPTURE(seed);
       Random random(seed);
@@ -147,15 +147,11 @@ TEST_SUITE("counter.counter_table_laws") {
         }
       }
       for (const CounterId& id : some_ids()) {
-        const Hits bound = random.chance(0.5) ? random.below(2000) : random.next();
         Hits sum = 0;
-        Hits clamped = 0;
         for (const auto& [origin, hits] : components_of(table, id)) {
           sum = saturating_add(sum, hits);
-          clamped = saturating_add(clamped, std::min(hits, bound));
         }
         REQUIRE(table.value(id) == sum);
-        REQUIRE(table.value_clamped(id, bound) == clamped);
       }
     }
   }

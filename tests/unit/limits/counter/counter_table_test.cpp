@@ -15,7 +15,6 @@ TEST_SUITE("counter.counter_table") {
   TEST_CASE("a counter that nobody has counted in is 0 and takes no room") {
     const CounterTable table(small_table());
     CHECK(table.value(counter_id(1)) == 0);
-    CHECK(table.value_clamped(counter_id(1), 5) == 0);
     CHECK(table.counters_count() == 0);
     CHECK(components_of(table, counter_id(1)).empty());
   }
@@ -167,22 +166,7 @@ TEST_SUITE("counter.counter_table") {
     REQUIRE(table.add_own(counter_id(1), component_hits_max, start));
     REQUIRE(table.add_own(counter_id(1), hits_max, start));
     CHECK(table.own_hits(*own) == component_hits_max);
-    CHECK(table.value_clamped(counter_id(1), hits_max) == 3 * component_hits_max + 1);
-  }
-
-  TEST_CASE("clamped: a poisoned count uses up its bound and no more, true ones count in full") {
-    CounterTable table(small_table());
-    REQUIRE(table.add_own(counter_id(1), 40, start));
-    REQUIRE(join(table, OriginIndex{1}, counter_id(1), 30, start));
-    CHECK(table.value_clamped(counter_id(1), 100) == 70);
-    REQUIRE(join(table, OriginIndex{2}, counter_id(1), hits_max, start));
-    CHECK(table.value(counter_id(1)) > 100);
-    CHECK(table.value_clamped(counter_id(1), 100) == 170);
-    REQUIRE(join(table, OriginIndex{3}, counter_id(1), hits_max - 1, start));
-    CHECK(table.value_clamped(counter_id(1), 100) == 270);
-    CHECK(table.value_clamped(counter_id(1), 0) == 0);
-    CHECK(table.value_clamped(counter_id(1), 35) == 135);  // 35 + 30 + 35 + 35: the own one is cut as well
-    CHECK(table.value_clamped(counter_id(2), 100) == 0);
+    CHECK(table.value(counter_id(1)) == 3 * component_hits_max + 1);
   }
 
   TEST_CASE("window_out_of_range: refused, and nothing has changed") {
@@ -251,7 +235,6 @@ TEST_SUITE("counter.counter_table") {
     for (std::uint32_t origin = 300; origin >= 1; --origin)
       REQUIRE(join(table, OriginIndex{origin}, counter_id(1), 1000)->counter == row);
     CHECK(table.value(row) == 300'000);
-    CHECK(table.value_clamped(row, 10) == 3000);
     CHECK(table.components_count() == 300);
   }
 
