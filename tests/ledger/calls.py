@@ -49,6 +49,7 @@ class Calls:
         oldest = next((each for each in self.open if not each.is_paid and not each.is_over(now)), None)
         if oldest and oldest.surely_runs(now + NOTICED_WITHIN_MS) and oldest.terms.rule.expected_cost and not self._loose(now):
             oldest.is_paid = True
+            self.doubt_payments()
         else:
             self.pay_any(now, lease_ms)
 

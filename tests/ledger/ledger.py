@@ -58,6 +58,8 @@ class Ledger:
         self._unheard_ends: list[Call] = []
         self._costs: list[tuple[Terms, int]] = []
         self._has_exact_clock = has_exact_clock
+        self.call_windows: set[str] = set()  # as `per`; protocol/README.md has their lengths
+        self.edit(rules)
 
     # --- reading
 
@@ -79,7 +81,8 @@ class Ledger:
 
     def _mean(self, terms: Terms) -> Span:
         known = [cost for of, cost in self._costs if of.rule.first_name == terms.rule.first_name and (
-            of.owner == terms.owner or terms.limits in (of.limits, self.policy.terms_of(terms.rule, of.user).limits))]
+            of.owner == terms.owner or terms.limits in (of.limits, self.policy.terms_of(terms.rule, of.user).limits)
+            or (of.limits == of.rule.limits and terms.limits == terms.rule.limits))]
         known.append(terms.rule.expected_cost)
         return Span(min(known), max(known))
 
@@ -190,6 +193,7 @@ class Ledger:
     def edit(self, rules: Rules) -> None:
         self.policy.rules = rules
         leases_s = {rule.first_name: rule.lease_s or LEASE_DEFAULT_S for rule in rules}
+        self.call_windows |= {f"{seconds + (7 - seconds) % 10}s" for seconds in (*leases_s.values(), 600)}
         for (name, _), calls in self.calls.items():
             for call in calls.open if name in leases_s else ():
                 call.lease_ms |= exactly(leases_s[name] * 1000)

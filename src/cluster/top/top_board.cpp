@@ -28,9 +28,11 @@ void TopBoard::note(const Request& request, const CountedDecision& decision, std
   const CounterId& id = decision.counters[index];
   Holder holder = limiter_.account(index).holder;
   if (holder.lease_s == 0) holder = {};
-  if (names_.touch(id.key, status.limit) &&
-      (holder.caller == 0 || names_.peek(id.key).value_or(CounterName{}).group == holder.group))
-    return;
+  if (names_.touch(id.key, status.limit)) {
+    if (holder.caller == 0) return;
+    const auto known = names_.peek(id.key);
+    if (known && known->group == holder.group && known->window_s == id.window.length_s) return;
+  }
   const auto first = static_cast<std::size_t>(std::countr_zero(status.descriptors));
   if (first >= request.descriptors.size()) return;
   const Rule* rule = status.rule_index == no_rule ? nullptr : &limiter_.rules().rules[status.rule_index];
@@ -156,6 +158,10 @@ void TopBoard::ask_for(const CounterId& id, Instant now, TopView& view) {
     for (const auto& [heir, peer] : membership_.peers())
       if (heir != origin && gossip_.counts_as(heir) == origin) origins.push_back(heir);
   }
+  // A cost may have come long after its check, whose node has no share in this window.
+  if (reader_.has_calls())
+    for (const auto& [origin, peer] : membership_.peers())
+      if (std::find(origins.begin(), origins.end(), origin) == origins.end()) origins.push_back(origin);
   view.asking += exchange_.want(id.key, id.window.length_s, origins, now) ? 1 : 0;
 }
 
