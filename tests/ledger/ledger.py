@@ -194,7 +194,7 @@ class Ledger:
         self.policy.rules = rules
         leases_s = {rule.first_name: rule.lease_s or LEASE_DEFAULT_S for rule in rules}
         self.call_windows |= {f"{seconds + (7 - seconds) % 10}s" for seconds in (*leases_s.values(), 600)}
-        for (name, _), calls in self.calls.items():
+        for (name, *_), calls in self.calls.items():
             for call in calls.open if name in leases_s else ():
                 call.lease_ms |= exactly(leases_s[name] * 1000)
 

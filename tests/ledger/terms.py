@@ -5,7 +5,7 @@ from typing import NamedTuple
 from rules import Limit, Rule, Rules
 
 LEASE_DEFAULT_S = 60
-Owner = tuple[str, str]  # of counts: the first name of a rule, and a principal
+Owner = tuple[str, str, bool]  # of counts: the first name of a rule, a principal, and whether `by` differs from the `*` keys
 
 
 class Terms(NamedTuple):
@@ -48,4 +48,5 @@ class Policy:
         lease_ms = (rule.lease_s or LEASE_DEFAULT_S) * 1000 if counts_calls else 0
         choices = (own.learning if own else None, self.learning.get(rule.first_name), rule.learning, False)
         learning = next(each for each in choices if each is not None)
-        return Terms(rule, user, (rule.first_name, rule.principal(user)), limits, at_once, lease_ms, not learning)
+        has_own_keys = rule.by is not None and set(rule.by) != {key for key, value in rule.match if value == "*"}
+        return Terms(rule, user, (rule.first_name, rule.principal(user), has_own_keys), limits, at_once, lease_ms, not learning)
