@@ -40,7 +40,7 @@ class Calls:
         return self._count(now, unpaid, [each for each in unpaid if each.terms.rule.expected_cost])
 
     def end(self, call: Call, now: int) -> None:
-        if call in self.open:
+        if call in self.open and not call.is_orphan:  # costs without a lease can still be taken for an orphan
             self.open.remove(call)
             if call.is_paid:  # so that cost was of another call
                 self.pay_any(now, call.lease_ms.high)

@@ -81,7 +81,7 @@ class Ledger:
 
     def _mean(self, terms: Terms) -> Span:
         known = [cost for of, cost in self._costs if of.rule.first_name == terms.rule.first_name and (
-            of.owner == terms.owner or terms.limits in (of.limits, self.policy.terms_of(terms.rule, of.user).limits)
+            of.owner == terms.owner or terms.amounts in (of.amounts, self.policy.terms_of(terms.rule, of.user).amounts)
             or (of.limits == of.rule.limits and terms.limits == terms.rule.limits))]
         known.append(terms.rule.expected_cost)
         return Span(min(known), max(known))

@@ -18,6 +18,11 @@ class Terms(NamedTuple):
     lease_ms: int  # 0: it does not count calls
     enforced: bool
 
+    @property
+    def amounts(self) -> list[tuple[int, str]]:
+        """The limits without their calendars."""
+        return [(limit.amount, limit.window.per) for limit in self.limits]
+
     def charge_of(self, hits: int) -> int:
         """What a check costs."""
         return 0 if self.rule.expected_cost else hits

@@ -49,6 +49,10 @@ void Gossip::broadcast(Purpose purpose, Effects& effects) {
 }
 
 void Gossip::choose_origin() {
+  // Not before the join has ended: the files have only the long windows, and a peer may hold short ones.
+  for (const wire::Bequest& right : succession_.claims())
+    if (Origin* origin = origins_.find(right.origin))
+      origin->watermark = std::max(origin->watermark, right.version);
   succession_.check([this](const wire::Bequest& right) { return is_contested(right); },
                     !membership_.has_neighborhood() || (membership_.everybody_listed_is_here() && joined()));
   succession_.decide([this](const wire::Bequest& right) { return is_whole(right); });
@@ -125,10 +129,7 @@ bool Gossip::is_whole(const wire::Bequest& right) const {
 
 void Gossip::inherit(const wire::Bequest& right) {
   const auto index = origins_.intern(right.origin);
-  if (!index || *index == own_origin) return;
-  Origin& origin = origins_[*index];
-  origin.watermark = std::max(origin.watermark, right.version);
-  succession_.claim(right);
+  if (index && *index != own_origin) succession_.claim(right);
 }
 
 void Gossip::compose_bequests(OriginId to, wire::Heartbeat& heartbeat) {

@@ -61,6 +61,7 @@ class Succession {
   void take(const wire::Bequest& given);
   /// Notes a right that was saved. It is lost unless `check` confirms it before `decide`.
   void claim(const wire::Bequest& saved);
+  const std::vector<wire::Bequest>& claims() const { return claims_; }
   /// The first origin that this node claims; 0: none.
   OriginId claimed() const { return claims_.empty() ? OriginId{} : claims_.front().origin; }
   /// Drops the rights that another node uses, has used or claims. The claims become rights if this node

@@ -99,6 +99,7 @@ Result<void> NameExchange::on_names(const wire::Names& names, const Endpoint& fr
       ++refused_count_;
       continue;
     }
+    if (name.caller == 0 && names_.peek(name.key)) continue;  // nothing new, so the next peer is asked
     asked_.erase(asked);
     CounterName told{.rule = name.rule,
                      .principal = name.principal,

@@ -199,7 +199,13 @@ TopView TopBoard::top(const TopQuery& query, const ClusterState& around, Effects
     const auto reading = reader_.read(each.counter, true);
     if (!reading) continue;
     view.rows.push_back(row_of(*reading, !query.one_per_rule));
-    if (!view.rows.back().named) unnamed.push_back(each);
+    if (!reading->name) {
+      unnamed.push_back(each);
+    } else if (const auto rule = limiter_.find_rule(reading->name->rule)) {
+      // A name from before the rule had `expected_cost` does not lead to the caller's calls.
+      if (reading->name->caller == 0 && limiter_.rules().rules[*rule].expected_cost > 0)
+        doubtful.push_back(each.counter);
+    }
   }
   unnamed.resize(std::min(unnamed.size(), TopScan::unnamed_max));
   for (const Ranked& each : unnamed) ask_for(each.counter, now, view);
