@@ -8,6 +8,10 @@ test('ledger',
   suite: 'sim',
   timeout: 300)
 
+# Two nodes restart from copied directories while only the third has a short window.
+test('ledger seed 826', python, args: [files('run.py'), '--engines', ledger_engines, '--seeds', '826'],
+  env: integration_env, suite: 'sim')
+
 test('ledger nodes',
   python,
   args: files('test_nodes.py'),

@@ -41,6 +41,21 @@ tl::expected<std::size_t, std::string> offset_of(const http::CheckQuery& query) 
   return offset;
 }
 
+/// A warning if the override lacks a budget of its rule, as `1month` in place of `month` does.
+std::string dropped_budget(const RuntimeOverride& what, const RuleSet& set) {
+  constexpr std::uint32_t day_s = 24 * 3600;
+  const auto rule =
+      std::ranges::find_if(set.rules, [&](const Rule& each) { return each.is_named(what.rule); });
+  if (rule == set.rules.end() || what.limits.empty()) return {};
+  for (const Limit& own : rule->limits)
+    if (own.window_s >= day_s && std::ranges::count(what.limits, own.window_s, &Limit::window_s) == 0)
+      return fmt::format(
+          "the override replaces all limits of the rule, and lacks the window of its budget of {}, so what "
+          "was used there does not count; to keep it, add a --limit with that window",
+          fmt::format("{} {}", format_amount(own.requests, rule->unit), name(rule->unit)));
+  return {};
+}
+
 /// Refuses limits in another unit than that of the rule. The result is a hint if hits may be meant as money.
 tl::expected<std::string, std::string> compare_units(const OverrideChange& change, const RuleSet& set) {
   const auto rule = std::find_if(set.rules.begin(), set.rules.end(),
@@ -143,7 +158,8 @@ void OverridesApi::set(const http::RequestView& request, http::Response& respons
   std::vector<OverrideView> others;
   if (OverrideReach::depends_on_others(view->what)) others = service_.runtime_overrides();
   Json document = override_entry_document(*view, OverrideReach(*rules, others));
-  for (const std::string& warning : {*hint, change->warning, service_.warning_about(change->what)}) {
+  for (const std::string& warning :
+       {*hint, change->warning, dropped_budget(change->what, *rules), service_.warning_about(change->what)}) {
     if (warning.empty()) continue;
     auto& note = document["note"].get_ref<std::string&>();
     note.append(note.empty() ? "" : "; ").append(warning);

@@ -127,7 +127,11 @@ void CheckApi::report(const http::RequestView& request, http::Response& response
   taken.allowed = true;
   names_.assign(decision.limits);
   headers_.add(taken, RankedLimits(taken), names_, service_.decided_at(), response);
-  if (query->explain) explain(*query, {}, decision, false, response);
+  if (query->explain)
+    explain(*query, {}, decision, false, response);
+  else if (amounts.costs_count > 0 && decision.limits.empty())
+    response.set_message(200,
+                         "not counted: no limit applies to this caller; `starling rules` shows the keys");
 }
 
 CallReport CheckApi::take_amounts(http::CheckQuery& query, bool has_hits) {

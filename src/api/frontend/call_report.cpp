@@ -67,9 +67,16 @@ ReportOutcome outcome_of(const CallReport& report, const Decision& decision) {
     case Uncounted::none:
       break;
     case Uncounted::no_limit:
+      if (report.costs_count > 1)
+        return {200, fmt::format("not all counted: the call lacks a limit for at least one of {}",
+                                 units_of(report))};
       return {200, fmt::format("not counted: the call has no limit that takes this amount in {}",
                                units_of(report))};
     case Uncounted::other_unit:
+      if (decision.lease_end == LeaseEnd::ended && report.costs[0].is_refund)
+        return {400, fmt::format("not given back: expected the unit of a rule with `lease`, `at_once` or "
+                                 "`expected_cost`, found {}; report it without the lease",
+                                 units_of(report))};
       return {400, fmt::format("not counted: expected a cost in the unit of the caller's limits, found {}; "
                                "`starling rules` shows the units",
                                units_of(report))};

@@ -78,9 +78,11 @@ std::optional<CounterReader::Reading> CounterReader::read_named(const CounterId&
   Account account{.counter = id, .kind = kind_of(id.window)};
   if (name.caller != 0 && limiter_.usage().calls().counts_slots(id, name.caller))
     account.kind = LimitKind::at_once;
+  bool may_hold = false;  // the name is older than the rule's `expected_cost`
   if (const auto index = limiter_.find_rule(name.rule)) {
     const Rule& rule = limiter_.rules().rules[*index];
     name.rule = rule.name;
+    may_hold = name.caller == 0 && rule.expected_cost > 0;
     account.slides = rule.algorithm == Algorithm::sliding_window && account.kind == LimitKind::fixed;
     if (name.caller != 0)
       account.holder = {.caller = name.caller,
@@ -91,8 +93,8 @@ std::optional<CounterReader::Reading> CounterReader::read_named(const CounterId&
       if (has_window(account.kind) && limit.window_s == id.window.length_s) name.limit = limit.requests;
   }
   account.limit = name.limit;
-  return Reading{
-      .account = account, .name = name, .used = limiter_.usage().balance(account, around_, counters_).used()};
+  const Hits used = limiter_.usage().balance(account, around_, counters_).used();
+  return Reading{.account = account, .name = name, .used = used, .doubt = used == 0 && may_hold ? 1.0 : 0.0};
 }
 
 std::optional<CounterReader::Reading> CounterReader::read_unnamed(const CounterId& id) const {

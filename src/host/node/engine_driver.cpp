@@ -245,7 +245,7 @@ tl::expected<std::size_t, std::string> EngineDriver::correct(const Request& requ
       corrected.error() == Error{ErrorCode::table_full, static_cast<std::uint32_t>(Uncounted::too_much)})
     return tl::unexpected<std::string>(
         "the count cannot be lowered: at most 1.8e14 hits can be given back in one window; use an override "
-        "until it ends");
+        "with --unlimited until it ends");
   if (!corrected && corrected.error().code == ErrorCode::table_full)
     return tl::unexpected<std::string>(
         "the count cannot be set: the table of counters is full; raise --max-counters");

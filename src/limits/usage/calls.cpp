@@ -5,6 +5,9 @@
 namespace starling {
 namespace {
 
+/// For other callers a cost counts at most as so many mean costs, or one wrong report would lock them out.
+constexpr Hits outlier_means = 10;
+
 /// A time in the window. The end of a call belongs to the window of its beginning, which this node has
 /// accepted even if its clock has been set back since.
 WallTime time_in(const Window& window) {
@@ -108,11 +111,17 @@ void Calls::close_oldest(const Holder& holder, Hits room, const ClusterState& ar
 
 void Calls::learn(const Holder& holder, Hits cost, WallTime wall, CounterTable& counters) {
   const Window window = Window::at(wall, cost_window_s);
+  Holder stranger = holder;
+  stranger.caller = 0;
+  const Hits usual_max = outlier_means * mean_cost(stranger, wall, counters);
   for (const std::uint64_t state : {holder.group, holder.caller}) {
+    // An old lease does not tell the expected cost.
+    const Hits learned =
+        state == holder.caller || holder.expected_cost == 1 ? cost : std::min(cost, usual_max);
     const CounterId sum = of(state, CallCount::cost, window);
     // A call without its cost would lower the mean.
-    if (counters.value(sum) + cost <= component_hits_max &&
-        charges_.raise(sum, cost, hits_max, wall, counters))
+    if (counters.value(sum) + learned <= component_hits_max &&
+        charges_.raise(sum, learned, hits_max, wall, counters))
       charges_.raise(of(state, CallCount::known_costs, window), 1, hits_max, wall, counters);
     if (holder.caller == holder.group) break;  // the rule does not distinguish callers
   }

@@ -27,6 +27,13 @@ Uncounted Settlement::book(std::span<const CallCost> costs, const AppliedLimits&
   const auto is_lost = [&](const CallCost& cost) {
     return cost.hits > 0 && !(cost.is_refund && lease_.is_old);
   };
+  const auto lacks_unit = [&](const CallCost& cost) {
+    return is_lost(cost) && cost.unit &&
+           std::ranges::none_of(lease_.budgets,
+                                [&](const LeasedBudget& budget) { return budget.unit == cost.unit; });
+  };
+  if (has_limit && uncounted_ == Uncounted::none && std::ranges::any_of(costs, lacks_unit))
+    return Uncounted::no_limit;
   if (has_limit || std::none_of(costs.begin(), costs.end(), is_lost)) return uncounted_;
   return waits_for_cost ? Uncounted::other_unit : Uncounted::no_limit;
 }

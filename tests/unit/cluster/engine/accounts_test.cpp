@@ -85,6 +85,24 @@ TEST_SUITE("engine.accounts") {
     CHECK(net.set(0, 0) == 0U);
   }
 
+  TEST_CASE("one outsized cost does not lock other callers out") {
+    Accounts net({plan("plan", 100'000, LimitUnit::tokens, 600, 1500)});
+    net.report(0, {}, {.hits = 100'000'000});
+    net.entry.value = "bob";
+    CHECK(net.used() == 0);
+    for (int call = 0; call < 40; ++call) CHECK(net.check(1, 0).allowed);
+  }
+
+  TEST_CASE("a report tells that one of its amounts has no limit") {
+    Accounts net({plan("plan", 1000, LimitUnit::tokens, 600, 10)});
+    const std::string lease = net.begin(0);
+    const std::array costs{CallCost{.unit = LimitUnit::tokens, .hits = 5},
+                           CallCost{.unit = LimitUnit::eur, .hits = 7}};
+    CHECK(net.sides[1].engine->decide({.lease = lease, .costs = costs}, net.now, net.wall()).uncounted ==
+          Uncounted::no_limit);
+    CHECK(net.used() == 5);
+  }
+
   TEST_CASE("the same correction at all nodes has the effect of one") {
     Accounts net({plan("plan", 1000)});
     for (const Hits wanted : {100, 0, 500, 500, 20}) {
