@@ -11,7 +11,7 @@ endif
 groups = [
   ['', ['base']],
   ['limits', ['counter', 'calendar', 'rules', 'usage', 'limiter', 'yaml', 'rules_file']],
-  ['cluster', ['wire', 'membership', 'gossip', 'overrides', 'callers', 'top', 'engine']],
+  ['cluster', ['wire', 'membership', 'gossip', 'overrides', 'callers', 'top', 'strict', 'engine']],
   ['host', ['io', 'log', 'discovery', 'config', 'health', 'node', 'embed']],
 ]
 if has_binary

@@ -136,6 +136,7 @@ enum class Denial : std::uint8_t {
   full,       ///< the counter table is full (`when_full: deny`)
   cost,       ///< the request costs more than the limit allows in a whole window, so it can never pass
   in_flight,  ///< hits are left, but calls that are running will probably use them up
+  unproved,   ///< hits may be left, but the peers have not confirmed it in time (`admission: strict`)
 };
 
 /// The text for JSON and logs.
@@ -157,6 +158,8 @@ constexpr std::string_view name(Denial denial) {
       return "cost";
     case Denial::in_flight:
       return "in_flight";
+    case Denial::unproved:
+      return "unproved";
   }
   return "unknown";
 }

@@ -23,7 +23,8 @@ FORBIDDEN = re.compile(
 FORBIDDEN_CPP = re.compile(
     r"std::chrono::.*::now\(|std::random_device|std::thread|std::(__cxx11::)?basic_[io]?fstream|std::basic_filebuf|std::filesystem")
 # Folders that are compiled into the library of another one.
-PART_OF = {"rules": "limiter", "usage": "limiter", "membership": "gossip", "overrides": "engine", "callers": "engine", "top": "engine"}
+PART_OF = {"rules": "limiter", "usage": "limiter", "membership": "gossip", "overrides": "engine", "callers": "engine", "top": "engine",
+           "strict": "engine"}
 
 
 def undefined(archive):

@@ -47,6 +47,8 @@ std::string_view passing_reason(Denial denial) {
       return "running calls hold the rest of the limit";
     case Denial::held_back:
       return "the rest of the limit is held back for a moment";
+    case Denial::unproved:
+      return "the rate limiter could not confirm in time that the limit has room";
     case Denial::share:
       return "a part of the rate limiter cannot be reached, and the other part has used its share";
     case Denial::isolated:

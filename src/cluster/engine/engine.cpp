@@ -65,6 +65,8 @@ Engine::Engine(EngineOptions options, RuleSet rules, Instant now)
       top_(TopBoard::Options{.self = options_.origin,
                              .names_max = std::min<std::size_t>(names_max_default, options_.counters_max)},
            counters_, limiter_, membership_, gossip_, secrets_),
+      strict_(options_.strict_wait, limiter_, counters_, membership_, gossip_,
+              std::bind_front(&Engine::conclude, this)),
       vitals_(options_.origin, membership_, gossip_.outbox()),
       rules_exchange_(options_.origin, membership_, gossip_.outbox()),
       decoder_(hash_.cluster_tag(), &unsealer_),
@@ -75,7 +77,9 @@ Engine::Engine(EngineOptions options, RuleSet rules, Instant now)
   STARLING_CHECK(options_.origin != OriginId{});
   show(options_.keys);
   options_.keys = {};  // the sealer and the unsealer have copies; this one is wiped
-  if (!options_.has_neighborhood) state_ = EngineState::ready;
+  if (options_.has_neighborhood) return;
+  state_ = EngineState::ready;
+  strict_.on_ready();
 }
 
 Result<void> Engine::on_datagram(const Endpoint& from, Port port, std::span<const std::byte> bytes,
@@ -154,6 +158,11 @@ Result<void> Engine::dispatch(const Endpoint& from, wire::Kind kind, std::size_t
       const auto page = decoder_.rules_page();
       if (!page) return tl::unexpected(page.error());
       return rules_exchange_.on_page(**page, from.address, now, wall, effects);
+    }
+    case wire::Kind::claim: {
+      const auto claim = decoder_.claim();
+      if (!claim) return tl::unexpected(claim.error());
+      return strict_.on_claim(**claim, from.address, cluster_state(now, wall), effects);
     }
     case wire::Kind::vitals: {
       const auto vitals = decoder_.vitals();
@@ -273,7 +282,8 @@ void Engine::publish(std::span<const Charge> charges, Instant now) {
         {.own = store_.own(charge.counter), .limit = charge.limit, .wait_max = charge.wait_max}, now);
 }
 
-CountedDecision Engine::decide(const Request& request, Instant now, WallTime wall, BeginsCall begins) {
+CountedDecision Engine::decide(const Request& request, Instant now, WallTime wall, BeginsCall begins,
+                               MayWait may_wait) {
   overrides_.apply_if_due(now, wall);
   make_room(now, wall);
   const Limiter::Found found = limiter_.find(request, wall, counters_);
@@ -283,11 +293,17 @@ CountedDecision Engine::decide(const Request& request, Instant now, WallTime wal
     else
       gossip_.prefetch(found.rows[i]);
   }
-  const CountedDecision decision =
-      limiter_.decide_found(request, cluster_state(now, wall), counters_, begins);
-  publish(decision.charges, now);
+  const ClusterState around = cluster_state(now, wall);
+  if (limiter_.has_strict()) [[unlikely]]
+    return strict_.decide(request, begins, may_wait, around);
+  return conclude(request, around, begins);
+}
+
+CountedDecision Engine::conclude(const Request& request, const ClusterState& around, BeginsCall begins) {
+  const CountedDecision decision = limiter_.decide_found(request, around, counters_, begins);
+  publish(decision.charges, around.now);
   top_.on_decision(request, decision);
-  secrets_.on_decision(request, decision, wall);
+  secrets_.on_decision(request, decision, around.wall);
   ++(decision.allowed ? counts_.allowed : decision.exceeded ? counts_.exceeded : counts_.denied);
   if (decision.learned) ++counts_.learned;
   if (decision.truncated) ++counts_.truncated;
@@ -309,6 +325,7 @@ void Engine::on_tick(Instant now, WallTime wall, Effects& effects) {
     send_heartbeat(endpoint, wire::datagram_bytes_max, now, wall, effects);
   for (const auto& [to, inquiry] : due_.inquiries)
     gossip_.outbox().send(inquiry, to, Purpose::heartbeat, effects, Port::heartbeat);
+  strict_.on_tick(cluster_state(now, wall), effects);
   if (clue_exchange_.next_deadline() <= now) clue_exchange_.push(now, effects);
   gossip_.on_tick(now, effects);
   for (OverrideSync* sync : overrides_.syncs()) sync->on_tick(now, effects);
@@ -363,10 +380,10 @@ void Engine::expire(WallTime ended_by, Instant now) {
 }
 
 Instant Engine::next_deadline() const {
-  Instant next =
-      std::min({membership_.next_deadline(), gossip_.next_deadline(),
-                overrides_.overrides().sync.next_deadline(), overrides_.corrections().sync.next_deadline(),
-                next_expiry_check_, top_.next_deadline(), clue_exchange_.next_deadline()});
+  Instant next = std::min({membership_.next_deadline(), gossip_.next_deadline(),
+                           overrides_.overrides().sync.next_deadline(),
+                           overrides_.corrections().sync.next_deadline(), next_expiry_check_,
+                           top_.next_deadline(), clue_exchange_.next_deadline(), strict_.next_deadline()});
   if (state_ == EngineState::joining) next = std::min(next, join_deadline_);
   if (state_ == EngineState::leaving) next = std::min(next, leave_deadline_);
   return next;
@@ -383,11 +400,13 @@ void Engine::update_state(Instant now, WallTime wall, Effects& effects) {
         membership_.everybody_listed_is_here() && gossip_.joined() && overrides_.overrides().sync.joined();
     if (!complete && now < join_deadline_) return;
     state_ = EngineState::ready;
+    strict_.on_ready();
     gossip_.finish_join();
     overrides_.apply_if_changed(now, wall);  // overrides received while joining apply to the first request
     effects.notify(Notice{.kind = complete ? Notice::Kind::became_ready : Notice::Kind::join_timed_out});
   } else if (state_ == EngineState::leaving && leave_deadline_ != never) {
-    const bool told = gossip_.everything_acked() && overrides_.overrides().sync.everything_told() &&
+    const bool told = !strict_.has_waiting() && gossip_.everything_acked() &&
+                      overrides_.overrides().sync.everything_told() &&
                       overrides_.corrections().sync.everything_told();
     if (told || now >= leave_deadline_) say_goodbye(now, wall, effects);
   }
@@ -443,6 +462,7 @@ EngineCounts Engine::counts() const {
   counts.overrides = override_table().counts(wall_);
   counts.rules_digest = membership_.rules_digest();
   counts.window_s_smallest = membership_.window_s_smallest();
+  counts.strict = strict_.counts();
   counts.calls = limiter_.leases().totals();
   counts.calls_open = limiter_.leases().open_count();
   counts.keys.opened = unsealer_.counts().opened;

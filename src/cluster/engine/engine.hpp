@@ -13,6 +13,7 @@
 /// - `Gossip` sends this node's counts to its peers, and merges theirs.
 /// - `Membership` knows which nodes are live.
 /// - `RuntimeOverrides` keeps and exchanges what operators change.
+/// - `StrictAdmission` asks the peers before a request passes a strict limit.
 /// - `TopBoard` finds the callers with the most hits.
 /// - `SecretCallers` finds callers by their fingerprints, with the clues that `ClueExchange` shares.
 /// - `VitalsExchange` asks peers how they are doing, `RulesExchange` for the rules of an xDS server.
@@ -45,6 +46,7 @@
 #include "limiter/limiter.hpp"
 #include "membership/membership.hpp"
 #include "rules/prepared_rules.hpp"
+#include "strict/strict_admission.hpp"
 #include "top/top_board.hpp"
 #include "top/top_view.hpp"
 #include "wire/codec.hpp"
@@ -74,6 +76,7 @@ struct EngineOptions {
   std::uint64_t egress_bytes_per_s = egress_bytes_per_s_default;  ///< above this, less important packets wait
   std::size_t runtime_overrides_max = starling::runtime_overrides_max;  ///< tombstones included
   SecretKeys secret_keys = {};
+  Duration strict_wait = strict_wait_default;  ///< the longest wait of a request under a strict limit
 };
 
 class Engine {
@@ -91,7 +94,12 @@ class Engine {
   /// Decides whether a request may pass, and counts it if it does. Views in the result are valid until the
   /// next call. Cost: as `Limiter::decide`.
   CountedDecision decide(const Request& request, Instant now, WallTime wall,
-                         BeginsCall begins = BeginsCall::yes);
+                         BeginsCall begins = BeginsCall::yes, MayWait may_wait = MayWait::no);
+  /// The next decision about a request that has waited (`CountedDecision::waiting`). Take all after each
+  /// `on_tick`.
+  std::optional<LateDecision> take_decided() { return strict_.take_decided(); }
+  /// The client of a waiting request has left, so it counts nothing. False if it is decided already.
+  bool withdraw(std::uint64_t waiting) { return strict_.withdraw(waiting); }
 
   /// Returns what `decide` would return now, and counts nothing.
   CountedDecision peek(const Request& request, Instant now, WallTime wall) {
@@ -258,6 +266,7 @@ class Engine {
   void show(const wire::KeyRing& keys);
   ClusterState cluster_state(Instant now, WallTime wall) const;
   void publish(std::span<const Charge> charges, Instant now);
+  CountedDecision conclude(const Request& request, const ClusterState& around, BeginsCall begins);
   void settle(Instant now, WallTime wall);
   void find_live_origins() const;
 
@@ -275,6 +284,7 @@ class Engine {
   RuntimeOverrides overrides_;
   ClueExchange clue_exchange_;
   TopBoard top_;
+  StrictAdmission strict_;
   VitalsExchange vitals_;
   RulesExchange rules_exchange_;
   wire::Decoder decoder_;

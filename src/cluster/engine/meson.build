@@ -1,4 +1,4 @@
-engine_lib = static_library('starling_engine', overrides_sources, callers_sources, top_sources,
+engine_lib = static_library('starling_engine', overrides_sources, callers_sources, top_sources, strict_sources,
   'counter_views.cpp',
   'engine.cpp',
   'engine_corrections.cpp',

@@ -15,6 +15,7 @@
 #include "gossip/gossip.hpp"
 #include "overrides/override_table.hpp"
 #include "rules/runtime_override.hpp"
+#include "strict/strict_counts.hpp"
 #include "usage/leases.hpp"
 #include "wire/key_ring.hpp"
 
@@ -154,6 +155,7 @@ struct EngineCounts {
   std::uint64_t rules_digest = 0;
   std::uint32_t window_s_smallest = 1;  ///< of this node's rules
   KeysView keys;
+  StrictCounts strict;
   CallTotals calls;
   std::size_t calls_open = 0;  ///< leases of this node that hold something and have not come back
 };

@@ -78,6 +78,13 @@ void Gossip::publish_everything(Instant now) {
   publish(due_, now);
 }
 
+void Gossip::send_everything(Instant now, Effects& effects) {
+  const Version before = origins_[own_origin].watermark;
+  publish_everything(now);
+  if (origins_[own_origin].watermark > before) push_to_all(before, Purpose::urgent, now, effects);
+  push_continued(Purpose::urgent, now, effects);
+}
+
 /// Merges all entries that can be merged. Of several errors it returns table_full, by which the caller knows
 /// that counts are missing.
 Result<void> Gossip::join(OriginIndex index, std::span<const wire::DeltaEntry> entries, Instant now) {
@@ -182,11 +189,7 @@ void Gossip::on_heartbeat(const Membership::Heard& heard, const wire::Heartbeat&
     // An ack above the newest published version is invalid: start from 0.
     if (heartbeat.ack <= origins_[own_origin].watermark) stream.acked = stream.sent = heartbeat.ack;
     // Publish what is held back, so that the new peer does not start with an outdated view.
-    const Version before = origins_[own_origin].watermark;
-    publish_everything(now);
-    // Some of it may have been urgent for the other peers.
-    if (origins_[own_origin].watermark > before) push_to_all(before, Purpose::urgent, now, effects);
-    push_continued(Purpose::urgent, now, effects);
+    send_everything(now, effects);
   } else {
     doubt_ack(stream, heartbeat.ack);
   }

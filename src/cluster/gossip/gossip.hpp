@@ -117,6 +117,8 @@ class Gossip {
   void send_urgent(Instant now, Effects& effects);
   Instant next_urgent() const;
 
+  /// Sends all that is held back now.
+  void send_everything(Instant now, Effects& effects);
   /// This node shuts down: publishes everything, and from now on each hit at once.
   void begin_leave(Instant now, Effects& effects);
   /// True if every live peer that receives our packets has acknowledged everything that we published. The

@@ -59,6 +59,8 @@ std::optional<OriginId> Reader::recipient(wire::Kind kind) {
       return recipient_of(decoder_.overrides_query());
     case wire::Kind::names_query:
       return recipient_of(decoder_.names_query());
+    case wire::Kind::claim:
+      return recipient_of(decoder_.claim());
     case wire::Kind::rules_page:
       return recipient_of(decoder_.rules_page());
     case wire::Kind::vitals:

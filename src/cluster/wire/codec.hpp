@@ -63,6 +63,9 @@ class Encoder {
   std::span<const std::byte> encode(const Vitals& vitals);
   /// `bytes` is cut to its maximum length.
   std::span<const std::byte> encode(const RulesPage& page);
+  /// A question has only its stakes, an answer only its ceilings; those above the maximum number are left
+  /// out.
+  std::span<const std::byte> encode(const Claim& claim);
 
  private:
   void build(const Delta& delta);
@@ -146,6 +149,7 @@ class Decoder {
   Result<const Names*> names();
   Result<const Vitals*> vitals();
   Result<const RulesPage*> rules_page();
+  Result<const Claim*> claim();
 
  private:
   template <class Table>
@@ -174,6 +178,7 @@ class Decoder {
   Names names_;
   Vitals vitals_;
   RulesPage rules_page_;
+  Claim claim_;
 };
 
 template <class Table>

@@ -37,6 +37,8 @@ enum class Field : std::uint32_t {
   names_principal = 34,
   vitals_to_do = 40,
   rules_page_range = 41,
+  claim_list = 50,
+  claim_number = 51,
 };
 
 inline Error bad(Field field) {

@@ -1,4 +1,5 @@
 wire_lib = static_library('starling_wire',
+  'claim_codec.cpp',
   'decoder.cpp',
   'encoder.cpp',
   'header.cpp',

@@ -64,17 +64,18 @@ enum class Kind : std::uint8_t {
   names = 9,
   vitals = 10,
   rules_page = 11,
+  claim = 12,
 };
 
-inline constexpr std::size_t kinds_count = 11;
+inline constexpr std::size_t kinds_count = 12;
 /// Index of a kind in arrays by kind.
 constexpr std::size_t index_of(Kind kind) {
   return static_cast<std::size_t>(kind) - 1;
 }
 constexpr std::string_view name(Kind kind) {
   constexpr std::array<std::string_view, kinds_count> names{
-      "delta",           "pull",        "heartbeat", "inquiry", "witness",   "overrides",
-      "overrides_query", "names_query", "names",     "vitals",  "rules_page"};
+      "delta",           "pull",        "heartbeat", "inquiry", "witness",    "overrides",
+      "overrides_query", "names_query", "names",     "vitals",  "rules_page", "claim"};
   return names[index_of(kind)];
 }
 
@@ -93,6 +94,7 @@ constexpr Port port_of(Kind kind) {
     case Kind::names:
     case Kind::vitals:
     case Kind::rules_page:
+    case Kind::claim:
       break;
   }
   return Port::sync;
@@ -352,6 +354,45 @@ struct RulesPage {
   std::string bytes;
 
   friend bool operator==(const RulesPage&, const RulesPage&) = default;
+};
+
+inline constexpr std::size_t stakes_per_claim_max = 26;
+/// Of Lamport times and ceilings; sums of them do not overflow.
+inline constexpr std::uint64_t claim_number_max = std::uint64_t{1} << 53;
+
+struct Stake {
+  enum class Shape : std::uint8_t { fixed, sliding, at_once };
+
+  CounterKey key;
+  WindowId window_id;
+  Hits limit = 0;
+  Hits keep = 0;
+  std::uint32_t window_s = 1;
+  Shape shape = Shape::fixed;
+
+  friend bool operator==(const Stake&, const Stake&) = default;
+};
+
+struct Ceiling {
+  Hits current = 0;
+  Hits previous = 0;
+
+  friend bool operator==(const Ceiling&, const Ceiling&) = default;
+};
+
+struct Claim {
+  OriginId sender;
+  OriginId recipient;
+  bool is_answer = false;
+  std::uint64_t time = 0;
+  std::uint32_t attempt = 0;
+  std::uint32_t part = 0;
+  std::uint64_t sent_ns = 0;
+  OriginId counts_as = {};
+  std::vector<Stake> stakes = {};
+  std::vector<Ceiling> ceilings = {};
+
+  friend bool operator==(const Claim&, const Claim&) = default;
 };
 
 }  // namespace starling::wire

@@ -195,6 +195,7 @@ bool LimitFinder::add_budget(const Rule& rule, std::uint32_t rule_index, Asked a
     asked.report(cost->hits, cost->is_refund);
   }
   if (rule.expected_cost > 0 && !asked.has_cost) asked.hits = 0;  // the cost comes later
+  if (rule.admission == Admission::strict) outcome_.has_strict = true;
   Claim claim = claim_of(rule, caller, asked);
   if (rule.lease_s > 0) {
     outcome_.has_calls = true;
@@ -231,7 +232,7 @@ bool LimitFinder::add_budget(const Rule& rule, std::uint32_t rule_index, Asked a
   }
   const Rule& rule = rules_.rules->rules[rule_index];
   const Terms terms = rules_.index.terms(rule_index, asked.descriptor);
-  if (rule.lease_s != 0 || asked.request.is_report) [[unlikely]]
+  if (rule.lease_s != 0 || rule.admission == Admission::strict || asked.request.is_report) [[unlikely]]
     return add_budget(rule, rule_index, asked, terms, hasher.state());
   return add_limits(claim_of(rule, hasher.state(), asked), rule_index, asked, terms);
 }

@@ -30,6 +30,7 @@ class LimitFinder {
     std::uint32_t domain_number = 0;
     bool truncated = false;       ///< there are more limits or descriptors than the maximum
     bool has_calls = false;       ///< a rule gives leases
+    bool has_strict = false;      ///< a rule has `admission: strict`
     bool has_other_unit = false;  ///< a rule is left out, because the report has no amount for it
   };
   /// Fills `applied`. `began`: when the call began that the request reports, which selects calendar periods.
@@ -71,7 +72,7 @@ class LimitFinder {
   bool match_rules(RuleIndex::Domain& domain, const Asked& asked);
   bool add_rule(std::uint32_t rule_index, const Asked& asked);
   bool add_request_limit(const RuleIndex::Domain& domain, const Asked& asked);
-  /// For a rule that gives leases, or a report with units.
+  /// For a rule that gives leases or is strict, or a report with units.
   bool add_budget(const Rule& rule, std::uint32_t rule_index, Asked asked, const Terms& terms,
                   std::uint64_t caller);
   bool add_limits(const Claim& claim, std::uint32_t rule_index, const Asked& asked, const Terms& terms);

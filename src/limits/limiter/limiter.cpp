@@ -20,14 +20,6 @@ bool divided(const Rule& rule, const ClusterState& around) {
   return rule.when_isolated == WhenIsolated::share && around.nodes_count < around.known_count;
 }
 
-/// What this node and the nodes that it reaches may use of the limit. If the cluster is split, the shares of
-/// all parts together do not exceed the limit.
-Hits budget_of(const Rule& rule, Hits limit, const ClusterState& around) {
-  if (!divided(rule, around)) return limit;
-  // limit <= 10^14 and nodes_count < 2^12: no overflow.
-  return limit * around.nodes_count / around.known_count;
-}
-
 /// True if admission is guarded. A rule with `when_isolated: share` must not exceed its limit while the
 /// cluster is split, so it is guarded then too.
 bool guarded(const Rule& rule, Hits limit, const ClusterState& around) {
@@ -56,6 +48,12 @@ std::uint64_t slide_ms(const Balance& balance, const LimitStatus& status, Hits b
 
 }  // namespace
 
+Hits budget_of(const Rule& rule, Hits limit, const ClusterState& around) {
+  if (!divided(rule, around)) return limit;
+  // limit <= 10^14 and nodes_count < 2^12: no overflow.
+  return limit * around.nodes_count / around.known_count;
+}
+
 Limiter::Limiter(RuleSet rules, KeyedHash hash, std::size_t counters_max, OriginId self)
     : hash_(hash),
       finder_(std::move(rules), hash_, counters_max),
@@ -66,6 +64,7 @@ Limiter::Limiter(RuleSet rules, KeyedHash hash, std::size_t counters_max, Origin
 }
 
 IndexedRules Limiter::replace_rules(IndexedRules rules) {
+  ++changes_count_;
   IndexedRules old = finder_.replace_rules(std::move(rules));
   tallies_.replace_rules(this->rules(), finder_.rules().index.domain_names());
   for (const Rule& rule : old.rules->rules) {
@@ -129,7 +128,7 @@ bool Limiter::guard_admits(std::size_t index, Hits remaining, const ClusterState
   if (guarded(rule, status.limit, around) && status.hits > 0 &&
       !guard_admits(index, budget - balance.counted(), around, counters))
     return Denial::held_back;
-  return Denial::none;
+  return applied.claims[index].veto;
 }
 
 [[gnu::always_inline]] inline void Limiter::judge(std::size_t index, const ClusterState& around,
@@ -283,6 +282,10 @@ const LimitStatus* Limiter::tell_waits(const ClusterState& around, const Counter
   if (applied.count == 1) return applied.statuses.data();
   excuse_quotas(applied);
   return longest_wait(applied);
+}
+
+bool Limiter::would_pass(const ClusterState& around, const CounterTable& counters) {
+  return judge_all(around, counters).allowed;
 }
 
 CountedDecision Limiter::look(const Request& request, const ClusterState& around,

@@ -54,10 +54,16 @@ struct CountedDecision : Decision {
   /// In the order of `limits`. An unlimited rule has no counter; its id has a window length of 0.
   std::span<const CounterId> counters;
   std::span<const Charge> charges;
+  /// Above 0: there is no decision yet, and nothing else has a meaning. The request waits under this number.
+  std::uint64_t waiting = 0;
 };
 
 /// `no` is for a request whose end no gateway will report.
 enum class BeginsCall : std::uint8_t { no, yes };
+
+/// What this node and the nodes that it reaches may use of the limit. If the cluster is split, the shares of
+/// all parts together do not exceed the limit.
+Hits budget_of(const Rule& rule, Hits limit, const ClusterState& around);
 
 class Limiter {
  public:
@@ -84,6 +90,12 @@ class Limiter {
   Found find(const Request& request, WallTime wall, const CounterTable& counters);
   CountedDecision decide_found(const Request& request, const ClusterState& around, CounterTable& counters,
                                BeginsCall begins = BeginsCall::yes);
+  /// Between the two, strict admission reads the limits and sets its vetoes. `would_pass` counts nothing.
+  bool has_strict() const { return found_.has_strict; }
+  bool would_pass(const ClusterState& around, const CounterTable& counters);
+  AppliedLimits& applied() { return finder_.applied(); }
+  /// How often rules or runtime overrides were replaced.
+  std::uint64_t changes_count() const { return changes_count_; }
   /// True if there are limits, and all rules with limits are in learning mode.
   bool only_learns() { return finder_.index().only_learns(); }
 
@@ -126,6 +138,7 @@ class Limiter {
   IndexedRules replace_rules(IndexedRules rules);
   /// Replaces all runtime overrides. The next decision indexes them.
   void set_runtime_overrides(std::vector<RuntimeOverride> overrides) {
+    ++changes_count_;
     finder_.set_runtime_overrides(std::move(overrides));
   }
   const RuleSet& rules() const { return *finder_.rules().rules; }
@@ -161,6 +174,7 @@ class Limiter {
   Usage usage_;
   Leases leases_;
   RuleTallies tallies_;
+  std::uint64_t changes_count_ = 0;
   // Of the current request.
   LimitFinder::Outcome found_;
   LeaseEnd lease_end_ = LeaseEnd::none;

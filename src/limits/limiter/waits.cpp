@@ -48,6 +48,7 @@ std::uint64_t wait_ms_max(Denial denial) {
   switch (denial) {
     case Denial::in_flight:
     case Denial::held_back:
+    case Denial::unproved:
       return 1000;
     case Denial::isolated:
     case Denial::share:

@@ -64,8 +64,9 @@ inline constexpr std::array<std::string_view, 2> algorithm_names{"fixed_window",
 enum class Admission : std::uint8_t {
   optimistic,  ///< admits while the merged view is below the limit
   guarded,     ///< holds hits that peers cannot have received yet to this node's share of the budget
+  strict,      ///< admits only what is proved to fit, and asks the peers where it has to (`cluster/strict`)
 };
-inline constexpr std::array<std::string_view, 2> admission_names{"optimistic", "guarded"};
+inline constexpr std::array<std::string_view, 3> admission_names{"optimistic", "guarded", "strict"};
 
 /// What a rule does while nodes that DNS lists cannot be reached.
 enum class WhenIsolated : std::uint8_t {

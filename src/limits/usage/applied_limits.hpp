@@ -17,8 +17,9 @@ struct AppliedLimits {
     std::uint64_t group = 0;   ///< as in `Holder`; only if the rule gives leases
     Hits incurred = 0;         ///< hits that count even if the request is denied
     Hits given_back = 0;
-    bool asks = false;      ///< for a new call
-    bool has_cost = false;  ///< of a call that has ended; it may be 0
+    bool asks = false;           ///< for a new call
+    bool has_cost = false;       ///< of a call that has ended; it may be 0
+    Denial veto = Denial::none;  ///< of strict admission, if the counts allow the request
   };
 
   std::size_t count = 0;

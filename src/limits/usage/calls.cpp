@@ -54,6 +54,17 @@ Hits Calls::slots_taken(const CounterId& begun, const ClusterState& around,
   return sum;
 }
 
+Hits Calls::slots_taken_by(OriginIndex origin, const CounterId& begun, WallTime wall,
+                           const CounterTable& counters) const {
+  Hits sum = 0;
+  for_each_window(begun.window.length_s, wall, [&](const Window& window) {
+    const CounterId id{.key = begun.key, .window = window};
+    sum += saturating_sub(counters.hits_by(counters.find(id), origin),
+                          counters.hits_by(counters.find(ended_of(id)), origin));
+  });
+  return sum;
+}
+
 Hits Calls::unclosed(const Holder& holder, const Window& window, const CounterTable& counters) const {
   return saturating_sub(counters.value(of(holder.caller, CallCount::opened, window)),
                         counters.value(of(holder.caller, CallCount::closed, window)));

@@ -41,6 +41,9 @@ class Calls {
 
   /// The calls that run under `at_once`. `begun`: the counter of the current window.
   Hits slots_taken(const CounterId& begun, const ClusterState& around, const CounterTable& counters) const;
+  /// The same of one node.
+  Hits slots_taken_by(OriginIndex origin, const CounterId& begun, WallTime wall,
+                      const CounterTable& counters) const;
   /// True if `id` is such a counter of this caller.
   bool counts_slots(const CounterId& id, std::uint64_t caller) const {
     return id == of(caller, CallCount::begun, id.window);

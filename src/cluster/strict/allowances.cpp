@@ -1,0 +1,126 @@
+#include "strict/allowances.hpp"
+
+#include <algorithm>
+
+namespace starling {
+namespace {
+
+bool begins_empty(const Account& account) {
+  return !account.slides && account.kind != LimitKind::at_once;
+}
+
+}  // namespace
+
+CounterId strict_key(const Account& account) {
+  return begins_empty(account) ? account.counter : CounterId{.key = account.counter.key, .window = {}};
+}
+
+void Allowances::on_members(std::uint32_t nodes_count) {
+  ++epoch_;
+  nodes_most_ = std::max(nodes_most_, nodes_count);
+}
+
+Hits Allowances::share_of(std::optional<OriginIndex> node, OriginId counts_as, const CounterId& id) const {
+  const CounterRow row = counters_.find(id);
+  const auto heir = id.window.length_s >= long_window_s ? gossip_.index_of(counts_as) : std::nullopt;
+  return (node ? counters_.hits_by(row, *node) : 0) +
+         (heir && heir != node ? counters_.hits_by(row, *heir) : 0);
+}
+
+Hits Allowances::open_part(const CounterId& id, Hits limit) const {
+  const Hits share = limit / 2 / nodes_most_;
+  if (share == 0) return 0;
+  // Refunds are left out, so that it never grows again.
+  return std::min(saturating_sub(share, share_of(own_origin, gossip_.counts_as(), id)),
+                  saturating_sub(limit / 2, counters_.value(id)));
+}
+
+Hits Allowances::free_part(const Account& account) const {
+  if (!begins_empty(account) || account.counter.window.end_ms() <= closed_until_ms_) return 0;
+  const auto found = tickets_.find(account.counter);
+  return found != tickets_.end() && found->second.is_closed ? 0 : open_part(account.counter, account.limit);
+}
+
+Hits Allowances::granted_part(const Account& account) const {
+  const auto found = tickets_.find(strict_key(account));
+  return found != tickets_.end() && found->second.epoch == epoch_ && found->second.limit == account.limit
+             ? found->second.granted
+             : 0;
+}
+
+Allowances::Ticket& Allowances::renew(const Account& account, Instant now) {
+  const Hits granted = granted_part(account);
+  Ticket& ticket = tickets_[strict_key(account)];
+  ticket = {.granted = granted,
+            .limit = account.limit,
+            .epoch = epoch_,
+            .used_at = now,
+            .is_closed = ticket.is_closed};
+  return ticket;
+}
+
+void Allowances::spend(const Account& account, Hits hits, Instant now) {
+  const auto found = tickets_.find(strict_key(account));
+  if (found == tickets_.end()) return;
+  found->second.granted = saturating_sub(found->second.granted, saturating_sub(hits, free_part(account)));
+  found->second.used_at = now;
+}
+
+void Allowances::grant(const Account& account, Hits hits, Instant now) {
+  if (hits > 0) renew(account, now).granted += hits;
+}
+
+Hits Allowances::take_back(const Account& account, Hits hits) {
+  const auto found = tickets_.find(strict_key(account));
+  if (found == tickets_.end()) return 0;
+  const Hits taken = std::min(hits, found->second.granted);
+  found->second.granted -= taken;
+  if (found->second.granted == 0 && !found->second.is_closed) tickets_.erase(found);
+  return taken;
+}
+
+Hits Allowances::shrink(const Account& account, Hits keep, Instant now) {
+  const Hits free = free_part(account);
+  const Hits granted = granted_part(account);
+  if (granted == 0) take_back(account, hits_max);  // one under another limit
+  if (free + granted <= keep) return free + granted;
+  if (free <= keep) {
+    take_back(account, free + granted - keep);
+  } else if (granted == 0 && full()) {
+    closed_until_ms_ = account.counter.window.end_ms();
+    return 0;
+  } else {
+    Ticket& ticket = renew(account, now);
+    ticket.granted = keep;
+    ticket.is_closed = true;
+  }
+  return keep;
+}
+
+wire::Ceiling Allowances::admitted_by(OriginId node, OriginId counts_as, const Account& account,
+                                      WallTime wall) const {
+  const auto index = gossip_.index_of(node);
+  if (account.kind == LimitKind::at_once)
+    return {.current = index ? calls_.slots_taken_by(*index, account.counter, wall, counters_) : 0};
+  return {.current = share_of(index, counts_as, account.counter),
+          .previous = account.slides ? share_of(index, counts_as, account.counter.previous()) : 0};
+}
+
+wire::Ceiling Allowances::admitted_here(const Account& account, WallTime wall) const {
+  wire::Ceiling here = admitted_by(gossip_.origin_id(own_origin), gossip_.counts_as(), account, wall);
+  CounterId next = account.counter;
+  ++next.window.id.value;
+  if (account.slides) here.current += share_of(own_origin, gossip_.counts_as(), next);
+  return here;
+}
+
+void Allowances::sweep(Instant now, WallTime wall) {
+  absl::erase_if(tickets_, [&](const auto& item) {
+    const auto& [id, ticket] = item;
+    if (id.window != Window{} && !counters_.retention().accepts(id.window, wall)) return true;
+    const bool is_in_use = ticket.granted > 0 && ticket.epoch == epoch_ && now - ticket.used_at < unused_kept;
+    return !is_in_use && (!ticket.is_closed || open_part(id, ticket.limit) == 0);
+  });
+}
+
+}  // namespace starling

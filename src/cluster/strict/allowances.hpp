@@ -1,0 +1,75 @@
+/// What this node may admit under strict limits without asking its peers.
+///
+/// An allowance has two parts. The *free part* needs no message: in the lower half of a fixed window or a
+/// calendar period, each of N nodes may count up to limit / 2N. It only ever shrinks. The *granted part*
+/// comes from a claim (`claim_exchange.hpp`). To forget a granted part is always safe. To forget that the
+/// free part was given up is not.
+#pragma once
+
+#include <absl/container/flat_hash_map.h>
+
+#include "gossip/gossip.hpp"
+#include "usage/usage.hpp"
+
+namespace starling {
+
+/// The key under which allowances and claims of an account are kept. Those of sliding windows and of calls
+/// outlive a window, because what they admit does.
+CounterId strict_key(const Account& account);
+
+class Allowances {
+ public:
+  static constexpr std::size_t tickets_max = 100'000;
+  static constexpr Duration unused_kept = std::chrono::seconds(60);
+
+  /// All must outlive this.
+  Allowances(const CounterTable& counters, const Gossip& gossip, const Calls& calls)
+      : counters_(counters), gossip_(gossip), calls_(calls) {}
+
+  /// The nodes are other ones. Drops all granted parts, which were proved without a new node.
+  void on_members(std::uint32_t nodes_count);
+
+  Hits of(const Account& account) const { return free_part(account) + granted_part(account); }
+  /// Call before the hits are counted.
+  void spend(const Account& account, Hits hits, Instant now);
+  void grant(const Account& account, Hits hits, Instant now);
+  /// Lowers the granted part by at most `hits`, and returns by how much.
+  Hits take_back(const Account& account, Hits hits);
+  /// Gives up what is above `keep`, and returns the rest.
+  Hits shrink(const Account& account, Hits keep, Instant now);
+
+  /// What a node has admitted, as far as this one knows. In long windows it counts under `counts_as` too.
+  wire::Ceiling admitted_by(OriginId node, OriginId counts_as, const Account& account, WallTime wall) const;
+  /// What this node has admitted. A peer's clock may be behind, so the next sliding window is included.
+  wire::Ceiling admitted_here(const Account& account, WallTime wall) const;
+
+  void sweep(Instant now, WallTime wall);
+  std::size_t size() const { return tickets_.size(); }
+  bool full() const { return tickets_.size() >= tickets_max; }
+
+ private:
+  struct Ticket {
+    Hits granted = 0;
+    Hits limit = 0;  // under which it was granted
+    std::uint64_t epoch = 0;
+    Instant used_at;
+    bool is_closed = false;  // the free part is given up
+  };
+
+  /// As long as it is not given up.
+  Hits open_part(const CounterId& id, Hits limit) const;
+  Hits free_part(const Account& account) const;
+  Hits granted_part(const Account& account) const;
+  Hits share_of(std::optional<OriginIndex> node, OriginId counts_as, const CounterId& id) const;
+  Ticket& renew(const Account& account, Instant now);
+
+  const CounterTable& counters_;
+  const Gossip& gossip_;
+  const Calls& calls_;
+  absl::flat_hash_map<CounterId, Ticket> tickets_;
+  std::uint64_t epoch_ = 0;
+  std::uint32_t nodes_most_ = 1;       // never falls, or free parts would grow after they were told
+  std::uint64_t closed_until_ms_ = 0;  // no window that ends by then has a free part: a ticket did not fit
+};
+
+}  // namespace starling

@@ -1,0 +1,94 @@
+/// Asks all peers for room under strict limits, and answers them.
+///
+/// A claim wants hits in some counters, and has a Lamport time. Each peer answers with its *ceiling*: what it
+/// has admitted, plus its allowance, plus what its own earlier claims want. What the ceilings leave of a
+/// limit may be granted. No answer waits for anything, and the earliest claim is held up by no other, so
+/// there is no deadlock. protocol/README.md has the proof.
+///
+/// Source: the order of Ricart and Agrawala (1981), for the escrow of O'Neil (1986).
+#pragma once
+
+#include <absl/container/flat_hash_map.h>
+#include <absl/container/inlined_vector.h>
+#include <map>
+#include <vector>
+
+#include "strict/allowances.hpp"
+#include "strict/voters.hpp"
+
+namespace starling {
+
+/// What is claimed in one counter.
+struct Want {
+  Account account;
+  Hits hits = 0;
+  bool needs_all = false;  ///< `when_isolated: deny`: nothing is granted while a node is missing
+};
+
+class ClaimExchange {
+ public:
+  /// All references must outlive this.
+  ClaimExchange(Voters& voters, Allowances& allowances, Gossip& gossip, const Usage& usage,
+                const CounterTable& counters)
+      : voters_(voters), allowances_(allowances), gossip_(gossip), usage_(usage), counters_(counters) {}
+
+  /// Sends a claim, and returns its time. The keys of `wants` are unique.
+  std::uint64_t begin(std::vector<Want> wants, const ClusterState& around, Effects& effects);
+  void on_message(const wire::Claim& message, const Peer& from, const ClusterState& around, Effects& effects);
+  /// Repeats questions. Returns the times of the claims that have all answers, the earliest first. Each of
+  /// them needs `ask_again` or `end`.
+  std::vector<std::uint64_t> on_tick(const ClusterState& around, Effects& effects);
+  Instant next_deadline() const { return next_deadline_; }
+
+  /// Their hits may be lowered, and must be by what is granted.
+  std::vector<Want>& wants(std::uint64_t time) { return open_.at(time).wants; }
+  /// By how much the answers allow the allowance for this want to grow.
+  Hits room(std::uint64_t time, std::size_t index, const ClusterState& around) const;
+  /// The claim keeps its time, and so its place. This time the peers give up all of their allowances.
+  void ask_again(std::uint64_t time, const ClusterState& around, Effects& effects);
+  void end(std::uint64_t time);
+
+  bool is_claimed(const Account& account) const { return by_key_.contains(strict_key(account)); }
+  std::size_t size() const { return open_.size(); }
+
+ private:
+  struct Answer {
+    OriginId counts_as;
+    std::vector<wire::Ceiling> ceilings;  // empty until it has arrived
+  };
+  struct Open {
+    std::vector<Want> wants;
+    std::vector<Answer> answers = {};  // for each part, by voter
+    std::size_t owed_count = 0;        // answers
+    std::uint32_t attempt = 0;
+    std::uint32_t questions_count = 0;  // in this attempt
+    Instant ask_at = {};
+  };
+  struct Place {
+    std::uint64_t time = 0;
+    const Want* want = nullptr;
+  };
+
+  /// Sends the questions that have no answer yet.
+  void ask(std::uint64_t time, Open& claim, const ClusterState& around, Effects& effects);
+  wire::Stake stake_of(const Want& want, bool is_first, const ClusterState& around) const;
+  void answer(const wire::Claim& question, const Peer& from, const ClusterState& around, Effects& effects);
+  void publish(const Account& account, Instant now);
+  void take(const wire::Claim& answer, Instant now);
+  /// What the claims of this node want that come before this one of `node`.
+  Hits wanted_before(const Account& account, std::uint64_t time, OriginId node) const;
+  OriginId self() const { return gossip_.origin_id(own_origin); }
+
+  Voters& voters_;
+  Allowances& allowances_;
+  Gossip& gossip_;
+  const Usage& usage_;
+  const CounterTable& counters_;
+  std::uint64_t clock_ = 0;
+  std::map<std::uint64_t, Open> open_;  // by time
+  absl::flat_hash_map<CounterId, absl::InlinedVector<Place, 1>> by_key_;
+  Instant next_deadline_ = never;
+  Instant next_probe_{};
+};
+
+}  // namespace starling

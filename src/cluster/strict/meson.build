@@ -1,0 +1,6 @@
+strict_sources = files(
+  'allowances.cpp',
+  'claim_exchange.cpp',
+  'kept_request.cpp',
+  'strict_admission.cpp',
+  'voters.cpp')

@@ -1,0 +1,262 @@
+#include "strict/strict_admission.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace starling {
+namespace {
+
+void add_wants(const std::vector<Want>& more, std::map<CounterId, Want>& wants) {
+  for (const Want& want : more) {
+    const auto [found, is_new] = wants.try_emplace(strict_key(want.account), want);
+    if (!is_new) found->second.hits += want.hits;
+  }
+}
+
+}  // namespace
+
+StrictAdmission::StrictAdmission(Duration wait_max, Limiter& limiter, const CounterTable& counters,
+                                 const Membership& membership, Gossip& gossip, Conclude conclude)
+    : wait_max_(wait_max),
+      limiter_(limiter),
+      counters_(counters),
+      membership_(membership),
+      gossip_(gossip),
+      conclude_(std::move(conclude)),
+      voters_(membership, wait_max / 2),
+      allowances_(counters, gossip, limiter.usage().calls()),
+      claims_(voters_, allowances_, gossip, limiter.usage(), counters) {}
+
+void StrictAdmission::on_ready() {
+  is_ready_ = true;
+  has_met_all_ = voters_.missing_count() == 0 && gossip_.joined();
+}
+
+void StrictAdmission::refresh() {
+  is_in_use_ = true;
+  if (is_ready_ && !has_met_all_) on_ready();
+  if (!voters_.refresh()) return;
+  allowances_.on_members(membership_.nodes_count());
+  for (const auto& [time, numbers] : std::exchange(claimed_, {})) {
+    claims_.end(time);
+    unclaimed_.insert(unclaimed_.end(), numbers.begin(), numbers.end());
+  }
+}
+
+Denial StrictAdmission::veto_of(const Want& need, bool is_last) const {
+  if (!is_ready_ && !is_last) return Denial::unproved;
+  if (need.needs_all && !has_met_all_) return Denial::isolated;
+  if (!is_ready_ || allowances_.of(need.account) >= need.hits) return Denial::none;
+  if (need.needs_all && voters_.missing_count() > 0) return Denial::isolated;
+  return voters_.silent_count() == voters_.all().size() ? Denial::none : Denial::unproved;
+}
+
+StrictAdmission::Verdict StrictAdmission::examine(bool is_last, const ClusterState& around) {
+  needs_.clear();
+  if (!limiter_.would_pass(around, counters_)) return Verdict::denied;
+  AppliedLimits& applied = limiter_.applied();
+  bool may_be_proved = false;
+  bool has_veto = false;
+  for (std::size_t i = 0; i < applied.count; ++i) {
+    const LimitStatus& status = applied.statuses[i];
+    AppliedLimits::Claim& claim = applied.claims[i];
+    const bool admits =
+        !status.unlimited && status.enforced && status.hits > 0 && status.denial == Denial::none;
+    // A reported cost counts whatever the answer.
+    if (claim.rule->admission != Admission::strict || !admits || (claim.has_cost && claim.incurred > 0))
+      continue;
+    Want& need = needs_.emplace_back(Want{.account = applied.account(i),
+                                          .hits = status.hits,
+                                          .needs_all = claim.rule->when_isolated == WhenIsolated::deny});
+    need.account.holder = {};
+    need.account.limit = budget_of(*claim.rule, status.limit, around);
+    claim.veto = veto_of(need, is_last);
+    has_veto = has_veto || claim.veto != Denial::none;
+    may_be_proved = may_be_proved || claim.veto == Denial::unproved;
+    if (claim.veto == Denial::isolated && !claim.rule->quota_mode) return Verdict::misses_node;
+  }
+  if (!has_veto || limiter_.would_pass(around, counters_)) return Verdict::passes;
+  return may_be_proved ? Verdict::waits : Verdict::misses_node;
+}
+
+Hits StrictAdmission::refill_of(const Want& need, const ClusterState& around) const {
+  const Hits used = limiter_.usage().balance(need.account, around, counters_).counted() + need.hits;
+  const Hits fair = saturating_sub(need.account.limit, used) / 2 / around.nodes_count;
+  const Hits left = saturating_sub(allowances_.of(need.account), need.hits);
+  return 2 * left >= fair || allowances_.full() ? 0 : fair - left;
+}
+
+CountedDecision StrictAdmission::finish(Verdict verdict, const Request& request, BeginsCall begins,
+                                        const ClusterState& around) {
+  ++counts_.decided;
+  if (verdict == Verdict::waits) ++counts_.denied_unproved;
+  if (verdict == Verdict::misses_node) ++counts_.denied_missing;
+  if (verdict != Verdict::passes && verdict != Verdict::waits) return conclude_(request, around, begins);
+  const bool is_missing_any = !is_ready_ || voters_.missing_count() > 0;
+  bool is_proved = true;
+  for (const Want& need : needs_) {
+    // After a denial for lack of a proof, the client's next attempt should find one.
+    const Hits refill = refill_of(need, around) + (verdict == Verdict::waits ? need.hits : 0);
+    const bool can_ask = voters_.silent_count() < voters_.all().size() && !(need.needs_all && is_missing_any);
+    if (refill >= need.hits && can_ask && refills_.size() < waiting_max && !claims_.is_claimed(need.account))
+      refills_[strict_key(need.account)] = {
+          .account = need.account, .hits = refill, .needs_all = need.needs_all};
+    if (verdict != Verdict::passes) continue;
+    allowances_.spend(need.account, need.hits, around.now);
+    is_proved = is_proved && !voters_.has_old() && (need.needs_all || !is_missing_any);
+  }
+  if (!is_proved) ++counts_.passed_unproved;
+  return conclude_(request, around, begins);
+}
+
+CountedDecision StrictAdmission::decide(const Request& request, BeginsCall begins, MayWait may_wait,
+                                        const ClusterState& around) {
+  refresh();
+  const bool is_crowded =
+      waiting_.size() + decided_.size() >= waiting_max || waiting_bytes_ >= waiting_bytes_max;
+  const Verdict verdict = examine(false, around);
+  if (verdict == Verdict::waits && may_wait == MayWait::yes && is_crowded) ++counts_.crowded_out;
+  if (verdict != Verdict::waits || may_wait == MayWait::no || is_crowded)
+    return finish(verdict, request, begins, around);
+  CountedDecision later;
+  later.allowed = false;
+  later.waiting = ++counts_.waited;
+  KeptRequest kept(request);
+  waiting_bytes_ += kept.bytes_count();
+  waiting_.emplace_hint(waiting_.end(), later.waiting,
+                        Waiting{.request = std::move(kept), .begins = begins, .since = around.now});
+  unclaimed_.push_back(later.waiting);
+  return later;
+}
+
+bool StrictAdmission::try_again(std::uint64_t number, bool is_last, const ClusterState& around) {
+  const auto found = waiting_.find(number);
+  if (found == waiting_.end()) return true;
+  Waiting& waiting = found->second;
+  limiter_.find(waiting.request.get(), around.wall, counters_);
+  const Verdict verdict = examine(is_last, around);
+  if (verdict == Verdict::waits && !is_last) return false;
+  const CountedDecision decision = finish(verdict, waiting.request.get(), waiting.begins, around);
+  counts_.waited_for += around.now - waiting.since;
+  waiting_bytes_ -= waiting.request.bytes_count();
+  decided_.emplace_back(number, std::move(waiting.request), decision, limiter_.shared_rules(), around.wall);
+  waiting_.erase(found);
+  return true;
+}
+
+std::optional<LateDecision> StrictAdmission::take_decided() {
+  if (decided_.empty()) return std::nullopt;
+  std::optional<LateDecision> first(std::move(decided_.front()));
+  decided_.pop_front();
+  return first;
+}
+
+bool StrictAdmission::withdraw(std::uint64_t number) {
+  const auto found = waiting_.find(number);
+  if (found == waiting_.end()) return false;
+  waiting_bytes_ -= found->second.request.bytes_count();
+  waiting_.erase(found);
+  return true;
+}
+
+void StrictAdmission::claim(const ClusterState& around, Effects& effects) {
+  Wants wanted;
+  std::vector<std::uint64_t> numbers;
+  for (const std::uint64_t number : std::exchange(unclaimed_, {})) {
+    if (try_again(number, false, around)) continue;
+    numbers.push_back(number);
+    add_wants(needs_, wanted);
+  }
+  for (auto& [key, want] : wanted)
+    if (!claims_.is_claimed(want.account)) want.hits += refill_of(want, around);
+  wanted.merge(std::exchange(refills_, {}));
+  if (wanted.empty()) return;
+  std::vector<Want> wants;
+  wants.reserve(wanted.size());
+  for (const auto& [key, want] : wanted) wants.push_back(want);
+  claimed_[claims_.begin(std::move(wants), around, effects)] = std::move(numbers);
+}
+
+void StrictAdmission::on_answers(std::uint64_t time, const ClusterState& around, Effects& effects) {
+  std::vector<Want>& wants = claims_.wants(time);  // sorted by `strict_key`
+  std::vector<Hits> granted(wants.size());
+  for (std::size_t i = 0; i < wants.size(); ++i) {
+    if (!wants[i].needs_all || voters_.missing_count() == 0)
+      granted[i] = std::min(wants[i].hits, claims_.room(time, i, around));
+    allowances_.grant(wants[i].account, granted[i], around.now);
+  }
+  // False if the window or the limit is another one by now.
+  const auto is_wanted = [&](const Want& need) {
+    const auto found = std::ranges::lower_bound(wants, strict_key(need.account), {},
+                                                [](const Want& want) { return strict_key(want.account); });
+    return found != wants.end() && found->account.counter == need.account.counter &&
+           found->account.limit == need.account.limit && found->hits >= need.hits;
+  };
+  Wants lacking;
+  std::vector<std::uint64_t>& numbers = claimed_.at(time);
+  for (const std::uint64_t number : std::exchange(numbers, {})) {
+    if (try_again(number, false, around)) continue;
+    const bool stays = std::ranges::all_of(needs_, is_wanted);
+    (stays ? numbers : unclaimed_).push_back(number);
+    if (stays) add_wants(needs_, lacking);
+  }
+  for (std::size_t i = 0; i < wants.size(); ++i) {
+    const auto found = lacking.find(strict_key(wants[i].account));
+    // What a request still waits for stays in the claim, where no later one can take it.
+    const Hits unused = allowances_.take_back(wants[i].account,
+                                              found != lacking.end() || allowances_.full() ? granted[i] : 0);
+    wants[i].hits =
+        found == lacking.end() ? 0 : std::min(found->second.hits, wants[i].hits - granted[i] + unused);
+  }
+  if (!numbers.empty()) return claims_.ask_again(time, around, effects);
+  claims_.end(time);
+  claimed_.erase(time);
+}
+
+Result<void> StrictAdmission::on_claim(const wire::Claim& message, const Address& from,
+                                       const ClusterState& around, Effects& effects) {
+  const Peer* peer = membership_.live_sender(message.sender, message.recipient, from);
+  if (peer == nullptr) return fail(ErrorCode::unknown_sender);
+  refresh();
+  claims_.on_message(message, *peer, around, effects);
+  return {};
+}
+
+/// Hits that were far from the old limit may be near the new one, and free parts rely on knowing those.
+void StrictAdmission::follow_limits(Instant now, Effects& effects) {
+  if (std::exchange(limits_changes_, limiter_.changes_count()) == limiter_.changes_count()) return;
+  if (std::ranges::any_of(limiter_.rules().rules,
+                          [](const Rule& rule) { return rule.admission == Admission::strict; }))
+    gossip_.send_everything(now, effects);
+}
+
+void StrictAdmission::on_tick(const ClusterState& around, Effects& effects) {
+  follow_limits(around.now, effects);
+  if (!is_in_use_) return;
+  refresh();
+  for (const std::uint64_t time : claims_.on_tick(around, effects)) on_answers(time, around, effects);
+  while (!waiting_.empty() && waiting_.begin()->second.since + wait_max_ <= around.now)
+    try_again(waiting_.begin()->first, true, around);
+  if (is_ready_ && claims_.size() < claims_max) claim(around, effects);
+  if (next_sweep_ > around.now) return;
+  next_sweep_ = around.now + std::chrono::seconds(1);
+  allowances_.sweep(around.now, around.wall);
+  std::erase_if(unclaimed_, [&](std::uint64_t number) { return !waiting_.contains(number); });
+}
+
+Instant StrictAdmission::next_deadline() const {
+  if (!is_in_use_) return never;
+  if (is_ready_ && claims_.size() < claims_max && (!unclaimed_.empty() || !refills_.empty())) return {};
+  return std::min(claims_.next_deadline(),
+                  waiting_.empty() ? never : waiting_.begin()->second.since + wait_max_);
+}
+
+StrictCounts StrictAdmission::counts() const {
+  StrictCounts counts = counts_;
+  counts.waiting = waiting_.size();
+  counts.allowances = allowances_.size();
+  counts.silent_peers = voters_.silent_count();
+  return counts;
+}
+
+}  // namespace starling

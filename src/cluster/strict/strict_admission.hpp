@@ -1,0 +1,110 @@
+/// `admission: strict`: a request passes only if it is proved to fit, and waits where this node cannot prove
+/// it alone.
+///
+/// The limiter denies what the known counts forbid. What they allow must also fit into this node's allowance
+/// (`allowances.hpp`). If it does not, the request waits for a claim (`claim_exchange.hpp`) on all its strict
+/// limits, and is then decided again from the beginning. So all of its limits count it or none does. The
+/// requests of one turn of the loop share a claim, and an allowance that runs low is filled up before a
+/// request needs it.
+#pragma once
+
+#include <deque>
+#include <functional>
+#include <map>
+#include <optional>
+#include <vector>
+
+#include "strict/claim_exchange.hpp"
+#include "strict/kept_request.hpp"
+#include "strict/strict_counts.hpp"
+
+namespace starling {
+
+/// `no` denies what cannot be proved at once.
+enum class MayWait : std::uint8_t { no, yes };
+
+/// Half of the shortest timeout in the files for gateways. A peer has half of this to answer.
+inline constexpr Duration strict_wait_default = std::chrono::milliseconds(500);
+
+class StrictAdmission {
+ public:
+  static constexpr std::size_t waiting_max = 20'000;
+  static constexpr std::size_t waiting_bytes_max = std::size_t{32} << 20;
+  /// While so many claims are open, requests gather for the next one.
+  static constexpr std::size_t claims_max = 128;
+
+  /// Decides and counts the request that the limiter has found.
+  using Conclude = std::function<CountedDecision(const Request&, const ClusterState&, BeginsCall)>;
+
+  /// All references must outlive this.
+  StrictAdmission(Duration wait_max, Limiter& limiter, const CounterTable& counters,
+                  const Membership& membership, Gossip& gossip, Conclude conclude);
+
+  /// Call after `Limiter::find`, if it has found a strict limit.
+  CountedDecision decide(const Request& request, BeginsCall begins, MayWait may_wait,
+                         const ClusterState& around);
+  std::optional<LateDecision> take_decided();
+  /// The client has left. False if the request is decided already.
+  bool withdraw(std::uint64_t number);
+
+  /// This node has its peers' counts, or has stopped waiting for them.
+  void on_ready();
+  /// Errors (state unchanged): unknown_sender.
+  Result<void> on_claim(const wire::Claim& message, const Address& from, const ClusterState& around,
+                        Effects& effects);
+  /// Waiting requests are decided only here.
+  void on_tick(const ClusterState& around, Effects& effects);
+  Instant next_deadline() const;
+  bool has_waiting() const { return !waiting_.empty(); }
+  StrictCounts counts() const;
+
+ private:
+  enum class Verdict : std::uint8_t { passes, denied, waits, misses_node };
+  struct Waiting {
+    KeptRequest request;
+    BeginsCall begins;
+    Instant since;
+  };
+  using Wants = std::map<CounterId, Want>;  // by `strict_key`; ordered, so that a simulation can be repeated
+
+  void refresh();
+  /// Sets the vetoes for the request that the limiter has found, and `needs_`. `is_last`: it cannot wait any
+  /// more.
+  Verdict examine(bool is_last, const ClusterState& around);
+  Denial veto_of(const Want& need, bool is_last) const;
+  CountedDecision finish(Verdict verdict, const Request& request, BeginsCall begins,
+                         const ClusterState& around);
+  /// By how much the allowance should grow after `need`.
+  Hits refill_of(const Want& need, const ClusterState& around) const;
+  /// Decides a waiting request if that is possible. False if it goes on waiting.
+  bool try_again(std::uint64_t number, bool is_last, const ClusterState& around);
+  void claim(const ClusterState& around, Effects& effects);
+  void on_answers(std::uint64_t time, const ClusterState& around, Effects& effects);
+  void follow_limits(Instant now, Effects& effects);
+
+  Duration wait_max_;
+  Limiter& limiter_;
+  const CounterTable& counters_;
+  const Membership& membership_;
+  Gossip& gossip_;
+  Conclude conclude_;
+  Voters voters_;
+  Allowances allowances_;
+  ClaimExchange claims_;
+  bool is_ready_ = false;
+  bool has_met_all_ = false;  // it has had the counts of all nodes, with none missing
+  bool is_in_use_ = false;
+  std::uint64_t limits_changes_ = 0;
+  Instant next_sweep_{};
+
+  std::map<std::uint64_t, Waiting> waiting_;  // by number, so the oldest first
+  std::size_t waiting_bytes_ = 0;
+  std::vector<std::uint64_t> unclaimed_;                         // numbers
+  std::map<std::uint64_t, std::vector<std::uint64_t>> claimed_;  // numbers, by the time of their claim
+  Wants refills_;
+  std::deque<LateDecision> decided_;
+  std::vector<Want> needs_;  // of the request that was examined last
+  StrictCounts counts_;
+};
+
+}  // namespace starling

@@ -1,0 +1,60 @@
+#include "strict/voters.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace starling {
+
+bool Voters::refresh() {
+  if (std::exchange(changes_, membership_.live_changes()) == membership_.live_changes()) return false;
+  const std::vector<Voter> before = std::exchange(all_, {});
+  silent_count_ = 0;
+  for (const auto& [origin, peer] : membership_.peers()) {
+    if (!peer.live() || !peer.knows_secrets()) continue;  // both are newer than 0.2.0
+    const auto known = std::ranges::lower_bound(before, origin, {}, &Voter::origin);
+    Voter& voter = all_.emplace_back(
+        known != before.end() && known->origin == origin ? *known : Voter{.origin = origin});
+    voter.sync = peer.sync;
+    if (voter.is_silent) ++silent_count_;
+  }
+  return true;
+}
+
+void Voters::on_asked(std::size_t index, Instant now) {
+  Voter& voter = all_[index];
+  // A question from before a pause of this node, or one that was withdrawn, proves nothing.
+  if (voter.owes_since != never && now - voter.reminded_at <= patience_ / 2) return;
+  voter.owes_since = voter.reminded_at = now;
+  voter.reminders = 0;
+}
+
+bool Voters::remind(std::size_t index, Instant now) {
+  on_asked(index, now);
+  Voter& voter = all_[index];
+  if (std::exchange(voter.reminded_at, now) != now) ++voter.reminders;
+  if (voter.reminders < reminders_min || now - voter.owes_since < patience_) return true;
+  voter.is_silent = true;
+  ++silent_count_;
+  return false;
+}
+
+std::optional<std::size_t> Voters::on_answer(OriginId origin, Duration took) {
+  const auto found = std::ranges::lower_bound(all_, origin, {}, &Voter::origin);
+  if (found == all_.end() || found->origin != origin) return std::nullopt;
+  if (took < patience_) {
+    found->owes_since = never;
+    if (std::exchange(found->is_silent, false)) changes_.reset();
+  }
+  return static_cast<std::size_t>(found - all_.begin());
+}
+
+Duration Voters::reminder_after(std::uint32_t questions_count) const {
+  Duration slowest{};
+  for (const auto& [origin, peer] : membership_.peers())
+    if (peer.live()) slowest = std::max(slowest, 3 * peer.distance());
+  const Duration backed_off =
+      std::min<Duration>(std::chrono::milliseconds(2) * questions_count, patience_ / 16);
+  return std::min(slowest + backed_off, patience_ / 4);
+}
+
+}  // namespace starling

@@ -1,0 +1,58 @@
+/// The peers whose answers a claim needs.
+///
+/// A peer that is dead or stands still stays a member for seconds. Claims wait for it once. Then it is
+/// *silent*, and left out until it answers in time again.
+#pragma once
+
+#include <vector>
+
+#include "membership/membership.hpp"
+
+namespace starling {
+
+class Voters {
+ public:
+  struct Voter {
+    OriginId origin;
+    Endpoint sync;
+    bool is_silent = false;
+    Instant owes_since = never;   ///< the first question after its last answer
+    std::uint32_t reminders = 0;  ///< at different times since then
+    Instant reminded_at = {};
+  };
+  /// Time alone does not make a peer silent, because this node may have stood still itself.
+  static constexpr std::uint32_t reminders_min = 3;
+
+  /// `patience`: how long a peer may take to answer.
+  Voters(const Membership& membership, Duration patience) : membership_(membership), patience_(patience) {}
+
+  /// Follows the membership. True if the voters are other ones, or one has stopped being silent.
+  bool refresh();
+  /// Sorted by origin. Positions are valid until `refresh` returns true.
+  const std::vector<Voter>& all() const { return all_; }
+
+  void on_asked(std::size_t index, Instant now);
+  /// False if that makes it silent.
+  bool remind(std::size_t index, Instant now);
+  /// Returns its position; nothing if it is no voter.
+  std::optional<std::size_t> on_answer(OriginId origin, Duration took);
+
+  /// When to ask again after so many questions without an answer.
+  Duration reminder_after(std::uint32_t questions_count) const;
+  std::uint32_t silent_count() const { return silent_count_; }
+  /// Nodes that may admit hits and do not answer: silent ones, and those that DNS lists in vain.
+  std::uint32_t missing_count() const {
+    return silent_count_ + membership_.known_count() - membership_.nodes_count();
+  }
+  /// Live peers whose version knows no claims.
+  bool has_old() const { return all_.size() + 1 < membership_.nodes_count(); }
+
+ private:
+  const Membership& membership_;
+  Duration patience_;
+  std::vector<Voter> all_;
+  std::optional<std::uint64_t> changes_;  // of the membership
+  std::uint32_t silent_count_ = 0;
+};
+
+}  // namespace starling

@@ -1,0 +1,70 @@
+// Encodes and decodes the claims of strict admission, and their answers.
+#include <algorithm>
+
+#include "starling_generated.h"
+#include "wire/codec.hpp"
+#include "wire/field.hpp"
+
+namespace starling::wire {
+
+std::span<const std::byte> Encoder::encode(const Claim& claim) {
+  builder_.Clear();
+  flatbuffers::Offset<flatbuffers::Vector<const fb::Stake*>> stakes_at;
+  flatbuffers::Offset<flatbuffers::Vector<const fb::Ceiling*>> ceilings_at;
+  const std::size_t count =
+      std::min(claim.is_answer ? claim.ceilings.size() : claim.stakes.size(), stakes_per_claim_max);
+  if (count > 0 && claim.is_answer) {
+    fb::Ceiling* out = nullptr;
+    ceilings_at = builder_.CreateUninitializedVectorOfStructs(count, &out);
+    for (const Ceiling& each : std::span(claim.ceilings).first(count)) *out++ = {each.current, each.previous};
+  } else if (count > 0) {
+    fb::Stake* out = nullptr;
+    stakes_at = builder_.CreateUninitializedVectorOfStructs(count, &out);
+    for (const Stake& each : std::span(claim.stakes).first(count))
+      *out++ = {each.key.value, each.window_id.value, each.limit,
+                each.keep,      each.window_s,        static_cast<std::uint8_t>(each.shape)};
+  }
+  builder_.Finish(fb::CreateClaim(builder_, claim.sender.value, claim.recipient.value, claim.is_answer,
+                                  claim.time, claim.attempt, claim.part, claim.sent_ns, claim.counts_as.value,
+                                  stakes_at, ceilings_at));
+  return finish(Kind::claim);
+}
+
+Result<const Claim*> Decoder::claim() {
+  const auto* table = verified_root<fb::Claim>();
+  if (table == nullptr || !is_aligned(table->stakes()) || !is_aligned(table->ceilings()))
+    return fail(ErrorCode::malformed);
+  if (!may_speak_for(OriginId{table->sender()})) return tl::unexpected(bad(Field::sender));
+  if (table->time() > claim_number_max) return tl::unexpected(bad(Field::claim_number));
+  claim_ = {.sender = OriginId{table->sender()},
+            .recipient = OriginId{table->recipient()},
+            .is_answer = table->is_answer(),
+            .time = table->time(),
+            .attempt = table->attempt(),
+            .part = table->part(),
+            .sent_ns = table->sent_ns(),
+            .counts_as = OriginId{table->counts_as()}};
+  if (claim_.is_answer && table->ceilings() != nullptr)
+    for (const fb::Ceiling* each : *table->ceilings())
+      claim_.ceilings.push_back({.current = std::min(each->current(), claim_number_max),
+                                 .previous = std::min(each->previous(), claim_number_max)});
+  if (!claim_.is_answer && table->stakes() != nullptr)
+    for (const fb::Stake* each : *table->stakes())
+      claim_.stakes.push_back({.key = CounterKey{each->key()},
+                               .window_id = WindowId{each->window_id()},
+                               .limit = each->limit(),
+                               .keep = each->keep(),
+                               .window_s = each->window_s(),
+                               .shape = static_cast<Stake::Shape>(each->shape())});
+  if (claim_.stakes.size() + claim_.ceilings.size() > stakes_per_claim_max)
+    return tl::unexpected(bad(Field::claim_list));
+  for (const Stake& each : claim_.stakes) {
+    if (each.window_s == 0 || each.window_s > override_window_s_max)
+      return tl::unexpected(bad(Field::window_length));
+    if (each.shape > Stake::Shape::at_once || each.limit > override_requests_max)
+      return tl::unexpected(bad(Field::claim_number));
+  }
+  return &claim_;
+}
+
+}  // namespace starling::wire
