@@ -221,7 +221,7 @@ constexpr std::array<Named<Choice>, count> named(const std::array<Choice, count>
 constexpr auto spreads = named(std::array{sim::Spread::even, sim::Spread::zipf, sim::Spread::one_node,
                                           sim::Spread::burst, sim::Spread::one_region, sim::Spread::moving});
 constexpr auto schemes = named(std::array{sim::Scheme::gossip, sim::Scheme::split});
-constexpr auto admissions = named(std::array{Admission::optimistic, Admission::guarded});
+constexpr auto admissions = named(std::array{Admission::optimistic, Admission::guarded, Admission::strict});
 constexpr auto chargings =
     named(std::array{sim::Charging::hold, sim::Charging::later, sim::Charging::reserve});
 /// These flags make it a simulation of calls.
@@ -253,7 +253,7 @@ std::vector<FlagSpec> flag_specs() {
        "gossip, or for comparison split: each node enforces limit / nodes, without gossip [default: gossip]",
        one_of(
            schemes, +[](Simulate& f) -> sim::Scheme& { return f.experiment.scheme; })},
-      {"--admission", "optimistic|guarded", "Admission policy, as in rules [default: optimistic]",
+      {"--admission", "optimistic|guarded|strict", "Admission policy, as in rules [default: optimistic]",
        one_of(
            admissions, +[](Simulate& f) -> Admission& { return f.experiment.admission; })},
       {"--sync", "SYNC",

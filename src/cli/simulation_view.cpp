@@ -81,6 +81,8 @@ Json simulation_json(const sim::ExperimentOptions& options, const sim::Experimen
           {"admitted_pct", rounded(result.admitted_pct_mean)},
           {"over_admission_pct", summary(result.over_admission_pct)},
           {"false_rejection_pct", summary(result.false_rejection_pct)},
+          {"waited_pct", rounded(result.waited_pct)},
+          {"wait_ms", summary(result.wait_ms)},
           {"packets_per_node_per_window", rounded(result.packets_per_node_per_window)},
           {"bytes_per_node_per_window", rounded(result.bytes_per_node_per_window)},
           {"bytes_between_regions", rounded(result.bytes_between_regions)},
@@ -112,14 +114,18 @@ std::string render_simulation(const Json& document) {
   const auto single = [&](std::string_view label, std::string_view key, std::string_view unit) {
     return std::vector<std::string>{std::string(label), cell(member(document, key), unit)};
   };
-  out += render_table(
-      {"", "MEAN", "P50", "P99", "MAX"},
-      {single("admitted, of the limit", "admitted_pct", " %"),
-       row("over-admission", "over_admission_pct", " %"),
-       row("false rejections", "false_rejection_pct", " %"), row("convergence", "convergence_ms", " ms"),
-       row("convergence at the limit", "convergence_at_limit_ms", " ms"),
-       single("packets per node, window", "packets_per_node_per_window", ""),
-       single("bytes per node, window", "bytes_per_node_per_window", "")});
+  std::vector<std::vector<std::string>> rows{
+      single("admitted, of the limit", "admitted_pct", " %"),
+      row("over-admission", "over_admission_pct", " %"),
+      row("false rejections", "false_rejection_pct", " %"),
+      row("convergence", "convergence_ms", " ms"),
+      row("convergence at the limit", "convergence_at_limit_ms", " ms"),
+      single("packets per node, window", "packets_per_node_per_window", ""),
+      single("bytes per node, window", "bytes_per_node_per_window", "")};
+  if (said("admission") == "strict")
+    rows.insert(rows.end(),
+                {single("requests that wait", "waited_pct", " %"), row("their wait", "wait_ms", " ms")});
+  out += render_table({"", "MEAN", "P50", "P99", "MAX"}, rows);
   if (!flag_of(document, "settled"))
     out +=
         "\nSome nodes did not find each other before the load began; the packet loss is too high for useful "

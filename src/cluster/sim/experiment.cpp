@@ -57,12 +57,19 @@ Experiment::Experiment(const ExperimentOptions& options) : options_(options) {
   simulation.rules.rules[0].admission = options_.admission;
   simulation.engine.counters_max = counters_per_node;
   simulation.engine.components_max = counters_per_node * static_cast<std::uint32_t>(options_.nodes);
+  // As an operator does between regions.
+  simulation.engine.strict_wait =
+      std::max(strict_wait_default, 16 * (options_.link.delay + options_.link.jitter));
   if (options_.fixed_interval) {
     simulation.engine.sync_mode = SyncMode::fixed;
     simulation.engine.sync_interval = *options_.fixed_interval;
   }
   simulation.on_delta = [this](NodeIndex from, NodeIndex to) {
     convergence_->on_delta(*simulation_, from, to);
+  };
+  simulation.on_late = [this](NodeIndex node, bool allowed, Duration waited) {
+    waits_ms_.push_back(std::chrono::duration<double, std::milli>(waited).count());
+    on_decided(node, allowed);
   };
   simulation_ = std::make_unique<Simulation>(std::move(simulation));
   simulation_->network().set_regions(options_.regions);
@@ -134,6 +141,7 @@ ExperimentResult Experiment::run(std::function<void(double)> on_progress) {
       .region_nodes = options_.regions.nodes_each});
   next_ = arrivals_->next();
   offer_until(first + window);
+  waits_ms_.clear();
   const auto before = traffic();
   const std::uint64_t far_before = simulation_->network().bytes_between_regions();
   for (std::uint32_t measured = 1; measured <= options_.windows; ++measured) {
@@ -141,6 +149,9 @@ ExperimentResult Experiment::run(std::function<void(double)> on_progress) {
     offer_until(first + window * (measured + 1));
     judge_window(window_id, result);
   }
+  result.waited_pct = 100.0 * static_cast<double>(waits_ms_.size()) /
+                      static_cast<double>(std::max<std::uint64_t>(result.offered, 1));
+  result.wait_ms = summarise(waits_ms_);
   const auto after = traffic();
   const std::uint64_t far_bytes = simulation_->network().bytes_between_regions() - far_before;
   advance(end_);
@@ -165,8 +176,11 @@ ExperimentResult Experiment::run(std::function<void(double)> on_progress) {
 
 void Experiment::judge_window(std::uint64_t window_id, ExperimentResult& result) {
   const Hits limit = options_.limit.requests;
-  const bool offered = judged_ != nullptr && judged_->key.window_id == window_id;
-  const Ledger::Entry truth = offered ? judged_->entry : Ledger::Entry{};
+  // A request that has waited may be decided in the first instant of the next window.
+  const Window window{.length_s = options_.limit.window_s, .id = WindowId{window_id}};
+  const Ledger::Counter* counter =
+      judged_ == nullptr ? nullptr : simulation_->ledger().find({.key = judged_->id.key, .window = window});
+  const Ledger::Entry truth = counter != nullptr ? counter->entry : Ledger::Entry{};
   result.offered += truth.offered;
   result.admitted += truth.admitted;
   over_pct_.push_back(100.0 * static_cast<double>(saturating_sub(truth.admitted, limit)) /
@@ -184,7 +198,10 @@ void Experiment::offer_until(Instant until) {
 }
 
 void Experiment::offer(NodeIndex node) {
-  const bool admitted = simulation_->request(node, principal).value_or(false);
+  if (const auto admitted = simulation_->request(node, principal)) on_decided(node, *admitted);
+}
+
+void Experiment::on_decided(NodeIndex node, bool admitted) {
   const CounterId id = simulation_->last_counter();
   if (judged_ == nullptr || judged_->id != id) judged_ = simulation_->ledger().find(id);
   STARLING_CHECK(judged_ != nullptr);

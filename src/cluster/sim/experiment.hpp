@@ -53,6 +53,8 @@ struct ExperimentResult {
   Summary false_rejection_pct;  ///< denied while the cluster was below the limit, in percent of the requests
                                 ///< offered
   double admitted_pct_mean = 0;
+  double waited_pct = 0;                                    ///< of the requests offered
+  Summary wait_ms;                                          ///< of these
   double packets_per_node_per_window = 0;                   ///< datagrams sent
   double bytes_per_node_per_window = 0;                     ///< UDP payload of these datagrams
   std::array<double, purposes_count> packets_by_purpose{};  ///< per node per window
@@ -77,6 +79,7 @@ class Experiment {
   Instant next_window_start();
   void offer_until(Instant until);
   void offer(NodeIndex node);
+  void on_decided(NodeIndex node, bool admitted);
   void advance(Instant until);
   std::array<Traffic, purposes_count> traffic();
   void judge_window(std::uint64_t window_id, ExperimentResult& result);
@@ -91,6 +94,7 @@ class Experiment {
   Instant begin_;
   Instant end_;
   Instant next_report_;
+  std::vector<double> waits_ms_;
   std::vector<double> over_pct_;
   std::vector<double> false_pct_;
 };

@@ -138,6 +138,7 @@ void Simulation::kill(NodeIndex index) {
   node.socket.clear();
   node.socket_bytes = {};
   node.waiting.clear();
+  node.undecided.clear();
 }
 
 void Simulation::leave(NodeIndex index, Duration timeout) {
@@ -284,6 +285,8 @@ void Simulation::tick(NodeIndex index) {
   see_wall(index);
   Shell shell(*this, index);
   node.engine->on_tick(now_, wall(index), shell);
+  while (const auto late = node.engine->take_decided())
+    node.undecided.extract(late->number()).mapped()(late->decision());
   see_refunds(index);
   if (options_.check_every_step) {
     check_any(index);
@@ -321,8 +324,37 @@ std::optional<bool> Simulation::ask(NodeIndex index, const Question& question) {
   const starling::Entry entry{.key = "principal", .value = principal};
   Descriptor descriptor{.entries = std::span(&entry, 1)};
   if (is_report) descriptor.hits = hits;
-  const CountedDecision decision = engine.decide(
-      Request{.domain = {}, .descriptors = std::span(&descriptor, 1), .hits = hits}, now_, wall(index));
+  const CountedDecision decision =
+      engine.decide(Request{.domain = {}, .descriptors = std::span(&descriptor, 1), .hits = hits}, now_,
+                    wall(index), BeginsCall::yes, MayWait::yes);
+  if (decision.waiting == 0) {
+    record(index, question, decision);
+    arm(index);
+    return decision.allowed;
+  }
+  node.undecided[decision.waiting] =
+      [this, index, since = now_,
+       kept = Waiting{std::string(principal), hits, is_report}](const CountedDecision& late) {
+        record(index, {.principal = kept.principal, .hits = kept.hits, .is_report = kept.is_report}, late);
+        if (options_.on_late) options_.on_late(index, late.allowed, now_ - since);
+      };
+  arm(index);
+  return std::nullopt;
+}
+
+void Simulation::offer(NodeIndex index, const Request& request, OnDecision on_decision) {
+  const CountedDecision decision =
+      engine(index).decide(request, now_, wall(index), BeginsCall::yes, MayWait::yes);
+  if (decision.waiting == 0)
+    on_decision(decision);
+  else
+    nodes_[index].undecided[decision.waiting] = std::move(on_decision);
+  arm(index);
+}
+
+void Simulation::record(NodeIndex index, const Question& question, const CountedDecision& decision) {
+  const auto& [principal, hits, is_report] = question;
+  const Engine& engine = *nodes_[index].engine;
   if (!decision.counters.empty()) last_counter_ = decision.counters.front();
   const Hits to_count = decision.allowed || is_report ? hits : 0;
   trace(decision.allowed ? 3 : 4);
@@ -341,8 +373,6 @@ std::optional<bool> Simulation::ask(NodeIndex index, const Question& question) {
     // A request that passes only because the rule is in learning mode is not an admission within the limit.
     if (counted && options_.check_every_step) check(index, counter, status.allowed);
   }
-  arm(index);
-  return decision.allowed;
 }
 
 void Simulation::load(NodeIndex node, std::string_view principal, double per_second, Instant until,

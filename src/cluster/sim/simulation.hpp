@@ -51,6 +51,8 @@ struct SimulationOptions {
   Hits cluster_limit = 0;  ///< the limit that the ledger checks; 0: the limit that the node reports
   /// Called for each datagram at a node's sync port, after the node has processed it.
   std::function<void(NodeIndex from, NodeIndex to)> on_delta;
+  /// Called when a `request` that has waited for a strict limit is decided.
+  std::function<void(NodeIndex node, bool allowed, Duration waited)> on_late;
 };
 
 class Simulation {
@@ -80,11 +82,16 @@ class Simulation {
   void set_dns(NodeIndex node, std::vector<Endpoint> listed) { nodes_[node].dns = std::move(listed); }
 
   /// Sends one request for `principal` to a node, now. Returns whether it is allowed. Empty if the node is
-  /// down, or if it is paused: then the request waits. `hits` = 0 is a check that counts nothing.
+  /// down, or if the request waits, for the end of a pause or for a strict limit. `hits` = 0 is a check that
+  /// counts nothing.
   std::optional<bool> request(NodeIndex node, std::string_view principal, Hits hits = 1);
   /// Reports hits that `principal` has already used; they count whatever the limits are. Returns whether
   /// they were within the limits. Empty if the node is paused (the report waits) or down (it is lost).
   std::optional<bool> report(NodeIndex node, std::string_view principal, Hits hits);
+  using OnDecision = std::function<void(const CountedDecision&)>;
+  /// Sends any request to a node that runs and is not paused. The ledger does not see it. `on_decision` is
+  /// called at once or later; never if the node is killed first.
+  void offer(NodeIndex node, const Request& request, OnDecision on_decision);
   /// Gives hits back. False if the node is down or paused; then they are lost.
   bool give_back(NodeIndex node, std::string_view principal, Hits hits);
 
@@ -274,6 +281,7 @@ class Simulation {
     Instant awake_since{};
     std::uint64_t newcomers = 0;  // how often it has found a peer alive since its start
     std::vector<OpenRefund> refunds;
+    std::map<std::uint64_t, OnDecision> undecided;  // by `CountedDecision::waiting`
   };
   struct Load {
     NodeIndex node = 0;
@@ -285,6 +293,7 @@ class Simulation {
 
   void run(const Event& event);
   std::optional<bool> ask(NodeIndex node, const Question& question);
+  void record(NodeIndex node, const Question& question, const CountedDecision& decision);
   void arm(NodeIndex node);
   void tick(NodeIndex node);
   void resolve(NodeIndex node);

@@ -1,0 +1,113 @@
+/// Sends requests to a simulated cluster with strict limits, and compares each answer with what has passed on
+/// all nodes.
+#pragma once
+
+#include <fmt/format.h>
+
+#include <map>
+#include <string>
+
+#include "sim/simulation.hpp"
+
+namespace starling::sim {
+
+class StrictJudge {
+ public:
+  struct Promise {
+    Hits groups_count = 1;  ///< so many times the limit may pass
+    bool denies_only_at_limit = true;
+    bool slides = false;
+  };
+  StrictJudge(Simulation& simulation, Promise promise) : simulation_(simulation), promise_(promise) {}
+
+  /// Does nothing if a load balancer would not choose the node.
+  void ask(NodeIndex node, std::string_view principal, Hits hits = 1) {
+    if (!simulation_.is_up(node) || simulation_.is_paused(node) ||
+        simulation_.engine(node).state() != EngineState::ready)
+      return;
+    const Entry entry{.key = "principal", .value = principal};
+    const Descriptor descriptor{.entries = std::span(&entry, 1)};
+    ++unanswered_[node];
+    simulation_.offer(node, {.descriptors = std::span(&descriptor, 1), .hits = hits},
+                      [this, node](const CountedDecision& decision) { judge(node, decision); });
+  }
+
+  /// Call before a node stops. Its calls end. If it is killed, all of its hits may be lost.
+  void on_stop(NodeIndex node, bool is_killed) {
+    const OriginId origin = simulation_.engine(node).origin();
+    for (auto& [id, shares] : passed_)
+      if (is_killed || id.window == Window{}) shares.erase(origin);
+    gone_.push_back(origin);
+    if (is_killed) unanswered_.erase(node);
+  }
+
+  /// The first broken promise; empty if there is none. Call when no request can wait any more.
+  std::string failure() const {
+    for (const auto& [node, count] : unanswered_)
+      if (count > 0 && failure_.empty()) return fmt::format("node {} owes {} answers", node, count);
+    return failure_.empty() ? simulation_.failure() : failure_;
+  }
+  Hits passed_count() const { return passed_count_; }
+
+ private:
+  Hits sum(const CounterId& id) {
+    Hits all = 0;
+    for (const auto& [origin, hits] : passed_[id]) all += hits;
+    return all;
+  }
+
+  void judge(NodeIndex node, const CountedDecision& decision) {
+    --unanswered_[node];
+    bool may_deny = !promise_.denies_only_at_limit;
+    for (std::size_t i = 0; i < decision.limits.size(); ++i) {
+      const LimitStatus& status = decision.limits[i];
+      const bool is_call = status.kind() == LimitKind::at_once;
+      const CounterId id{.key = decision.counters[i].key,
+                         .window = is_call ? Window{} : decision.counters[i].window};
+      const Hits before = promise_.slides && !is_call ? sum(id.previous()) : 0;
+      const Hits slid_in =
+          before == 0 ? 0 : before * id.window.remaining_ms(simulation_.wall(node)) / id.window.length_ms();
+      const Hits used = sum(id) + slid_in + status.hits;
+      // What slides in may be rounded up, and the end of a call takes time to get known.
+      may_deny = may_deny || used + (before > 0 ? 1 : 0) > status.limit ||
+                 (is_call && status.denial == Denial::limit);
+      if (!decision.allowed) continue;
+      if (used > status.limit * promise_.groups_count)
+        fail(node, fmt::format("{} of {} have passed", used, status.limit));
+      const OriginId origin = simulation_.engine(node).origin();
+      if (is_call && std::ranges::count(gone_, origin) > 0) continue;
+      passed_[id][origin] += status.hits;
+      if (is_call) end_later(id, origin, std::string(decision.lease));
+    }
+    if (decision.allowed)
+      ++passed_count_;
+    else if (!may_deny)
+      fail(node, fmt::format("denied below the limit, for the reason {}",
+                             static_cast<int>(decision.tightest->denial)));
+  }
+
+  void end_later(const CounterId& id, OriginId origin, const std::string& lease) {
+    Random& random = simulation_.random();
+    const NodeIndex node = random.below(simulation_.nodes_count());
+    simulation_.at(simulation_.now() + random.jittered(std::chrono::milliseconds(150), 1.0), [=, this] {
+      passed_[id][origin] = saturating_sub(passed_[id][origin], 1);
+      simulation_.end_call(node, lease);
+    });
+  }
+
+  void fail(NodeIndex node, const std::string& what) {
+    if (failure_.empty())
+      failure_ = fmt::format("node {} at {} us: {}", node,
+                             (simulation_.now() - Simulation::start_of_time).count() / 1000, what);
+  }
+
+  Simulation& simulation_;
+  Promise promise_;
+  std::map<CounterId, std::map<OriginId, Hits>> passed_;  // calls: those that run, without a window
+  std::map<NodeIndex, int> unanswered_;
+  std::vector<OriginId> gone_;
+  Hits passed_count_ = 0;
+  std::string failure_;
+};
+
+}  // namespace starling::sim
