@@ -1,4 +1,4 @@
-// Packets to the sync port: deltas, pulls, live overrides, names, and the questions for them.
+// Packets to the sync port: deltas, pulls, live overrides, names, the questions for them, and claims.
 #include <array>
 
 #include "packet_target.hpp"
@@ -7,7 +7,7 @@ using namespace starling;
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t bytes_count) {
   using enum wire::Kind;
-  static constexpr std::array kinds{delta,       pull,  overrides, overrides_query,
-                                    names_query, names, vitals,    rules_page};
+  static constexpr std::array kinds{delta,  pull,       overrides, overrides_query, names_query, names,
+                                    vitals, rules_page, claim};
   return fuzz::try_packet(Port::sync, kinds, data, bytes_count);
 }

@@ -11,7 +11,7 @@ CORPUS = pathlib.Path(__file__).resolve().parent / "corpus"
 HEADER_BYTES = 16
 KIND_AT = 5
 # By the place of a kind in the lists of delta.cpp and heartbeat.cpp.
-SYNC_KINDS = {1: 0, 2: 1, 6: 2, 7: 3, 8: 4, 9: 5}
+SYNC_KINDS = {1: 0, 2: 1, 6: 2, 7: 3, 8: 4, 9: 5, 10: 6, 11: 7, 12: 8}
 HEARTBEAT_KINDS = {3: 0, 4: 1, 5: 2}
 
 # Steps of engine.cpp; the engine stands in the upper three bits.
@@ -48,7 +48,7 @@ def packets():
         write(target, f"packet-{path.name}", b"\0" + packet)
         write(target, f"body-{path.name}", bytes([1, kinds[kind]]) + packet[HEADER_BYTES:])
         write(target, f"sealed-body-{path.name}", bytes([5, kinds[kind]]) + packet[HEADER_BYTES:])
-    for target, kinds_count in (("delta", 8), ("heartbeat", 3)):
+    for target, kinds_count in (("delta", 9), ("heartbeat", 3)):
         for kind in range(kinds_count):
             choices = bytes((i * 37 + kind * 11) % 199 for i in range(120))
             write(target, f"made-{kind}", bytes([2, kind]) + choices)
@@ -56,6 +56,10 @@ def packets():
             write(target, f"sealed-{kind}", bytes([6, kind]) + choices)
             write(target, f"sealed-damaged-{kind}", bytes([7, kind]) + choices)
             write(target, f"sealed-by-another-{kind}", bytes([14, kind]) + choices)
+    # As make_claim reads them: sender, recipient, is_answer, five numbers, and the length of the list.
+    stakes = b"".join(bytes([60, key, 1, 5, 1, key % 3]) for key in range(26))
+    write("delta", "sealed-claim", bytes([6, SYNC_KINDS[12], 1, 0, 2, 0, 1, 1, 1, 1, 1, 26]) + stakes)
+    write("delta", "sealed-claim-answer", bytes([6, SYNC_KINDS[12], 1, 0, 2, 1, 1, 1, 1, 1, 1, 2, 3, 0, 255, 255]))
 
 
 def programs():

@@ -19,7 +19,7 @@ namespace starling::fuzz {
 inline constexpr std::array wire_kinds{
     wire::Kind::delta,   wire::Kind::pull,      wire::Kind::heartbeat,       wire::Kind::inquiry,
     wire::Kind::witness, wire::Kind::overrides, wire::Kind::overrides_query, wire::Kind::names_query,
-    wire::Kind::names,   wire::Kind::vitals,    wire::Kind::rules_page};
+    wire::Kind::names,   wire::Kind::vitals,    wire::Kind::rules_page,      wire::Kind::claim};
 
 /// Few origins, so that messages have to do with each other; and what engines told an address, to be told
 /// back.
@@ -188,6 +188,32 @@ inline wire::Names make_names(Input& input, const Scene& scene) {
   return names;
 }
 
+inline wire::Claim make_claim(Input& input, const Scene& scene) {
+  wire::Claim claim{.sender = scene.from(input),
+                    .recipient = scene.to(input),
+                    .is_answer = input.flag(),
+                    .time = input.number(),
+                    .attempt = input.number32(),
+                    .part = input.number32(),
+                    .sent_ns = input.number(),
+                    .counts_as = scene.origin(input)};
+  const std::uint64_t now_s = ms_since_epoch(scene.wall) / 1000;
+  for (std::size_t left = input.below(wire::stakes_per_claim_max + 1); left > 0 && !input.done(); --left) {
+    if (claim.is_answer) {
+      claim.ceilings.push_back({.current = input.number(), .previous = input.number()});
+      continue;
+    }
+    const std::uint32_t window_s = input.number32();
+    claim.stakes.push_back({.key = scene.key(input),
+                            .window_id = WindowId{now_s / std::max(window_s, 1U) + input.number() - 1},
+                            .limit = input.number(),
+                            .keep = input.number(),
+                            .window_s = window_s,
+                            .shape = static_cast<wire::Stake::Shape>(input.below(4))});
+  }
+  return claim;
+}
+
 /// A datagram of that kind; the span is the encoder's.
 inline std::span<const std::byte> encode_made(wire::Encoder& encoder, wire::Kind kind, Input& input,
                                               const Scene& scene) {
@@ -230,6 +256,8 @@ inline std::span<const std::byte> encode_made(wire::Encoder& encoder, wire::Kind
                                             .offset = input.number32(),
                                             .size = input.number32(),
                                             .bytes = std::string(input.below(200), 'r')});
+    case wire::Kind::claim:
+      return encoder.encode(make_claim(input, scene));
     case wire::Kind::names:
       break;
   }

@@ -60,6 +60,20 @@ inline void check_bounds(const wire::Names& names) {
   REQUIRE_THAT(!names.clues || names.clues->clues.size() <= wire::clues_per_page_max);
   REQUIRE_THAT(names.names.size() <= wire::names_per_answer_max);
 }
+inline void check_bounds(const wire::Claim& claim) {
+  REQUIRE_THAT(claim.sender.value != 0);
+  REQUIRE_THAT(claim.time <= wire::claim_number_max);
+  REQUIRE_THAT(claim.stakes.size() <= (claim.is_answer ? 0 : wire::stakes_per_claim_max));
+  REQUIRE_THAT(claim.ceilings.size() <= (claim.is_answer ? wire::stakes_per_claim_max : 0));
+  for (const wire::Stake& stake : claim.stakes) {
+    REQUIRE_THAT(stake.window_s >= 1);
+    REQUIRE_THAT(stake.window_s <= wire::override_window_s_max);
+    REQUIRE_THAT(stake.limit <= wire::override_requests_max);
+    REQUIRE_THAT(stake.shape <= wire::Stake::Shape::at_once);
+  }
+  for (const wire::Ceiling& ceiling : claim.ceilings)
+    REQUIRE_THAT(std::max(ceiling.current, ceiling.previous) <= wire::claim_number_max);
+}
 template <class Message>
 void check_bounds(const Message& message) {
   REQUIRE_THAT(message.sender != OriginId{});
@@ -129,6 +143,8 @@ Result<void> visit_message(wire::Decoder& decoder, wire::Kind kind, Visit&& visi
       return pass_on(decoder.rules_page());
     case wire::Kind::vitals:
       return pass_on(decoder.vitals());
+    case wire::Kind::claim:
+      return pass_on(decoder.claim());
     case wire::Kind::names:
       break;
   }

@@ -89,6 +89,27 @@ Error refusal(const HeartbeatFields& fields) {
   return refusal(heartbeat_packet(fields), Kind::heartbeat);
 }
 
+struct ClaimFields {
+  std::uint64_t sender = 1;
+  bool is_answer = false;
+  std::uint64_t time = 1;
+  std::size_t count = 1;  // of stakes, or in an answer of ceilings
+  std::uint64_t limit = 5;
+  std::uint32_t window_s = 1;
+  std::uint8_t shape = 0;
+};
+
+Error refusal(const ClaimFields& fields) {
+  const std::vector stakes(fields.count, fb::Stake(1, 1, fields.limit, 0, fields.window_s, fields.shape));
+  const std::vector ceilings(fields.is_answer ? fields.count : 0, fb::Ceiling(1, 1));
+  const auto build = [&](FlatBufferBuilder& builder) {
+    return fb::CreateClaimDirect(builder, fields.sender, 2, fields.is_answer, fields.time, 0, 0, 0, 0,
+                                 fields.is_answer || stakes.empty() ? nullptr : &stakes,
+                                 ceilings.empty() ? nullptr : &ceilings);
+  };
+  return refusal(built(Kind::claim, build), Kind::claim);
+}
+
 TEST_SUITE("wire.bad_fields") {
   TEST_CASE("a sound delta is taken") {
     CHECK(refusal(DeltaFields{}) == none);
@@ -458,6 +479,32 @@ TEST_SUITE("wire.bad_fields") {
                           return fb::CreateNamesDirect(builder, 1, 2, &all);
                         }),
                   Kind::names) == none);
+  }
+
+  TEST_CASE("1, 4: a claim has a sender, and windows that a rule can have") {
+    CHECK(refusal(ClaimFields{.sender = 0}) == field(1));
+    CHECK(refusal(ClaimFields{.window_s = 0}) == field(4));
+    CHECK(refusal(ClaimFields{.window_s = override_window_s_max}) == none);
+    CHECK(refusal(ClaimFields{.window_s = override_window_s_max + 1}) == field(4));
+  }
+
+  TEST_CASE("50: the lists of a claim may be empty, but not too long") {
+    for (const bool is_answer : {false, true}) {
+      CAPTURE(is_answer);
+      CHECK(refusal(ClaimFields{.is_answer = is_answer, .count = 0}) == none);
+      CHECK(refusal(ClaimFields{.is_answer = is_answer, .count = stakes_per_claim_max}) == none);
+      CHECK(refusal(ClaimFields{.is_answer = is_answer, .count = stakes_per_claim_max + 1}) == field(50));
+    }
+  }
+
+  TEST_CASE("51: the time, the limits and the shapes of a claim have bounds") {
+    CHECK(refusal(ClaimFields{.time = 0}) == none);
+    CHECK(refusal(ClaimFields{.time = claim_number_max}) == none);
+    CHECK(refusal(ClaimFields{.time = claim_number_max + 1}) == field(51));
+    CHECK(refusal(ClaimFields{.limit = override_requests_max}) == none);
+    CHECK(refusal(ClaimFields{.limit = override_requests_max + 1}) == field(51));
+    CHECK(refusal(ClaimFields{.shape = 2}) == none);
+    CHECK(refusal(ClaimFields{.shape = 3}) == field(51));
   }
 }
 

@@ -43,6 +43,21 @@ void check_override(const OverrideEntry& entry) {
   REQUIRE(entry.expires_ms <= wall_ms_max);
 }
 
+void check_claim(const Claim& claim) {
+  REQUIRE(claim.sender.value != 0);
+  REQUIRE(claim.time <= claim_number_max);
+  REQUIRE(claim.stakes.size() <= (claim.is_answer ? 0 : stakes_per_claim_max));
+  REQUIRE(claim.ceilings.size() <= (claim.is_answer ? stakes_per_claim_max : 0));
+  for (const Stake& stake : claim.stakes) {
+    REQUIRE(stake.window_s >= 1);
+    REQUIRE(stake.window_s <= override_window_s_max);
+    REQUIRE(stake.limit <= override_requests_max);
+    REQUIRE(stake.shape <= Stake::Shape::at_once);
+  }
+  for (const Ceiling& ceiling : claim.ceilings)
+    REQUIRE(std::max(ceiling.current, ceiling.previous) <= claim_number_max);
+}
+
 /// Decodes, and checks what was let through. True if it was.
 bool take(Decoder& decoder, std::span<const std::byte> bytes, Port port) {
   const auto kind = decode(decoder, bytes, port);
@@ -84,6 +99,8 @@ bool take(Decoder& decoder, std::span<const std::byte> bytes, Port port) {
     REQUIRE(query.sender.value != 0);
     REQUIRE_FALSE(query.keys.empty());
     REQUIRE(query.keys.size() <= keys_per_query_max);
+  } else if (*kind == Kind::claim) {
+    check_claim(**decoder.claim());
   } else if (*kind == Kind::names) {
     const Names& names = **decoder.names();
     REQUIRE(names.sender.value != 0);
@@ -117,6 +134,7 @@ std::vector<std::pair<Kind, Packet>> samples() {
     result.emplace_back(Kind::vitals, copy_of(encoder.encode(draw_vitals(random))));
     result.emplace_back(Kind::rules_page, copy_of(encoder.encode(draw_rules_page(random))));
     result.emplace_back(Kind::names, copy_of(encoder.encode(draw_names(random))));
+    result.emplace_back(Kind::claim, copy_of(encoder.encode(draw_claim(random))));
   }
   return result;
 }
@@ -205,6 +223,8 @@ TEST_SUITE("wire.hostile") {
         {Kind::overrides, copy_of(encoder.encode(draw_overrides(random)))},
         {Kind::overrides_query, copy_of(encoder.encode(draw_overrides_query(random)))},
         {Kind::names_query, copy_of(encoder.encode(NamesQuery{{1}, {2}, {{3}, {4}}}))},
+        {Kind::claim, copy_of(encoder.encode(Claim{.sender = {1}, .time = 2, .stakes = {Stake{}}}))},
+        {Kind::claim, copy_of(encoder.encode(Claim{.sender = {1}, .is_answer = true, .ceilings = {{2, 3}}}))},
         {Kind::names,
          copy_of(encoder.encode(Names{{1}, {2}, {{{3}, 4, 5, "r", "u=a"}, {{6}, 7, 8, "r", "u=b"}}}))}};
     for (const auto& [kind, whole] : small)

@@ -35,7 +35,7 @@ inline Packet packet(Kind kind, std::span<const std::byte> body) {
 inline constexpr std::array all_kinds{Kind::delta,           Kind::pull,        Kind::heartbeat,
                                       Kind::inquiry,         Kind::witness,     Kind::overrides,
                                       Kind::overrides_query, Kind::names_query, Kind::names,
-                                      Kind::vitals,          Kind::rules_page};
+                                      Kind::vitals,          Kind::rules_page,  Kind::claim};
 
 /// Opens and decodes a packet as whatever it says it is. True if it was taken.
 inline Result<Kind> decode(Decoder& decoder, std::span<const std::byte> bytes, Port port) {
@@ -66,6 +66,8 @@ inline Result<Kind> decode(Decoder& decoder, std::span<const std::byte> bytes, P
       return outcome(decoder.rules_page());
     case Kind::vitals:
       return outcome(decoder.vitals());
+    case Kind::claim:
+      return outcome(decoder.claim());
     case Kind::names:
       return outcome(decoder.names());
   }
@@ -277,6 +279,31 @@ inline Vitals draw_vitals(Random& random) {
           .figures = {draw_u64(random), draw_u64(random), draw_u64(random), draw_u64(random),
                       draw_u64(random), draw_u64(random), draw_u64(random), draw_u64(random),
                       std::string(random.below(to_do_bytes_max + 1), 'c')}};
+}
+
+/// A question or an answer.
+inline Claim draw_claim(Random& random) {
+  Claim claim{.sender = draw_origin(random),
+              .recipient = OriginId{draw_u64(random)},
+              .is_answer = random.chance(0.5),
+              .time = std::min(draw_u64(random), claim_number_max),
+              .attempt = static_cast<std::uint32_t>(draw_u64(random)),
+              .part = static_cast<std::uint32_t>(draw_u64(random)),
+              .sent_ns = draw_u64(random),
+              .counts_as = OriginId{draw_u64(random)}};
+  for (std::uint64_t i = random.below(stakes_per_claim_max + 1); i > 0; --i) {
+    if (claim.is_answer)
+      claim.ceilings.push_back({.current = std::min(draw_u64(random), claim_number_max),
+                                .previous = std::min(draw_u64(random), claim_number_max)});
+    else
+      claim.stakes.push_back({.key = CounterKey{random.next()},
+                              .window_id = WindowId{draw_u64(random)},
+                              .limit = random.below(override_requests_max + 1),
+                              .keep = draw_u64(random),
+                              .window_s = static_cast<std::uint32_t>(1 + random.below(override_window_s_max)),
+                              .shape = static_cast<Stake::Shape>(random.below(3))});
+  }
+  return claim;
 }
 
 inline NamesQuery draw_names_query(Random& random) {

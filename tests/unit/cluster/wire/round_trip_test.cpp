@@ -290,6 +290,26 @@ TEST_SUITE("wire.round_trip") {
     CHECK_FALSE(decoder.names());
   }
 
+  TEST_CASE("claims and their answers are read as they were written") {
+    Encoder encoder(tag);
+    Decoder decoder(tag);
+    for (std::uint64_t seed = 1; seed <= 500; ++seed) {
+      CAPTURE(seed);
+      Random random(seed);
+      const Claim written = draw_claim(random);
+      REQUIRE(decoder.open(encoder.encode(written), Port::sync) == Kind::claim);
+      REQUIRE(*decoder.claim().value() == written);
+    }
+  }
+
+  TEST_CASE("ceilings are cut to their bound, so that sums of them do not overflow") {
+    Encoder encoder(tag);
+    Decoder decoder(tag);
+    const Claim written{.sender = {1}, .is_answer = true, .ceilings = {{claim_number_max + 1, ~Hits{0}}}};
+    REQUIRE(decoder.open(encoder.encode(written), Port::sync) == Kind::claim);
+    CHECK(decoder.claim().value()->ceilings.at(0) == Ceiling{claim_number_max, claim_number_max});
+  }
+
   TEST_CASE("vitals are read as they were written, unless their codes could harm a terminal") {
     Encoder encoder(tag);
     Decoder decoder(tag);

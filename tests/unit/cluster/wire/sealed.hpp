@@ -74,6 +74,7 @@ inline std::vector<Packet> draw_all(Random& random, Encoder& encoder, OriginId s
   add(draw_names(random));
   add(draw_vitals(random));
   add(draw_rules_page(random));
+  add(draw_claim(random));
   return all;
 }
 

@@ -128,6 +128,32 @@ TEST_SUITE("wire.sealed") {
       REQUIRE(datagram_bytes_max - bytes <= 50 + 40 * shape.windows_count);
     }
   }
+
+  TEST_CASE("the fullest claim and the fullest answer fit when they are sealed") {
+    Voice voice(OriginId{1});
+    Ear ear;
+    Decoder decoder(KeyedHash(our_cluster).cluster_tag(), &ear.unsealer);
+    for (const bool is_answer : {false, true}) {
+      CAPTURE(is_answer);
+      // A field that is 0 would take no room.
+      const Claim claim{.sender = {1},
+                        .recipient = {2},
+                        .is_answer = is_answer,
+                        .time = 3,
+                        .attempt = 4,
+                        .part = 5,
+                        .sent_ns = 6,
+                        .counts_as = {7},
+                        .stakes = std::vector<Stake>(stakes_per_claim_max + 1),
+                        .ceilings = std::vector<Ceiling>(stakes_per_claim_max + 1)};
+      const auto bytes = voice.encoder.encode(claim);
+      CHECK(bytes.size() <= datagram_bytes_max);
+      REQUIRE(decoder.open(bytes, Port::sync) == Kind::claim);
+      const Claim& read = *decoder.claim().value();
+      CHECK(read.stakes.size() == (is_answer ? 0 : stakes_per_claim_max));
+      CHECK(read.ceilings.size() == (is_answer ? stakes_per_claim_max : 0));
+    }
+  }
 }
 
 }  // namespace
