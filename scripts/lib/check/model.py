@@ -1,0 +1,125 @@
+#!/usr/bin/env python3
+"""Searches all schedules of tests/model/claim.pml with spin: model.py BUILD JOBS
+
+A search of the protocol must be complete and find nothing. A search of a broken variant must find the violation that is
+named for it. Each search has a folder in BUILD, where `./pan -r` prints the schedule that it has found.
+
+Prints a line for each search, and a last one for all. Exit codes: 0 all are as expected, 1 some are not.
+"""
+
+import concurrent.futures
+import dataclasses
+import pathlib
+import re
+import shutil
+import subprocess
+import sys
+
+MODEL = pathlib.Path(__file__).resolve().parents[3] / "tests/model/claim.pml"
+MEMORY_MB_MAX = 500
+DEPTH_MAX = 200_000
+
+
+@dataclasses.dataclass(frozen=True)
+class Sizes:
+    """The head of the model explains them."""
+
+    nodes: int
+    limit: int
+    claims: int
+    waiting: int = 1
+    cost: int = 1
+    want_min: int = 1
+    gossip: bool = True
+    join: bool = False
+
+
+@dataclasses.dataclass(frozen=True)
+class Search:
+    name: str  # of a broken variant: its switch
+    sizes: Sizes
+    violates: str = ""
+
+
+FREE_PARTS = Sizes(nodes=2, limit=4, claims=2, waiting=0)
+COSTS = Sizes(nodes=2, limit=3, claims=2, waiting=2, cost=2)
+THREE_NODES = Sizes(nodes=3, limit=1, claims=2)
+JOIN_WITH_FREE_PARTS = Sizes(nodes=3, limit=6, claims=1, waiting=0, want_min=6, gossip=False, join=True)
+SEARCHES = (
+    Search("free_parts", FREE_PARTS),
+    Search("costs", COSTS),
+    Search("three_claims", Sizes(nodes=2, limit=2, claims=3)),
+    Search("three_nodes", THREE_NODES),
+    Search("three_nodes_refill", Sizes(nodes=3, limit=2, claims=2, waiting=0)),
+    Search("second_joins", Sizes(nodes=2, limit=6, claims=1, waiting=2, cost=2, join=True)),
+    Search("third_joins", Sizes(nodes=3, limit=2, claims=1, join=True)),
+    Search("third_joins_with_free_parts", JOIN_WITH_FREE_PARTS),
+    Search("broken_earlier_not_counted", THREE_NODES, violates="within_limit"),
+    Search("broken_own_not_counted", FREE_PARTS, violates="within_limit"),
+    Search("broken_clock_stands", FREE_PARTS, violates="within_limit"),
+    Search("broken_free_part_stays", Sizes(nodes=2, limit=4, claims=1), violates="within_limit"),
+    Search("broken_grants_survive_join", JOIN_WITH_FREE_PARTS, violates="within_limit"),
+    Search("broken_ceilings_deny", THREE_NODES, violates="denial_is_right"),
+    Search("broken_later_counted", THREE_NODES, violates="makes_progress"),
+    Search("broken_peers_keep", THREE_NODES, violates="makes_progress"),
+)
+
+
+def run_spin(search: Search, folder: pathlib.Path) -> str:
+    """Returns what the verifier has printed. Raises CalledProcessError."""
+    shutil.rmtree(folder, ignore_errors=True)
+    folder.mkdir(parents=True)
+    shutil.copy(MODEL, folder)
+    switches = [f"-D{name.upper()}={value:d}" for name, value in dataclasses.asdict(search.sizes).items()]
+    if search.violates:
+        switches.append(f"-D{search.name.upper()}")
+
+    def run(*command: str) -> str:
+        return subprocess.check_output(command, cwd=folder, stderr=subprocess.STDOUT, text=True)
+
+    run("spin", *switches, "-a", MODEL.name)
+    # Every step uses global variables, so partial order reduction would gain nothing.
+    run("cc", "-O1", "-w", "-DSAFETY", "-DNOREDUCE", f"-DMEMLIM={MEMORY_MB_MAX}", "-o", "pan", "pan.c")
+    return run("./pan", "-n", "-w22", f"-m{DEPTH_MAX}")
+
+
+def finding_in(output: str) -> str:
+    """Empty only after a complete search. The verifier exits with 0 also if it has run out of depth or memory."""
+    if error := re.search(r"^pan:\d+: (?:assertion violated )?(.*) \(at depth", output, re.MULTILINE):
+        return error[1]
+    if re.search(r"depth too small|Search not completed|MEMLIM|out of memory", output) or "errors: 0" not in output:
+        return "an incomplete search"
+    return ""
+
+
+def check(search: Search, build: pathlib.Path) -> tuple[bool, int]:
+    """Returns whether the outcome is the expected one, and the number of states."""
+    try:
+        output = run_spin(search, build / search.name)
+    except subprocess.CalledProcessError as error:
+        print(f"{search.name}: {error}\n{error.output}", flush=True)
+        return False, 0
+    found = finding_in(output)
+    stored = re.search(r"(\S+) states, stored", output)
+    states_count = int(float(stored[1])) if stored else 0
+    if found != search.violates:
+        outcome = f"expected {search.violates or 'no violation'}, found {found or 'none'}; see {build / search.name}"
+    else:
+        outcome = f"violates {found}, as it must" if found else "no violation"
+    print(f"{search.name:28} {states_count:9,} states  {outcome}", flush=True)
+    return found == search.violates, states_count
+
+
+def main() -> int:
+    build, jobs = pathlib.Path(sys.argv[1]), int(sys.argv[2])
+    with concurrent.futures.ThreadPoolExecutor(jobs) as pool:
+        outcomes = list(pool.map(lambda search: check(search, build), SEARCHES))
+    wrong_count = sum(not is_expected for is_expected, _ in outcomes)
+    sound = [count for search, (_, count) in zip(SEARCHES, outcomes, strict=True) if not search.violates]
+    print(f"{sum(sound):,} states in {len(sound)} searches, {len(SEARCHES) - len(sound)} broken variants; "
+          f"{wrong_count} not as expected")
+    return 1 if wrong_count else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
