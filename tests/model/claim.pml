@@ -203,6 +203,9 @@ inline answer(n, c) {
 #ifndef BROKEN_PEERS_KEEP
   keep = (claim[c].attempt == FIRST -> keep : 0);
 #endif
+#ifndef BROKEN_NEW_NODE_KEEPS
+  keep = (is_ready(n) -> keep : 0);
+#endif
   look(n);
   shrink(n);
   wanted_before(n, c);
