@@ -82,6 +82,22 @@ TEST_SUITE("sim.regions") {
     CHECK(world.request(0, "alice") == true);
   }
 
+  TEST_CASE("guarded: a long window holds beyond the largest peer delay") {
+    SimulationOptions options = small_cluster(1, 3, 300, 2'592'000);
+    options.link.delay = milliseconds(110);
+    options.rules.rules[0].admission = Admission::guarded;
+    Simulation world(options);
+    settle(world);
+    world.run_until(world.now() + seconds(5));
+    int passed = 0;
+    for (NodeIndex request = 0; request < 1200; ++request) {
+      passed += world.request(request % 3, "alice") == true ? 1 : 0;
+      world.run_until(world.now() + std::chrono::microseconds(400));
+    }
+    CHECK(passed <= 303);
+    CHECK(passed >= 285);
+  }
+
   TEST_CASE("guarded: the limit is used and kept, wherever the callers go") {
     for (const std::size_t nodes_each : {0U, 4U})
       for (const Spread spread :

@@ -8,7 +8,9 @@ Hits Guard::unseen(CounterRow counter, Hits own, const ClusterState& around) {
   if (counter == no_counter_row) return 0;
   Row& known = rows_[counter.value];
   if (!known.followed) known = Row{.settled = own, .pending = own, .latest = own, .followed = true};
-  const Instant seen_until = around.now - around.peer_delay;
+  // The peer delay has a maximum, which far regions exceed.
+  const Duration round_trip = around.distances == nullptr ? Duration{} : 2 * around.distances->farthest;
+  const Instant seen_until = around.now - std::max(around.peer_delay, round_trip);
   if (known.has_pending && known.pending_at <= seen_until) {
     known.settled = known.pending;
     known.pending = known.latest;
