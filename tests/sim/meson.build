@@ -20,5 +20,6 @@ test('sim',
     'restarts_test.cpp',
     'sliding_window_test.cpp',
     'strict_seeds_test.cpp',
+    'strict_test.cpp',
     dependencies: [sim_dep, fmt_dep], link_whole: doctest_main, override_options: sim_tests_options),
   suite: 'sim', timeout: 300)

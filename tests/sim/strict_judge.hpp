@@ -72,7 +72,8 @@ class StrictJudge {
       may_deny = may_deny || used + (before > 0 ? 1 : 0) > status.limit ||
                  (is_call && status.denial == Denial::limit);
       if (!decision.allowed) continue;
-      if (used > status.limit * promise_.groups_count)
+      const Hits rounded_off = before > 0 ? promise_.groups_count - 1 : 0;  // each group rounds its own part
+      if (used > status.limit * promise_.groups_count + rounded_off)
         fail(node, fmt::format("{} of {} have passed", used, status.limit));
       const OriginId origin = simulation_.engine(node).origin();
       if (is_call && std::ranges::count(gone_, origin) > 0) continue;

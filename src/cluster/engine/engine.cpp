@@ -326,6 +326,9 @@ void Engine::on_tick(Instant now, WallTime wall, Effects& effects) {
   for (const auto& [to, inquiry] : due_.inquiries)
     gossip_.outbox().send(inquiry, to, Purpose::heartbeat, effects, Port::heartbeat);
   strict_.on_tick(cluster_state(now, wall), effects);
+  for (const OriginId origin : strict_.take_ungreeted())
+    if (const Peer* peer = membership_.find(origin))
+      send_heartbeat(peer->heartbeat, wire::datagram_bytes_max, now, wall, effects);
   if (clue_exchange_.next_deadline() <= now) clue_exchange_.push(now, effects);
   gossip_.on_tick(now, effects);
   for (OverrideSync* sync : overrides_.syncs()) sync->on_tick(now, effects);

@@ -82,7 +82,12 @@ Hits Allowances::take_back(const Account& account, Hits hits) {
 Hits Allowances::shrink(const Account& account, Hits keep, Instant now) {
   const Hits free = free_part(account);
   const Hits granted = granted_part(account);
-  if (granted == 0) take_back(account, hits_max);  // one under another limit
+  if (granted == 0) {
+    take_back(account, hits_max);  // one under another limit
+    // The sweep must not bring back the free part of a raised limit.
+    if (const auto closed = tickets_.find(strict_key(account)); closed != tickets_.end())
+      closed->second.limit = std::max(closed->second.limit, account.limit);
+  }
   if (free + granted <= keep) return free + granted;
   if (free <= keep) {
     take_back(account, free + granted - keep);

@@ -35,7 +35,10 @@ void StrictAdmission::on_ready() {
 void StrictAdmission::refresh() {
   is_in_use_ = true;
   if (is_ready_ && !has_met_all_) on_ready();
-  if (!voters_.refresh()) return;
+  if (voters_.refresh()) begin_anew();
+}
+
+void StrictAdmission::begin_anew() {
   allowances_.on_members(membership_.nodes_count());
   for (const auto& [time, numbers] : std::exchange(claimed_, {})) {
     claims_.end(time);
@@ -218,16 +221,34 @@ Result<void> StrictAdmission::on_claim(const wire::Claim& message, const Address
   const Peer* peer = membership_.live_sender(message.sender, message.recipient, from);
   if (peer == nullptr) return fail(ErrorCode::unknown_sender);
   refresh();
-  claims_.on_message(message, *peer, around, effects);
+  if (is_ready_) {
+    claims_.on_message(message, *peer, around, effects);
+    return {};
+  }
+  // A peer that does not know this node yet may take the room that it would keep.
+  wire::Claim for_all = message;
+  for (wire::Stake& stake : for_all.stakes) stake.keep = 0;
+  claims_.on_message(for_all, *peer, around, effects);
   return {};
 }
 
 /// Hits that were far from the old limit may be near the new one, and free parts rely on knowing those.
 void StrictAdmission::follow_limits(Instant now, Effects& effects) {
   if (std::exchange(limits_changes_, limiter_.changes_count()) == limiter_.changes_count()) return;
+  if (is_in_use_) begin_anew();
   if (std::ranges::any_of(limiter_.rules().rules,
                           [](const Rule& rule) { return rule.admission == Admission::strict; }))
     gossip_.send_everything(now, effects);
+}
+
+/// A grant is unsound if a peer still had another limit. Overrides are not in a peer's digest, but reach it
+/// within one sweep.
+void StrictAdmission::follow_peers() {
+  std::uint64_t digest = limits_changes_;
+  for (const auto& [origin, peer] : membership_.peers())
+    if (peer.live()) digest += peer.rules_digest - membership_.rules_digest();
+  if (limits_swept_ != std::array{digest, digest}) begin_anew();
+  limits_swept_ = {limits_swept_[1], digest};
 }
 
 void StrictAdmission::on_tick(const ClusterState& around, Effects& effects) {
@@ -240,6 +261,7 @@ void StrictAdmission::on_tick(const ClusterState& around, Effects& effects) {
   if (is_ready_ && claims_.size() < claims_max) claim(around, effects);
   if (next_sweep_ > around.now) return;
   next_sweep_ = around.now + std::chrono::seconds(1);
+  follow_peers();
   allowances_.sweep(around.now, around.wall);
   std::erase_if(unclaimed_, [&](std::uint64_t number) { return !waiting_.contains(number); });
 }

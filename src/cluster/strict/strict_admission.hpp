@@ -8,6 +8,7 @@
 /// request needs it.
 #pragma once
 
+#include <array>
 #include <deque>
 #include <functional>
 #include <map>
@@ -55,6 +56,8 @@ class StrictAdmission {
   /// Waiting requests are decided only here.
   void on_tick(const ClusterState& around, Effects& effects);
   Instant next_deadline() const;
+  /// Send these a heartbeat after `on_tick`.
+  std::set<OriginId> take_ungreeted() { return voters_.take_ungreeted(); }
   bool has_waiting() const { return !waiting_.empty(); }
   StrictCounts counts() const;
 
@@ -68,6 +71,9 @@ class StrictAdmission {
   using Wants = std::map<CounterId, Want>;  // by `strict_key`; ordered, so that a simulation can be repeated
 
   void refresh();
+  /// Drops all claims and what they have granted.
+  void begin_anew();
+  void follow_peers();
   /// Sets the vetoes for the request that the limiter has found, and `needs_`. `is_last`: it cannot wait any
   /// more.
   Verdict examine(bool is_last, const ClusterState& around);
@@ -95,6 +101,7 @@ class StrictAdmission {
   bool has_met_all_ = false;  // it has had the counts of all nodes, with none missing
   bool is_in_use_ = false;
   std::uint64_t limits_changes_ = 0;
+  std::array<std::uint64_t, 2> limits_swept_{};  // a digest of all nodes' limits at the last two sweeps
   Instant next_sweep_{};
 
   std::map<std::uint64_t, Waiting> waiting_;  // by number, so the oldest first

@@ -31,6 +31,7 @@ void Voters::on_asked(std::size_t index, Instant now) {
 bool Voters::remind(std::size_t index, Instant now) {
   on_asked(index, now);
   Voter& voter = all_[index];
+  if (!voter.has_answered) ungreeted_.insert(voter.origin);
   if (std::exchange(voter.reminded_at, now) != now) ++voter.reminders;
   if (voter.reminders < reminders_min || now - voter.owes_since < patience_) return true;
   voter.is_silent = true;
@@ -41,6 +42,7 @@ bool Voters::remind(std::size_t index, Instant now) {
 std::optional<std::size_t> Voters::on_answer(OriginId origin, Duration took) {
   const auto found = std::ranges::lower_bound(all_, origin, {}, &Voter::origin);
   if (found == all_.end() || found->origin != origin) return std::nullopt;
+  found->has_answered = true;
   if (took < patience_) {
     found->owes_since = never;
     if (std::exchange(found->is_silent, false)) changes_.reset();

@@ -4,6 +4,8 @@
 /// *silent*, and left out until it answers in time again.
 #pragma once
 
+#include <set>
+#include <utility>
 #include <vector>
 
 #include "membership/membership.hpp"
@@ -16,6 +18,7 @@ class Voters {
     OriginId origin;
     Endpoint sync;
     bool is_silent = false;
+    bool has_answered = false;
     Instant owes_since = never;   ///< the first question after its last answer
     std::uint32_t reminders = 0;  ///< at different times since then
     Instant reminded_at = {};
@@ -37,6 +40,10 @@ class Voters {
   /// Returns its position; nothing if it is no voter.
   std::optional<std::size_t> on_answer(OriginId origin, Duration took);
 
+  /// Those that were reminded and have never answered. They may lack the heartbeat that makes this node their
+  /// peer.
+  std::set<OriginId> take_ungreeted() { return std::exchange(ungreeted_, {}); }
+
   /// When to ask again after so many questions without an answer.
   Duration reminder_after(std::uint32_t questions_count) const;
   std::uint32_t silent_count() const { return silent_count_; }
@@ -51,6 +58,7 @@ class Voters {
   const Membership& membership_;
   Duration patience_;
   std::vector<Voter> all_;
+  std::set<OriginId> ungreeted_;
   std::optional<std::uint64_t> changes_;  // of the membership
   std::uint32_t silent_count_ = 0;
 };
