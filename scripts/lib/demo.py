@@ -36,6 +36,7 @@ settle_s_max = 20  # for one node to find its peers and become ready
 stop_s_max = 12    # a node drains for at most 10 s
 gateway_port, backend_port = 8000, 9000  # as scripts/gateways/nginx/site.conf has them
 gateway_url = f"http://127.0.0.1:{gateway_port}/"
+logins_limit, logins_count = 5, 60
 caller, caller_limit, caller_window = "alice", 5, "10s"  # a low limit, so that a denial comes soon
 
 
@@ -99,6 +100,16 @@ def ask_nginx(key: str) -> Answer:
     return request("127.0.0.1", gateway_port, "/", headers={"X-Api-Key": key})
 
 
+def burst(query: str) -> int:
+    """How many pass. All connections are open before the first request is sent."""
+    with contextlib.ExitStack() as cleanup:
+        links = [cleanup.enter_context(socket.create_connection((addresses[number % 3], HTTP_PORT), settle_s_max))
+                 for number in range(logins_count)]
+        for link in links:
+            link.sendall(f"GET /v1/check?{query} HTTP/1.1\r\nHost: demo\r\n\r\n".encode())
+        return sum(link.recv(4096).startswith(b"HTTP/1.1 200") for link in links)
+
+
 class Demo:
     def __init__(self, build: pathlib.Path, steps_count: str, requests: str, window: str, load: str, seconds: str, gateway: str,
                  keep: str) -> None:
@@ -119,6 +130,7 @@ class Demo:
                 cleanup.callback(stop, self._state)
                 self._start_cluster()
                 self._send_load()
+                self._send_burst()
                 if self._gateway:
                     self._run_gateway()
             except (AssertionError, OSError) as problem:
@@ -138,6 +150,8 @@ class Demo:
             rules += (f"    overrides:\n      - match: {{principal: {caller}}}\n"
                       f"        limits: [{{requests: {caller_limit}, per: {caller_window}}}]\n")
             settings |= {"attributes": "principal=X-Api-Key|@client_ip", "trusted_hops": 1}
+        for key, admission in (("search", "optimistic"), ("login", "strict")):
+            rules += f'  - {{name: {key}, match: {{{key}: "*"}}, limits: [{{requests: {logins_limit}, per: 12h}}], admission: {admission}}}\n'
         (self._state / "rules.yaml").write_text(rules)
         one, two, three = nodes = [Node(self._starling, address, f"node-{number}", self._state / f"node-{number}.log", {}, settings)
                                    for number, address in enumerate(addresses, 1)]
@@ -172,6 +186,14 @@ class Demo:
                                *(f"http://{address}:{HTTP_PORT}" for address in addresses)]) as load:
             if load.wait() != 0:
                 raise Failed(f"expected every full window to admit from {self._requests} to {over_admission_percent_max} % more; see above")
+
+    def _send_burst(self) -> None:
+        self._next_step(f"send {logins_count} requests at the same moment; the limit is {logins_limit}")
+        print(f"admission: optimistic lets {burst('search=alice')} pass")
+        passed = burst("login=alice")
+        print(f"admission: strict lets {passed} pass\n")
+        if passed != logins_limit:
+            raise Failed(f"expected {logins_limit} to pass the strict limit, found {passed}")
 
     def _run_gateway(self) -> None:
         self._next_step(f"start nginx on {gateway_url} in front of the three nodes, and a backend behind it")
