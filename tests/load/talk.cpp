@@ -70,12 +70,14 @@ class RedisTalk final : public Talk {
 
 RequestTemplate::RequestTemplate(std::string bytes)
     : bytes_(std::move(bytes)), digits_at_(bytes_.find(placeholder)) {
-  if (digits_at_ != std::string::npos) ++digits_at_;
+  if (digits_at_ == std::string::npos) return;
+  ++digits_at_;
+  digits_end_ = std::min(bytes_.find_first_not_of('0', digits_at_), bytes_.size());
 }
 
 const std::string& RequestTemplate::of(std::uint32_t caller) {
   if (digits_at_ == std::string::npos) return bytes_;
-  for (std::size_t digit = digits_at_ + 4; digit-- > digits_at_; caller /= 10)
+  for (std::size_t digit = digits_end_; digit-- > digits_at_; caller /= 10)
     bytes_[digit] = static_cast<char>('0' + caller % 10);
   return bytes_;
 }

@@ -9,8 +9,8 @@
 
 namespace starling::load {
 
-/// A request as it is sent, but for the caller's number: the four zeros of the first `-0000` are replaced by
-/// it, so that no length changes.
+/// A request as it is sent, but for the caller's number: the four or more zeros of the first `-0000` are
+/// replaced by it, so that no length changes.
 class RequestTemplate {
  public:
   explicit RequestTemplate(std::string bytes);
@@ -19,10 +19,11 @@ class RequestTemplate {
  private:
   std::string bytes_;
   std::size_t digits_at_;
+  std::size_t digits_end_ = 0;
 };
 
-/// A caller's number has four digits.
-inline constexpr std::size_t callers_max = 10'000;
+/// A caller's number needs as many zeros in the template as it has digits.
+inline constexpr std::size_t callers_max = 1'000'000;
 
 enum class Verdict : std::uint8_t {
   none,  ///< the answer is not complete

@@ -48,21 +48,32 @@ def _message(*fields: int | bytes) -> bytes:
                     for number, value in enumerate(fields, 1))
 
 
-def _contenders(binary: pathlib.Path, folder: pathlib.Path, host: str) -> dict[str, Contender]:
+def write_rules(folder: pathlib.Path, per_hour: int, admission: str = "optimistic") -> None:
     config = folder / "ratelimit/config"
-    config.mkdir(parents=True)
-    (config / "bench.yaml").write_text(f"domain: bench\ndescriptors: [{{key: principal, rate_limit: {{unit: hour, requests_per_unit: {limit}}}}}]")
-    (folder / "rules.yaml").write_text(f'domain: bench\nrules: [{{name: all, match: {{principal: "*"}}, limits: [{{requests: {limit}, per: 1h}}]}}]')
+    config.mkdir(parents=True, exist_ok=True)
+    (config / "bench.yaml").write_text(f"domain: bench\ndescriptors: [{{key: principal, rate_limit: {{unit: hour, requests_per_unit: {per_hour}}}}}]")
+    (folder / "rules.yaml").write_text(f'domain: bench\nrules: [{{name: all, match: {{principal: "*"}}, admission: {admission}, '
+                                       f'limits: [{{requests: {per_hour}, per: 1h}}]}}]')
+
+
+def redis(folder: pathlib.Path, host: str) -> list[object]:
+    return ["redis-server", "--bind", host, "--protected-mode", "no", "--save", "", "--dir", folder]
+
+
+def ratelimit(folder: pathlib.Path, host: str, redis_host: str) -> list[object]:
+    return ["env", f"RUNTIME_ROOT={folder}", "RUNTIME_SUBDIRECTORY=ratelimit", "RUNTIME_WATCH_ROOT=false", "USE_STATSD=false",
+            "DISABLE_STATS=true", "LOG_LEVEL=error", "REDIS_SOCKET_TYPE=tcp", f"REDIS_URL={redis_host}:6379", "REDIS_PIPELINE_WINDOW=150us",
+            f"HOST={host}", f"GRPC_HOST={host}", f"DEBUG_HOST={host}", "service_cmd"]
+
+
+def _contenders(binary: pathlib.Path, folder: pathlib.Path, host: str) -> dict[str, Contender]:
+    write_rules(folder, limit)
     node = [binary, "node", "--bind", host, "--config", folder / "rules.yaml"]
     request = rate_limit_request("caller-0000")
     return {
         "node": Contender({port: [*node, "--headers", "none"]}, method, request),
         "with headers": Contender({port: node}, method, request),
-        "ratelimit + Redis": Contender({
-            6379: ["redis-server", "--bind", host, "--protected-mode", "no", "--save", "", "--dir", folder],
-            port: ["env", f"RUNTIME_ROOT={folder}", "RUNTIME_SUBDIRECTORY=ratelimit", "RUNTIME_WATCH_ROOT=false", "USE_STATSD=false",
-                   "DISABLE_STATS=true", "LOG_LEVEL=error", "REDIS_SOCKET_TYPE=tcp", f"REDIS_URL={host}:6379", "REDIS_PIPELINE_WINDOW=150us",
-                   f"HOST={host}", f"GRPC_HOST={host}", f"DEBUG_HOST={host}", "service_cmd"]}, method, request),
+        "ratelimit + Redis": Contender({6379: redis(folder, host), port: ratelimit(folder, host, host)}, method, request),
         "Gubernator": Contender({
             port: ["env", f"GUBER_GRPC_ADDRESS={host}:{port}", f"GUBER_ADVERTISE_ADDRESS={host}:{port}", f"GUBER_HTTP_ADDRESS={host}:8080",
                    *(f"GUBER_MEMBERLIST_{name}={host}:7946" for name in ("ADDRESS", "BIND_ADDRESS", "KNOWN_NODES")),

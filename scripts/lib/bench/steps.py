@@ -23,17 +23,18 @@ from bench import (
     memory,
     rivals,
     stalls,
+    strict,
     swarm,
     tls,
 )
 from bench.processes import BenchError, need
 
 modules = {"core": core, "frontends": front_step, "memory": memory, "latency": latency, "idle": idle, "swarm": swarm, "stalls": stalls, "tls": tls,
-           "gateways": gateways, "rivals": rivals}
+           "gateways": gateways, "rivals": rivals, "strict": strict}
 # The programs that each step needs from scripts/build; `core` builds more.
 node, load = "src/app/starling", "tests/load/starling-load"
 built = {"core": (), "frontends": (node, load, "tests/bench/bare_http", "tests/bench/bare_grpc"), "memory": (node,), "latency": (node, load, "tests/bench/count_delay"), "idle": (node,), "swarm": (node,), "stalls": (node, load), "tls": (node,),
-         "gateways": (node,), "rivals": (node, load)}
+         "gateways": (node,), "rivals": (node, load), "strict": (node, load)}
 plotter = pathlib.Path(__file__).resolve().parent / "plot.py"
 
 
@@ -50,11 +51,13 @@ def check(names, build_dir):
 
 def absent(options: argparse.Namespace) -> dict[str, str]:
     """The steps that `all` leaves out, and why. Rivals come from outside the distribution."""
-    try:
-        check(["rivals"], options.build_dir)
-    except BenchError as problem:
-        return {"rivals": str(problem)}
-    return {}
+    reasons = {}
+    for name in ("rivals", "strict"):
+        try:
+            check([name], options.build_dir)
+        except BenchError as problem:
+            reasons[name] = str(problem)
+    return reasons
 
 
 def run(name, options, known, progress):
