@@ -30,6 +30,7 @@ class Clerk:
 
     def _check(self, step: Check, applied: list[Terms]) -> None:
         answer, is_full = self._cluster.check(step), step.node == self._ledger.full_node
+        self._ledger.now = answer.get("decided_at", self._ledger.now)
         verdict = Verdict(self._ledger, answer, step.hits, begins_call=True, is_full=is_full)
         verdict.compare(step.user, applied)
         self._ledger.check(step.node, step.user, step.hits, step.call, answer["allowed"], verdict.uncounted())

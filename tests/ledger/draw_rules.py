@@ -22,6 +22,7 @@ class RuleDrawer:
         self._scale = self.random.choice((10, 1000, 10**8) + (() if "large" in without else (10**10, AMOUNT_MAX)))
         self.units = self.random.sample(("requests", "tokens", "bytes", *MONEY), 2)
         self._names_count = 0
+        self._strict_places = ((0,), (0, 1, 2), (), ())[seed % 4]
 
     def chance(self, share: float, feature: str = "") -> bool:
         return self.random.random() < share and feature not in self._without
@@ -72,6 +73,7 @@ class RuleDrawer:
         return Rule(plain.name, plain.unit, plain.limits, choice(MATCHES if replaces is None else MATCHES[-2:]), choice(BY),
                     replaces=replaces, overrides=self._overrides(plain, sliding), sliding=sliding,
                     quota_mode=alternatives and self.chance(0.8), learning=self.chance(0.1) or None,
+                    admission="strict" if place in self._strict_places else "",
                     count_denied=choice(("", "", "", "all", "none")), when_full=choice(("", "deny")), **self._calls())
 
     def _calls(self) -> dict[str, Any]:

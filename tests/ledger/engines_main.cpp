@@ -136,16 +136,27 @@ class Commands {
     return documents;
   }
 
+  /// Lets time pass while the request waits for a strict limit.
+  CountedDecision decide(Node& at, const Request& request) {
+    const CountedDecision decision = at.engine->decide(request, now(), wall(), BeginsCall::yes, MayWait::yes);
+    if (decision.waiting == 0) return decision;
+    while (true) {
+      cluster_->step();
+      late_ = at.engine->take_decided();
+      if (late_) return late_->decision();
+    }
+  }
+
   std::string check(Node& at) {
     Request request = about_caller();
     request.hits = number();
-    return json_of(at.engine->decide(request, now(), wall()));
+    return json_of(decide(at, request));
   }
 
   std::string addend(Node& at) {
     const Request request = about_caller();
     descriptor_.hits = number();
-    return at.engine->decide(request, now(), wall()).allowed ? "true" : "false";
+    return decide(at, request).allowed ? "true" : "false";
   }
 
   std::string report(Node& at) {
@@ -240,6 +251,7 @@ class Commands {
   WallTime wall() const { return cluster_->wall(); }
 
   std::unique_ptr<VirtualCluster> cluster_;
+  std::optional<LateDecision> late_;
   std::string_view rest_;  // of the line
   std::vector<Entry> entries_;
   Descriptor descriptor_;

@@ -47,6 +47,7 @@ class Rule:
     learning: bool | None = None
     count_denied: str = ""
     when_full: str = ""
+    admission: str = ""
     at_once: int = 0
     expected_cost: int = 0
     lease_s: int = 0
@@ -85,7 +86,7 @@ def rule_text(rule: Rule, rules: Rules) -> str:
         by=rule.by is not None and f"[{', '.join(rule.by)}]", limits=_limits(rule.limits, rule.unit),
         replaces=rule.replaces is not None and f"[{rules[rule.replaces].name}]", overrides=_list(overrides),
         algorithm=rule.sliding and "sliding_window", quota_mode=rule.quota_mode and "true", learning=_flag(rule.learning),
-        count_denied=rule.count_denied, when_full=rule.when_full, at_once=rule.at_once,
+        count_denied=rule.count_denied, when_full=rule.when_full, admission=rule.admission, at_once=rule.at_once,
         expected_cost=rule.expected_cost and amount_text(rule.expected_cost, rule.unit), lease=rule.lease_s and f"{rule.lease_s}s")
 
 

@@ -102,6 +102,13 @@ void VirtualCluster::pass(Duration length) {
   }
 }
 
+void VirtualCluster::step() {
+  Instant next = wire_.empty() ? never : wire_.front().arrives;
+  for (const Node& each : nodes_)
+    if (each.engine) next = std::min(next, each.engine->next_deadline());
+  pass(std::max(next, now_) - now_ + Duration(1));
+}
+
 void VirtualCluster::wait_ready() {
   for (const Node& each : nodes_)
     while (each.engine && each.engine->state() != EngineState::ready) pass(milliseconds(20));

@@ -54,6 +54,8 @@ class VirtualCluster {
   void cut_off(std::optional<std::size_t> index) { cut_off_ = index; }
 
   void pass(Duration length);
+  /// Goes to the next moment at which something is due, and does that.
+  void step();
   /// Passes time until all nodes that are up are ready.
   void wait_ready();
   /// As if all machines were suspended: a month of heartbeats would take too long.

@@ -56,6 +56,14 @@ class StrictJudge {
     return all;
   }
 
+  /// While calls end and more are wanted than fit, requests queue for the places, and may run out of time.
+  bool had_queue(const CounterId& id, Hits limit) {
+    Hits wanted = sum(id);
+    for (const auto& [node, count] : unanswered_) wanted += static_cast<Hits>(count);
+    if (wanted > limit) queued_at_[id] = simulation_.now();
+    return simulation_.now() - queued_at_[id] < strict_wait_default / 2;
+  }
+
   void judge(NodeIndex node, const CountedDecision& decision) {
     --unanswered_[node];
     bool may_deny = !promise_.denies_only_at_limit;
@@ -71,6 +79,7 @@ class StrictJudge {
       // What slides in may be rounded up, and the end of a call takes time to get known.
       may_deny = may_deny || used + (before > 0 ? 1 : 0) > status.limit ||
                  (is_call && status.denial == Denial::limit);
+      if (is_call && had_queue(id, status.limit) && !decision.allowed) may_deny = true;
       if (!decision.allowed) continue;
       const Hits rounded_off = before > 0 ? promise_.groups_count - 1 : 0;  // each group rounds its own part
       if (used > status.limit * promise_.groups_count + rounded_off)
@@ -106,6 +115,7 @@ class StrictJudge {
   Promise promise_;
   std::map<CounterId, std::map<OriginId, Hits>> passed_;  // calls: those that run, without a window
   std::map<NodeIndex, int> unanswered_;
+  std::map<CounterId, Instant> queued_at_;
   std::vector<OriginId> gone_;
   Hits passed_count_ = 0;
   std::string failure_;

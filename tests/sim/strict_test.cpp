@@ -76,6 +76,24 @@ TEST_SUITE("sim.strict") {
     }
   }
 
+  TEST_CASE("a burst takes exactly the places of `at_once`") {
+    for (const Hits places : {1, 2, 50}) {
+      SimulationOptions options = strict_options(5, 1000);
+      options.rules.rules[0].at_once = places;
+      options.rules.rules[0].lease_s = 60;
+      StrictCluster cluster(options);
+      const Entry entry{.key = "principal", .value = "a"};
+      const Descriptor descriptor{.entries = std::span(&entry, 1)};
+      Hits passed = 0;
+      for (NodeIndex request = 0; request < 100; ++request)
+        cluster.offer(request % 5, {.descriptors = std::span(&descriptor, 1)},
+                      [&](const CountedDecision& decision) { passed += decision.allowed ? 1 : 0; });
+      cluster.pass(milliseconds(20));
+      CHECK(passed == places);
+      CHECK(cluster.counts().waiting == 0);
+    }
+  }
+
   TEST_CASE("a dead peer delays requests once, and what passes without it is counted") {
     StrictCluster cluster(strict_options(3, 5));
     cluster.kill(2);
