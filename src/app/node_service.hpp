@@ -36,8 +36,20 @@ class NodeService final : public CheckService, public admin::AdminService {
   NodeService& operator=(const NodeService&) = delete;
 
   Decision decide(const Request& request) override { return node_.decide(request); }
-  Decision decide_by_hand(Request request, bool counts) override {
-    return counts ? node_.decide_by_hand(request) : node_.peek(request);
+  Decision decide_or_wait(const Request& request, std::uint64_t& waiting) override {
+    const CountedDecision decision = node_.decide(request, MayWait::yes);
+    waiting = decision.waiting;
+    return decision;
+  }
+  void await(std::uint64_t waiting, OnDecided&& on_decided) override {
+    node_.await(waiting, std::move(on_decided));
+  }
+  void withdraw(std::uint64_t waiting) override { node_.withdraw(waiting); }
+  Decision decide_by_hand(Request request, bool counts, std::uint64_t& waiting) override {
+    if (!counts) return node_.peek(request);
+    const CountedDecision decision = node_.decide_by_hand(request);
+    waiting = decision.waiting;
+    return decision;
   }
   tl::expected<std::span<const Entry>, std::string> resolve(std::string_view domain,
                                                             std::span<const Entry> given,

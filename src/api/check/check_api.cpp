@@ -11,7 +11,6 @@
 
 #include "base/amount_text.hpp"
 #include "base/secret_keys.hpp"
-#include "check/denial_body.hpp"
 #include "check/explanation.hpp"
 #include "frontend/call_report.hpp"
 #include "frontend/ranked_limits.hpp"
@@ -45,7 +44,7 @@ void CheckApi::on_request(const http::RequestView& request, http::Response& resp
     answers_.add(500);  // the server responds with 500 to an exception
     throw;
   }
-  answers_.add(response.status());
+  if (!response.is_deferred()) answers_.add(response.status());
 }
 
 void CheckApi::on_question_by_hand(const http::RequestView& request, http::Response& response,
@@ -113,9 +112,9 @@ void CheckApi::report(const http::RequestView& request, http::Response& response
     return;
   }
   if (!gather(request, {}, *query, response)) return;
-  bool failed = false;
-  const Decision decision = decide(*query, {}, &amounts, failed);
-  if (failed) {
+  Undecided undecided;
+  const Decision decision = decide(*query, {}, &amounts, undecided);
+  if (undecided.failed) {
     response.set_message(500, "the report could not be counted; the node's log says why");
     return;
   }
@@ -203,7 +202,7 @@ bool CheckApi::gather(const http::RequestView& request, std::string_view below, 
 }
 
 Decision CheckApi::decide(const http::CheckQuery& query, const Asker& asker, const CallReport* report,
-                          bool& failed) {
+                          Undecided& undecided) {
   const bool is_report = report != nullptr;
   const Descriptor descriptor{.entries = query.entries,
                               .hits = is_report ? std::optional(query.hits) : std::nullopt,
@@ -214,15 +213,16 @@ Decision CheckApi::decide(const http::CheckQuery& query, const Asker& asker, con
                           .hits = query.hits,
                           .costs = is_report ? report->request().costs : std::span<const CallCost>(),
                           .is_report = is_report};
-    return asker.is_operator ? service_.decide_by_hand(request, asker.not_counted.empty())
-                             : service_.decide(request);
+    if (is_report) return service_.decide(request);
+    return asker.is_operator ? service_.decide_by_hand(request, asker.not_counted.empty(), undecided.waiting)
+                             : service_.decide_or_wait(request, undecided.waiting);
   } catch (const std::exception& error) {
     service_.on_failure(error.what());
   } catch (...) {
     service_.on_failure("unknown exception");
   }
   ++failures_;
-  failed = true;
+  undecided.failed = true;
   return {.allowed = true, .limits = {}, .learned = true};
 }
 
@@ -246,12 +246,37 @@ void CheckApi::explain(const http::CheckQuery& query, const Asker& asker, const 
 
 void CheckApi::answer(const http::RequestView& request, const http::CheckQuery& query, const Asker& asker,
                       http::Response& response) {
-  bool failed = false;
-  const Decision decision = decide(query, asker, nullptr, failed);
+  Undecided undecided;
+  const Decision decision = decide(query, asker, nullptr, undecided);
+  if (undecided.waiting != 0) [[unlikely]]
+    return defer(request, query, asker.is_operator, undecided.waiting, response);
+  write(query, decision, decision.allowed ? DenialForm::message : choose_denial_form(request.headers),
+        response);
+  if (query.explain) explain(query, asker, decision, undecided.failed, response);
+}
+
+void CheckApi::defer(const http::RequestView& request, const http::CheckQuery& query, bool is_operator,
+                     std::uint64_t waiting, http::Response& response) {
+  const auto write_late = [this, is_operator, deny_status = query.deny_status, explains = query.explain,
+                           form = choose_denial_form(request.headers)](
+                              const Request& kept, const Decision& decision) -> http::Response& {
+    const http::CheckQuery asked{.domain = kept.domain,
+                                 .deny_status = deny_status,
+                                 .explain = explains,
+                                 .entries = kept.descriptors.front().entries};
+    late_.clear();
+    write(asked, decision, form, late_);
+    if (explains) explain(asked, {}, decision, false, late_);
+    if (!is_operator) answers_.add(late_.status());
+    return late_;
+  };
+  response.defer(std::make_shared<http::LateResponse>(service_, waiting, write_late),
+                 is_from_module(request) ? http::ResponseOrder::any : http::ResponseOrder::of_requests);
+}
+
+void CheckApi::write(const http::CheckQuery& query, const Decision& decision, DenialForm form,
+                     http::Response& response) {
   const RankedLimits ranked(decision);
-  DenialBody denial{.as_spinnaker = headers_.families().has(HeaderFamily::spinnaker),
-                    .as_openai = headers_.families().has(HeaderFamily::openai)};
-  if (!decision.allowed) denial.form = choose_denial_form(request.headers);
   names_.assign(decision.limits);
 
   response.set_status(decision.allowed ? 200 : query.deny_status);
@@ -264,11 +289,11 @@ void CheckApi::answer(const http::RequestView& request, const http::CheckQuery& 
     if (far_s == 0) response.add_header("Starling-Begins-Anew", "never");
   }
   if (!decision.lease.empty()) response.add(lease_header, decision.lease);
-  if (query.explain) {
-    explain(query, asker, decision, failed, response);
-  } else if (!decision.allowed) {
-    write_denial(denial, decision, ranked, names_, response);
-  }
+  if (decision.allowed || query.explain) return;
+  write_denial({.form = form,
+                .as_spinnaker = headers_.families().has(HeaderFamily::spinnaker),
+                .as_openai = headers_.families().has(HeaderFamily::openai)},
+               decision, ranked, names_, response);
 }
 
 }  // namespace starling::check

@@ -35,6 +35,7 @@
 
 #include "base/header_families.hpp"
 #include "check/attribute_sources.hpp"
+#include "check/denial_body.hpp"
 #include "check/given_addresses.hpp"
 #include "check/status_counts.hpp"
 #include "frontend/call_report.hpp"
@@ -86,6 +87,12 @@ class CheckApi final : public http::Handler {
     std::string_view not_counted;  ///< why it may only look; empty: it may count
   };
 
+  /// Why there is no decision.
+  struct Undecided {
+    bool failed = false;
+    std::uint64_t waiting = 0;
+  };
+
   void check(const http::RequestView& request, const Asker& asker, http::Response& response);
   void report(const http::RequestView& request, http::Response& response);
   /// Moves the amounts with a unit from the entries of `query` to the result.
@@ -101,11 +108,17 @@ class CheckApi final : public http::Handler {
   /// Follows the header `Starling-Secret`. The entries of `query` are still those in `scratch_`.
   void mark(const http::RequestView& request, const http::CheckQuery& query);
   /// If deciding throws, allows the request and sets `failed`. `report`: null for a check.
-  Decision decide(const http::CheckQuery& query, const Asker& asker, const CallReport* report, bool& failed);
+  Decision decide(const http::CheckQuery& query, const Asker& asker, const CallReport* report,
+                  Undecided& undecided);
   void explain(const http::CheckQuery& query, const Asker& asker, const Decision& decision, bool failed,
                http::Response& response);
   void answer(const http::RequestView& request, const http::CheckQuery& query, const Asker& asker,
               http::Response& response);
+  void defer(const http::RequestView& request, const http::CheckQuery& query, bool is_operator,
+             std::uint64_t waiting, http::Response& response);
+  /// All of the response but its explanation.
+  void write(const http::CheckQuery& query, const Decision& decision, DenialForm form,
+             http::Response& response);
 
   CheckService& service_;
   RateLimitHeaders headers_;
@@ -115,6 +128,7 @@ class CheckApi final : public http::Handler {
   PolicyNames names_;
   std::uint64_t failures_ = 0;
   StatusCounts answers_;
+  http::Response late_;
 };
 
 }  // namespace starling::check

@@ -15,7 +15,7 @@ void RlsApi::on_request(const http::RequestView& request, http::Response& respon
     answers_.add(500);  // the server responds with 500 to an exception
     throw;
   }
-  answers_.add(response.status());
+  if (!response.is_deferred()) answers_.add(response.status());
 }
 
 void RlsApi::answer(const http::RequestView& request, http::Response& response) {
@@ -34,9 +34,20 @@ void RlsApi::answer(const http::RequestView& request, http::Response& response) 
     case RlsDecider::Outcome::failed:
       response.set_message(500, decider_.error());
       return;
+    case RlsDecider::Outcome::waits:
+      return response.defer(decider_.later<http::Response&>([this]() -> http::Response& {
+        late_.clear();
+        write(late_);
+        answers_.add(late_.status());
+        return late_;
+      }));
     case RlsDecider::Outcome::answered:
       break;
   }
+  write(response);
+}
+
+void RlsApi::write(http::Response& response) const {
   const RlsAnswer& answer = decider_.answer();
   response.add_header("Content-Type", "application/json");
   if (answer.overall() == RlsCode::over_limit) {

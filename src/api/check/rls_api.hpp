@@ -35,10 +35,12 @@ class RlsApi final : public http::Handler {
 
  private:
   void answer(const http::RequestView& request, http::Response& response);
+  void write(http::Response& response) const;
 
   RlsDecider decider_;
   StatusCounts answers_;
   std::string arena_;
+  http::Response late_;
 };
 
 }  // namespace starling::check

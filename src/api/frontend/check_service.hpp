@@ -2,6 +2,8 @@
 /// else about limits.
 #pragma once
 
+#include <cstdint>
+#include <functional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -17,8 +19,18 @@ class CheckService {
   /// Decides and counts. The views in `request` must be valid during the call; those in the decision are
   /// valid until the next call.
   virtual Decision decide(const Request& request) = 0;
-  /// For an operator. Without `counts` nothing changes.
-  virtual Decision decide_by_hand(Request request, bool counts) {
+  /// The same, unless it sets `waiting` to a number above 0. Then the result has no meaning, and the request
+  /// waits under that number (`late_answer.hpp`).
+  virtual Decision decide_or_wait(const Request& request, std::uint64_t& /*waiting*/) {
+    return decide(request);
+  }
+  using OnDecided = std::function<void(const Request&, const Decision&)>;
+  /// `on_decided` is called once, from the event loop and outside of any call of a front end.
+  virtual void await(std::uint64_t /*waiting*/, OnDecided&& /*on_decided*/) {}
+  /// The client has left. Does nothing once `on_decided` is called.
+  virtual void withdraw(std::uint64_t /*waiting*/) {}
+  /// `decide_or_wait` for an operator. Without `counts` nothing changes.
+  virtual Decision decide_by_hand(Request request, bool counts, std::uint64_t& /*waiting*/) {
     if (!counts) request.hits = 0;
     return decide(request);
   }

@@ -18,7 +18,10 @@ RlsDecider::Outcome RlsDecider::decide() {
     return Outcome::invalid;
   }
   try {
-    const Decision decision = service_.decide(*request);
+    waiting_ = 0;
+    const Decision decision =
+        use_ == RlsUse::report ? service_.decide(*request) : service_.decide_or_wait(*request, waiting_);
+    if (waiting_ != 0) return Outcome::waits;
     if (use_ == RlsUse::report)
       answer_.assign({}, 0, service_.decided_at());  // a report is always accepted, also beyond the limit
     else

@@ -2,10 +2,12 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <string_view>
 
 #include "frontend/check_service.hpp"
+#include "frontend/late_answer.hpp"
 #include "frontend/rls_answer.hpp"
 #include "frontend/rls_request.hpp"
 
@@ -15,6 +17,7 @@ class RlsDecider {
  public:
   enum class Outcome : std::uint8_t {
     answered,
+    waits,    ///< call `later`
     invalid,  ///< the request is malformed or incomplete
     failed,   ///< deciding failed; the service was notified, and the gateway chooses what to do
   };
@@ -30,6 +33,16 @@ class RlsDecider {
   }
   /// Decides and counts the request that was filled.
   Outcome decide();
+  /// For the request that waits. `write` makes an `Answer` of `answer()`, when that is for this request.
+  template <class Answer, class Write>
+  std::unique_ptr<LateAnswer<Answer>> later(Write write) {
+    return std::make_unique<LateAnswer<Answer>>(service_, waiting_,
+                                                [this, write, count = request_.descriptors_count()](
+                                                    const Request&, const Decision& decision) -> Answer {
+                                                  answer_.assign(decision, count, service_.decided_at());
+                                                  return write();
+                                                });
+  }
 
   // Valid until the next `decide`.
   const RlsAnswer& answer() const { return answer_; }   ///< if it was answered
@@ -44,6 +57,7 @@ class RlsDecider {
   RlsRequest request_;
   RlsAnswer answer_;
   std::string error_;
+  std::uint64_t waiting_ = 0;
   std::uint64_t failures_ = 0;
 };
 

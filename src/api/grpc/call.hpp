@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <list>
+#include <memory>
 #include <string>
 #include <string_view>
 
@@ -25,6 +26,7 @@ inline constexpr std::size_t call_kept_bytes_max = 1'024;
 struct Call final : MessageSink {
   enum class Phase : std::uint8_t {
     asking,     ///< headers and message are being received
+    waiting,    ///< for `late`
     streaming,  ///< accepted by a StreamMethod
     answered,   ///< the rest of the answer is in `output`, `code` and `message`
   };
@@ -49,6 +51,7 @@ struct Call final : MessageSink {
   bool given_up = false;      ///< the client did not read the answer in time
   UnaryMethod* unary = nullptr;
   StreamMethod* streaming = nullptr;
+  std::unique_ptr<LateBytes> late;
   RequestHead head;
   MessageReader reader;
   std::string output;           ///< framed messages

@@ -75,7 +75,7 @@ Connection::Eviction Connection::eviction() const {
     return now >= since_ms + ms(options().slow_evictable_after);
   };
   if (session_.calls_count() > 0 || queued_bytes() > 0) {
-    // The server answers at once, so a call that stays open waits for its client.
+    // The server answers within moments, so a call that stays open waits for its client.
     const std::uint64_t since_ms = session_.calls_count() > 0 ? session_.oldest_call_ms() : progress_ms_;
     if (!session_.has_been_asked()) return {Loss::first_call, since_ms};
     return is_slow(since_ms) ? Eviction{Loss::slow, since_ms} : Eviction{};

@@ -1,11 +1,14 @@
 /// The interface of a unary gRPC method: it gets the bytes of one message and returns the bytes of one
-/// message, without waiting. The transport (framing, HTTP/2, status codes on the wire) does not know the
+/// message, now or later. The transport (framing, HTTP/2, status codes on the wire) does not know the
 /// methods, and they do not know the transport.
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <string_view>
+
+#include "frontend/late_answer.hpp"
 
 namespace starling::grpc {
 
@@ -55,6 +58,7 @@ struct CallStatus {
   /// UTF-8 text for the operator of the client, sent percent-encoded as `grpc-message`; empty with `ok`.
   /// Valid until the next call of the same method.
   std::string_view message;
+  bool is_late = false;  ///< there is no reply yet: call `UnaryMethod::later`
 };
 
 class UnaryMethod {
@@ -64,6 +68,8 @@ class UnaryMethod {
   /// Appends the reply to `reply`; what was appended is dropped unless the code is `ok`. `request` is valid
   /// only during the call. If it throws, the client gets `internal`.
   virtual CallStatus call(std::string_view request, std::string& reply) = 0;
+  /// The reply to the last call, if that `is_late`. Its code is `ok`.
+  virtual std::unique_ptr<LateBytes> later() { return nullptr; }
 
  protected:
   ~UnaryMethod() = default;

@@ -16,8 +16,17 @@ CallStatus RateLimitService::call(std::string_view request, std::string& reply) 
     answers_.add(Code::internal, false);  // the transport answers with this code
     throw;
   }
-  answers_.add(status.code, decider_.answer().overall() == RlsCode::over_limit);
+  if (!status.is_late) answers_.add(status.code, decider_.answer().overall() == RlsCode::over_limit);
   return status;
+}
+
+std::unique_ptr<LateBytes> RateLimitService::later() {
+  return decider_.later<std::string_view>([this]() -> std::string_view {
+    answers_.add(Code::ok, decider_.answer().overall() == RlsCode::over_limit);
+    late_reply_.clear();
+    encode(decider_.answer(), late_reply_);
+    return late_reply_;
+  });
 }
 
 CallStatus RateLimitService::answer(std::string_view request, std::string& reply) {
@@ -35,6 +44,8 @@ CallStatus RateLimitService::answer(std::string_view request, std::string& reply
       return {.code = Code::invalid_argument, .message = decider_.error()};
     case RlsDecider::Outcome::failed:
       return {.code = Code::unavailable, .message = decider_.error()};
+    case RlsDecider::Outcome::waits:
+      return {.message = {}, .is_late = true};
     case RlsDecider::Outcome::answered:
       break;
   }

@@ -39,6 +39,7 @@ class RateLimitService final : public UnaryMethod {
     return "/envoy.service.ratelimit.v3.RateLimitService/ShouldRateLimit";
   }
   CallStatus call(std::string_view request, std::string& reply) override;
+  std::unique_ptr<LateBytes> later() override;
 
   /// Requests that could not be decided, since the start.
   std::uint64_t failures() const { return decider_.failures(); }
@@ -52,6 +53,7 @@ class RateLimitService final : public UnaryMethod {
   RlsUse use_;
   RlsDecider decider_;
   std::string error_;
+  std::string late_reply_;
   CallCounts answers_;
 };
 

@@ -159,6 +159,7 @@ void Session::give_up_late_calls(std::uint64_t now_ms) {
       refuse(call, ErrorReason::call_timeout, Code::deadline_exceeded, "the request did not arrive in time");
     } else if (!call.given_up) {
       call.given_up = true;
+      call.late.reset();
       ++context_.counters[ErrorReason::call_timeout];
       nghttp2_submit_rst_stream(session_.get(), NGHTTP2_FLAG_NONE, call.id, NGHTTP2_CANCEL);
     }

@@ -1,9 +1,9 @@
 /// One HTTP/2 connection as a sequence of gRPC calls: bytes in, bytes out. It uses no socket and no clock,
 /// and leaves framing, HPACK, flow control and the rules of HTTP/2 to nghttp2.
 ///
-/// A unary call is answered when its request has ended, within the same `receive`. So all answers to one read
-/// are collected and leave in one write. An invalid call is answered as soon as the error is known, and the
-/// rest of its request is refused (RFC 9113, section 8.1).
+/// A unary call is answered when its request has ended, usually within the same `receive`. So all answers to
+/// one read are collected and leave in one write. An invalid call is answered as soon as the error is known,
+/// and the rest of its request is refused (RFC 9113, section 8.1).
 ///
 /// To close a connection without losing calls takes two GOAWAYs (RFC 9113, section 6.8). The first one
 /// excludes no call, so that requests that are on their way are still served. A PING after it shows when the
@@ -41,7 +41,8 @@ class Session {
  public:
   class Owner {
    public:
-    /// There is something to send although nothing was received, because a StreamMethod has sent a message.
+    /// There is something to send although nothing was received: a late reply, or a message of a
+    /// StreamMethod.
     virtual void on_news() = 0;
 
    protected:
@@ -110,6 +111,8 @@ class Session {
   void on_head_complete(Call& call);
   void on_request_end(Call& call);
   void answer_unary(Call& call);
+  void await_reply(Call& call);
+  void send_reply(Call& call);
   void open_stream(Call& call);
 
   // Functions that answer. nghttp2 calls none of the callbacks above while they run.

@@ -47,6 +47,7 @@ void Call::reset() {
   request_ended = answer_ended = plain_http = is_stream = deferred = given_up = false;
   unary = nullptr;
   streaming = nullptr;
+  late.reset();
   head.reset();
   reader.reset(call_kept_bytes_max);
   output.clear();
@@ -108,6 +109,22 @@ void Session::answer_unary(Call& call) {
     status = {Code::internal, "the call could not be handled"};
   }
   if (status.code != Code::ok) return answer_status(call, status.code, status.message);
+  status.is_late ? await_reply(call) : send_reply(call);
+}
+
+void Session::await_reply(Call& call) {
+  call.phase = Call::Phase::waiting;
+  call.late = call.unary->later();
+  call.late->deliver_to([this, &call](std::string_view reply) {
+    call.output += reply;
+    send_reply(call);
+    owner_.on_news();
+  });
+  call.reader.drop_message(call_kept_bytes_max);
+  charge(call);
+}
+
+void Session::send_reply(Call& call) {
   write_prefix(call.output.data(), call.output.size() - message_prefix_bytes);
   call.phase = Call::Phase::answered;
   call.reader.drop_message(call_kept_bytes_max);

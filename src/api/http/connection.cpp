@@ -38,7 +38,7 @@ bool Connection::start(Handle<ClientStream> stream) {
 }
 
 void Connection::on_turn() {
-  serve_pending();
+  has_more_ ? serve_pending() : flush();
   settle();
 }
 
@@ -51,7 +51,8 @@ bool Connection::is_evictable(std::uint64_t now_ms) const {
 }
 
 void Connection::charge() {
-  const std::size_t held_bytes = output_.size() + in_flight_held_bytes_;
+  const std::size_t held_bytes =
+      output_.size() + in_flight_held_bytes_ + (queue_ != nullptr ? queue_->held_bytes() : 0);
   context_.unsent_bytes += held_bytes - std::exchange(charged_bytes_, held_bytes);
 }
 
@@ -84,6 +85,7 @@ void Connection::on_deadline() {
       unsent_bytes_seen_ = unsent_bytes;
       break;
     }
+    case Wait::decision:
     case Wait::turn:
       break;
   }
@@ -263,8 +265,10 @@ bool Connection::begin_body(std::string_view head, const RequestView& request) {
   const Header* expect = request.find("expect");
   // Sent even if the body has already begun to arrive, so that the output does not depend on how the input
   // was split.
-  if (!request.http_1_0 && expect != nullptr && equals_ignoring_case(expect->value, "100-continue"))
-    output_ += "HTTP/1.1 100 Continue\r\n\r\n";
+  if (!request.http_1_0 && expect != nullptr && equals_ignoring_case(expect->value, "100-continue")) {
+    constexpr std::string_view go_on = "HTTP/1.1 100 Continue\r\n\r\n";
+    queue_ != nullptr ? queue_->add_interim(go_on) : output_.append(go_on);
+  }
   partial_ = std::make_unique<PartialRequest>(PartialRequest{std::string(head), std::move(reader)});
   return true;
 }
@@ -294,7 +298,7 @@ void Connection::answer(const RequestView& request) {
   Response& response = context_.response;
   response.clear();
   ++context_.counters.requests;
-  has_asked_ = true;
+  ++requests_count_;
   const bool timed = context_.options.turn_time_max.count() > 0;
   const std::uint64_t began_ns = timed ? uv_hrtime() : 0;
   try {
@@ -306,10 +310,24 @@ void Connection::answer(const RequestView& request) {
   }
   bound_answer(request);
   last_ = !request.keep_alive || request.body_owed || response.closes() || context_.draining;
-  response.append_to(
-      output_, {.head_only = request.method == "HEAD", .keep_alive = !last_, .http_1_0 = request.http_1_0});
+  respond({.head_only = request.method == "HEAD", .keep_alive = !last_, .http_1_0 = request.http_1_0});
   charge();
   if (timed) context_.turn_spent_ns += uv_hrtime() - began_ns;
+}
+
+void Connection::respond(const Response::Framing& framing) {
+  if (queue_ != nullptr || context_.response.is_deferred()) [[unlikely]]
+    return enqueue(framing);
+  context_.response.append_to(output_, framing);
+}
+
+void Connection::enqueue(const Response::Framing& framing) {
+  if (queue_ == nullptr)
+    queue_ = std::make_unique<ResponseQueue>(context_.response.order(), output_, [this] {
+      if (queue_->empty()) queue_.reset();
+      settle();
+    });
+  queue_->add(context_.response, framing, requests_count_);
 }
 
 void Connection::bound_answer(const RequestView& request) {
@@ -330,7 +348,7 @@ void Connection::refuse(const HeadError& error) {
   ++context_.counters[error.reason];
   context_.response.clear();
   context_.response.set_message(status_of(error.reason), error.message);
-  context_.response.append_to(output_, {.keep_alive = false});
+  respond({.keep_alive = false});
   last_ = true;
 }
 
@@ -371,7 +389,7 @@ void Connection::begin_linger() {
 void Connection::settle() {
   if (http2_) return hand_over();
   charge();
-  if (last_ && !closed_ && !lingering_ && queued_bytes() == 0) {
+  if (last_ && !closed_ && !lingering_ && queued_bytes() == 0 && queue_ == nullptr) {
     if (input_ended_)
       closed_ = true;
     else
@@ -383,17 +401,20 @@ void Connection::settle() {
 }
 
 void Connection::update_reading() {
-  set_reading(!input_ended_ && (lingering_ || (!last_ && !has_more_ && !output_full())),
+  // After the last request, input is discarded. Reading shows whether a client that waits has left.
+  set_reading(!input_ended_ && (last_ ? lingering_ || queue_ != nullptr : !has_more_ && !output_full()),
               context_.read_buffer);
 }
 
 Wait Connection::next_wait() const {
   if (lingering_) return Wait::close;
   if (has_more_ && !output_full()) return Wait::turn;
-  if (queued_bytes() > 0) return Wait::output;
+  // Late responses leave in the next turn, so that they share a write.
+  if (queued_bytes() > 0) return in_flight_bytes_ > 0 ? Wait::output : Wait::turn;
+  if (queue_ != nullptr) return Wait::decision;
   if (partial_ != nullptr) return Wait::body;
   if (!pending_.empty()) return Wait::head;
-  return has_asked_ ? Wait::request : Wait::first;
+  return has_asked() ? Wait::request : Wait::first;
 }
 
 }  // namespace starling::http

@@ -32,6 +32,7 @@
 #include "http/header_cache.hpp"
 #include "http/http2_handover.hpp"
 #include "http/response.hpp"
+#include "http/response_queue.hpp"
 #include "http/server_options.hpp"
 #include "io/client_stream.hpp"
 #include "io/handle.hpp"
@@ -39,15 +40,16 @@
 
 namespace starling::http {
 
-/// What a connection waits for. Each has its own time limit, except `turn`.
+/// What a connection waits for. Each has its own time limit, except `decision` and `turn`.
 enum class Wait : std::uint8_t {
-  first,    ///< the first request: nothing has arrived yet
-  request,  ///< the next request: nothing of it has arrived
-  head,     ///< the rest of a request's head
-  body,     ///< the rest of a body that the handler wants
-  output,   ///< the client to read the responses
-  close,    ///< the client to close after the last response
-  turn,     ///< the next loop iteration: more requests have been read, but other connections come first
+  first,     ///< the first request: nothing has arrived yet
+  request,   ///< the next request: nothing of it has arrived
+  head,      ///< the rest of a request's head
+  body,      ///< the rest of a body that the handler wants
+  output,    ///< the client to read the responses
+  close,     ///< the client to close after the last response
+  decision,  ///< the node to decide a request; it bounds that time itself
+  turn,      ///< the next loop iteration: more requests have been read, but other connections come first
 };
 inline constexpr std::size_t waits_count = static_cast<std::size_t>(Wait::turn) + 1;
 
@@ -103,7 +105,7 @@ class Connection : private StreamConnection<Connection, TextBuffer> {
   /// its response has `unread_evictable_after` to do so.
   bool is_evictable(std::uint64_t now_ms) const;
   /// True if at least one complete request has arrived.
-  bool has_asked() const { return has_asked_; }
+  bool has_asked() const { return requests_count_ > 0; }
 
   /// Data of the owner, not used by the connection: its list entry and its deadline.
   struct Place {
@@ -135,6 +137,9 @@ class Connection : private StreamConnection<Connection, TextBuffer> {
   /// Returns how many bytes were processed.
   std::size_t take_body(std::string_view input);
   void answer(const RequestView& request);
+  /// Sends `ConnectionContext::response` when it is its turn.
+  void respond(const Response::Framing& framing);
+  void enqueue(const Response::Framing& framing);
   /// Replaces a large response by 503 if too many bytes of responses are unsent (`unsent_bytes_max`).
   void bound_answer(const RequestView& request);
   void refuse(const HeadError& error);
@@ -150,7 +155,8 @@ class Connection : private StreamConnection<Connection, TextBuffer> {
   Wait next_wait() const;
   std::size_t queued_bytes() const { return output_.size() + in_flight_bytes_; }
   bool output_full() const {
-    return queued_bytes() > (context_.unsent_full() ? 0 : context_.options.output_bytes_max);
+    const std::size_t bytes_max = context_.unsent_full() ? 0 : context_.options.output_bytes_max;
+    return queued_bytes() > bytes_max || (queue_ != nullptr && queue_->is_full(bytes_max));
   }
   /// Updates the share of this connection in `ConnectionContext::unsent_bytes`.
   void charge();
@@ -166,8 +172,10 @@ class Connection : private StreamConnection<Connection, TextBuffer> {
   Endpoint from_;  ///< the client
   HeadScanner scanner_;
   std::unique_ptr<PartialRequest> partial_;  ///< null if no body is expected
-  std::string pending_;  ///< input that is not answered yet: at most one head and one read
-  TextBuffer output_;    ///< responses that are not passed to a write yet
+  std::string pending_;                   ///< input that is not answered yet: at most one head and one read
+  TextBuffer output_;                     ///< responses that are not passed to a write yet
+  std::unique_ptr<ResponseQueue> queue_;  ///< null while no response waits for its decision
+  std::uint64_t requests_count_ = 0;      ///< complete ones
   std::size_t in_flight_bytes_ = 0;
   /// Size of the buffer in flight. It includes bytes that are already sent, because a write keeps the whole
   /// buffer until it ends.
@@ -180,12 +188,11 @@ class Connection : private StreamConnection<Connection, TextBuffer> {
   /// An idle deadline was extended because of unread input. Only once, because that may be blank lines.
   bool spared_ = false;
   bool has_more_ = false;  ///< `pending_` may hold complete requests
-  bool last_ = false;      ///< the last response is in `output_`, or sent
+  bool last_ = false;      ///< the last response is in `queue_` or `output_`, or sent
   bool lingering_ = false;
   bool input_ended_ = false;
-  bool untouched_ = true;   ///< no input has been processed yet
-  bool has_asked_ = false;  ///< a complete request has arrived
-  bool http2_ = false;      ///< the connection uses HTTP/2 and is handed over
+  bool untouched_ = true;  ///< no input has been processed yet
+  bool http2_ = false;     ///< the connection uses HTTP/2 and is handed over
   bool closed_ = false;
 };
 

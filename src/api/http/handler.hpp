@@ -57,8 +57,8 @@ class Handler {
   /// read: the request is answered immediately and the connection is closed. Otherwise `on_request` waits for
   /// the complete body, and a larger one is refused with 413.
   virtual std::size_t body_bytes_max(const RequestView& /*request*/) const { return 0; }
-  /// Fills `response`, which is empty and has status 200. It is sent when this returns. The handler may call
-  /// `Server::drain`, but must not destroy the server.
+  /// Fills `response`, which is empty and has status 200. It is sent when this returns, unless it is
+  /// deferred. The handler may call `Server::drain`, but must not destroy the server.
   virtual void on_request(const RequestView& request, Response& response) = 0;
 
  protected:

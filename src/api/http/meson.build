@@ -21,6 +21,7 @@ http_lib = static_library('starling_http',
   'query.cpp',
   'request_line.cpp',
   'response.cpp',
+  'response_queue.cpp',
   'server.cpp',
   'url.cpp',
   dependencies: [base_dep, frontend_dep, io_dep, tls_dep, fmt_dep, llhttp_dep, cares_dep], override_options: whole_folder)

@@ -115,6 +115,7 @@ Response& Response::close_after() {
 void Response::clear() {
   status_ = 200;
   closes_ = false;
+  if (late_ != nullptr) late_.reset();
   headers_.clear(response_kept_bytes_max);
   body_.clear();
   if (body_.capacity() > response_kept_bytes_max) body_.shrink_to_fit();

@@ -3,13 +3,22 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "base/text_buffer.hpp"
 #include "frontend/header_sink.hpp"
+#include "frontend/late_answer.hpp"
 
 namespace starling::http {
+
+class Response;
+using LateResponse = LateAnswer<Response&>;
+
+/// In which order a client takes its responses. With `any`, `Starling-Answer-To` names the request.
+enum class ResponseOrder : std::uint8_t { of_requests, any };
 
 class Response final : public HeaderSink {
  public:
@@ -39,6 +48,15 @@ class Response final : public HeaderSink {
   Response& close_after();
   bool closes() const { return closes_; }
 
+  /// The server sends the response of `late` instead of this one, and serves further requests meanwhile.
+  void defer(std::shared_ptr<LateResponse> late, ResponseOrder order = ResponseOrder::of_requests) {
+    late_ = std::move(late);
+    order_ = order;
+  }
+  bool is_deferred() const { return late_ != nullptr; }
+  ResponseOrder order() const { return order_; }
+  std::shared_ptr<LateResponse> take_late() { return std::move(late_); }
+
   void clear();
 
   struct Framing {
@@ -52,6 +70,8 @@ class Response final : public HeaderSink {
  private:
   int status_ = 200;
   bool closes_ = false;
+  ResponseOrder order_ = ResponseOrder::of_requests;
+  std::shared_ptr<LateResponse> late_;
   TextBuffer headers_;  ///< complete lines
   std::string body_;
 };

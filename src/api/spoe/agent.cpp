@@ -34,6 +34,7 @@ std::string_view Agent::answer(FrameReader& messages, std::size_t bytes_max) {
   addresses_.clear();
   numbers_.clear();
   problem_.clear();
+  waiting_ = 0;
   refusal_.clear();
   actions_.clear();
   actions_bytes_max_ = bytes_max;
@@ -51,6 +52,17 @@ std::string_view Agent::answer(FrameReader& messages, std::size_t bytes_max) {
     set_variable("body", refusal_.set_message(400, problem_).body());
   }
   return actions_.view();
+}
+
+std::unique_ptr<LateBytes> Agent::later() {
+  const auto write_late = [this, bytes_max = actions_bytes_max_](const Request&, const Decision& decision) {
+    refusal_.clear();
+    actions_.clear();
+    actions_bytes_max_ = bytes_max;
+    write(decision);
+    return actions_.view();
+  };
+  return std::make_unique<LateBytes>(service_, waiting_, write_late);
 }
 
 void Agent::append_counts(std::vector<RequestCount>& out) const {
@@ -127,7 +139,12 @@ void Agent::decide() {
         fmt::format("hits: expected a number from 0 to {}, found {}", http::query_hits_max, in_quotes(hits_));
     return;
   }
-  const Decision decision = service_.decide({.domain = domain_, .descriptors = descriptors_, .hits = *hits});
+  const Decision decision =
+      service_.decide_or_wait({.domain = domain_, .descriptors = descriptors_, .hits = *hits}, waiting_);
+  if (!is_late()) write(decision);
+}
+
+void Agent::write(const Decision& decision) {
   const RankedLimits ranked(decision);
   names_.assign(decision.limits);
   set_verdict(decision.allowed ? Verdict::allowed : Verdict::denied);

@@ -11,12 +11,14 @@
 #include <array>
 #include <cstdint>
 #include <deque>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "check/given_addresses.hpp"
 #include "frontend/check_service.hpp"
+#include "frontend/late_answer.hpp"
 #include "frontend/policy_names.hpp"
 #include "frontend/rate_limit_headers.hpp"
 #include "frontend/request_count.hpp"
@@ -34,6 +36,9 @@ class Agent final : private HeaderSink {
   /// Reads all `messages`, and returns the actions, which are valid until the next call. Variables beyond
   /// `bytes_max` are left out; the verdict is the first. If the reader fails, nothing is counted.
   std::string_view answer(FrameReader& messages, std::size_t bytes_max);
+  /// True if the last request has no actions yet. `later` has them.
+  bool is_late() const { return waiting_ != 0; }
+  std::unique_ptr<LateBytes> later();
 
   bool ready() const { return service_.ready(); }
   void append_counts(std::vector<RequestCount>& out) const;
@@ -47,6 +52,7 @@ class Agent final : private HeaderSink {
   void read_argument(std::string_view key, const Value& value, std::size_t first_entry);
   void set_value(Entry& entry, const Value& value);
   void decide();
+  void write(const Decision& decision);
   void set_verdict(Verdict verdict);
   void set_variable(std::string_view name, std::string_view value);
   TextBuffer& begin_header(const HeaderName& name) override;
@@ -66,6 +72,7 @@ class Agent final : private HeaderSink {
   check::GivenAddresses addresses_;
   std::deque<std::string> numbers_;
   std::string problem_;
+  std::uint64_t waiting_ = 0;
   http::Response refusal_;
   const HeaderName* header_name_ = nullptr;
   TextBuffer header_value_;

@@ -19,7 +19,9 @@ constexpr std::size_t kept_bytes_max = std::size_t{8} * 1024;  // by an idle con
 class Server::Connection : private StreamConnection<Connection, TextBuffer> {
  public:
   explicit Connection(Server& server)
-      : server_(server), session_(server.agent_, server.tally_), since_ms_(server.now_ms()) {}
+      : server_(server),
+        session_(server.agent_, server.tally_, [this](std::string_view frames) { on_late(frames); }),
+        since_ms_(server.now_ms()) {}
 
   /// For the last of the strangers.
   void start(Handle<ClientStream> stream) {
@@ -66,6 +68,13 @@ class Server::Connection : private StreamConnection<Connection, TextBuffer> {
     is_writing_ = false;
     if (status < 0) return on_stream_failed();
     flush();
+  }
+
+  void on_late(std::string_view frames) {
+    output_.append(frames);
+    has_more_ = true;  // late answers leave in the next turn, so that they share a write
+    if (session_.has_ended()) flush();
+    settle();
   }
 
   void on_stream_failed() { lose(Fault::connection_lost); }
@@ -124,7 +133,7 @@ class Server::Connection : private StreamConnection<Connection, TextBuffer> {
   std::string pending_;  ///< at most one frame and one read
   TextBuffer output_;
   bool has_progress_ = false;
-  bool has_more_ = false;  ///< `pending_` may hold whole frames
+  bool has_more_ = false;  ///< `pending_` may hold whole frames, or `output_` late answers
   bool is_writing_ = false;
   bool is_closed_ = false;
 };

@@ -41,23 +41,37 @@ std::size_t Session::serve_one(std::string_view input, TextBuffer& output) {
 }
 
 void Session::end(TextBuffer& output) {
-  disconnect(Status::normal, "normal", output);
+  is_ending_ = true;
+  if (waiting_.empty()) disconnect(Status::normal, "normal", output);
 }
 
 void Session::on_frame(FrameReader& frame, TextBuffer& output) {
   const FrameHead head = frame.head();
   if (frame.failed()) return;
-  if (head.type == FrameType::haproxy_disconnect) return end(output);
+  if (head.type == FrameType::haproxy_disconnect) return disconnect(Status::normal, "normal", output);
   if ((head.flags & final_flag) == 0)
     return disconnect(Status::fragmented, "expected a whole frame, found a fragment", output);
   if ((head.type == FrameType::haproxy_hello) == is_greeted_)
     return disconnect(Status::invalid, "expected one hello, as the first frame", output);
   if (!is_greeted_) return on_hello(frame, output);
   if (head.type != FrameType::notify) return;  // of a later version
+  if (is_ending_) return;
   const std::string_view actions = agent_.answer(frame, frame_bytes_max_ - frame_head_bytes_max);
   if (frame.failed()) return;
   ++tally_.requests;
-  append_frame(output, {.stream_id = head.stream_id, .frame_id = head.frame_id}, actions);
+  const FrameHead ack{.stream_id = head.stream_id, .frame_id = head.frame_id};
+  agent_.is_late() ? await_actions(ack) : append_frame(output, ack, actions);
+}
+
+void Session::await_actions(const FrameHead& ack) {
+  const auto place = waiting_.insert(waiting_.end(), agent_.later());
+  (*place)->deliver_to([this, place, ack, on_late = on_late_](std::string_view actions) {
+    waiting_.erase(place);
+    TextBuffer frames;
+    append_frame(frames, ack, actions);
+    if (is_ending_) end(frames);
+    on_late(frames.view());
+  });
 }
 
 void Session::on_hello(FrameReader& items, TextBuffer& output) {
@@ -91,6 +105,7 @@ void Session::on_hello(FrameReader& items, TextBuffer& output) {
 void Session::disconnect(Status status, std::string_view message, TextBuffer& output) {
   if (has_ended_) return;
   has_ended_ = true;
+  waiting_.clear();
   if (status == Status::too_big) tally_.add(Fault::frame_too_large);
   if (status == Status::invalid || status == Status::fragmented) tally_.add(Fault::malformed_frame);
   if (status == Status::bad_version || status == Status::bad_frame_size) tally_.add(Fault::hello_refused);

@@ -7,7 +7,11 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
+#include <list>
+#include <memory>
 #include <string_view>
+#include <utility>
 
 #include "base/text_buffer.hpp"
 #include "spoe/agent.hpp"
@@ -38,13 +42,17 @@ struct Tally {
 
 class Session {
  public:
-  /// The arguments must outlive this.
-  Session(Agent& agent, Tally& tally) : agent_(agent), tally_(tally) {}
+  /// Gets the frames for a request that has waited. It may destroy the session.
+  using OnLate = std::function<void(std::string_view frames)>;
+
+  /// `agent` and `tally` must outlive this. `on_late` is needed if requests can wait.
+  Session(Agent& agent, Tally& tally, OnLate on_late = {})
+      : agent_(agent), tally_(tally), on_late_(std::move(on_late)) {}
 
   /// Answers the first frame of `input`, and returns how many bytes it has used. 0: the frame is incomplete.
   /// After the end all input is discarded.
   std::size_t serve_one(std::string_view input, TextBuffer& output);
-  /// Says goodbye.
+  /// Takes no further request, and says goodbye when none waits.
   void end(TextBuffer& output);
 
   bool is_greeted() const { return is_greeted_; }
@@ -63,13 +71,17 @@ class Session {
   };
 
   void on_frame(FrameReader& frame, TextBuffer& output);
+  void await_actions(const FrameHead& ack);
   void on_hello(FrameReader& items, TextBuffer& output);
   void disconnect(Status status, std::string_view message, TextBuffer& output);
 
   Agent& agent_;
   Tally& tally_;
+  OnLate on_late_;
+  std::list<std::unique_ptr<LateBytes>> waiting_;  ///< the node bounds their number
   std::size_t frame_bytes_max_ = frame_bytes_max;
   bool is_greeted_ = false;
+  bool is_ending_ = false;
   bool has_ended_ = false;
 };
 

@@ -201,6 +201,13 @@ NodeCounts Monitor::counts(const SavedCounts& saved) const {
                     .tls_valid_until_s = facts_.tls.valid_until_s};
 }
 
+void Monitor::on_late_decision(const LateDecision& late, bool is_by_hand, Instant now) {
+  if (denial_log_) denial_log_->on_decision(late.request(), late.decision(), late.rules(), now, late.at());
+  if (is_by_hand) return;
+  missing_keys_.on_request(late.request());
+  sample_.on_decision(late.request(), late.decision(), now);
+}
+
 void Monitor::on_datagram(const Result<void>& outcome, const Endpoint& from, Port port) {
   if (!outcome) refused_.on_refused(outcome.error(), from, port, Loop::now());
   if (outcome && port == Port::heartbeat) refused_.on_heartbeat(from);

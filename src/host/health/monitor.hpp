@@ -44,6 +44,7 @@ class Monitor {
       decision_times_.observe(Loop::now() - now);
     }
   }
+  void on_late_decision(const LateDecision& late, bool is_by_hand, Instant now);
   DenialLog* denial_log() { return denial_log_.get(); }  ///< null: denials are not logged
   void on_datagram(const Result<void>& outcome, const Endpoint& from, Port port);
   void on_turn(Instant now, Instant deadline) { standstill_.on_turn(now, deadline); }

@@ -135,11 +135,13 @@ tl::expected<void, std::string> EngineDriver::start() {
   return {};
 }
 
-Decision EngineDriver::decide_by_hand(const Request& request) {
+CountedDecision EngineDriver::decide_by_hand(const Request& request) {
   const Instant now = Loop::now();
   wall_ = Loop::wall();
-  const CountedDecision decision = engine_->decide(request, now, wall_, BeginsCall::no);
-  if (DenialLog* log = monitor_.denial_log())
+  const CountedDecision decision = engine_->decide(request, now, wall_, BeginsCall::no, MayWait::yes);
+  if (decision.waiting != 0)
+    waiting_.mark_by_hand(decision.waiting);
+  else if (DenialLog* log = monitor_.denial_log())
     log->on_decision(request, decision, engine_->rules(), now, wall_);
   return decision;
 }
@@ -172,6 +174,10 @@ void EngineDriver::before_sleep() {
     engine_busy_ = true;
     engine_->on_tick(now, Loop::wall(), *this);
     engine_busy_ = false;
+    waiting_.deliver(*engine_, now, [this, now](const LateDecision& late, bool is_by_hand) {
+      wall_ = late.at();
+      monitor_.on_late_decision(late, is_by_hand, now);
+    });
   }
   const Instant deadline = engine_->next_deadline();
   monitor_.on_turn(now, deadline);

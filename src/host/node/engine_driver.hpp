@@ -24,6 +24,7 @@
 #include "log/log.hpp"
 #include "node/given_secrets.hpp"
 #include "node/state_keeper.hpp"
+#include "node/waiting_clients.hpp"
 #include "wire/key_ring.hpp"
 
 namespace starling {
@@ -51,7 +52,8 @@ class EngineDriver final : private Effects,
   /// setting.
   tl::expected<void, std::string> start();
 
-  Decision decide(const Request& request) {
+  /// If the result is `waiting`, call `await` or `withdraw`.
+  CountedDecision decide(const Request& request, MayWait may_wait = MayWait::no) {
     Instant now = Loop::now();
     if (now - wall_read_at_ >= wall_kept_for) {
       wall_ = Loop::wall();
@@ -62,12 +64,18 @@ class EngineDriver final : private Effects,
       catch_up(wall);
       now = Loop::now();
     }
-    const CountedDecision decision = engine_->decide(request, now, wall);
-    monitor_.on_decision(request, decision, now, wall);
+    CountedDecision decision = engine_->decide(request, now, wall, BeginsCall::yes, may_wait);
+    if (decision.waiting == 0) monitor_.on_decision(request, decision, now, wall);
     return decision;
   }
   /// For an operator. It begins no call, and the advice does not take it for the request of a gateway.
-  Decision decide_by_hand(const Request& request);
+  CountedDecision decide_by_hand(const Request& request);
+  /// `on_decided` is called before the loop sleeps, never inside another call of this object.
+  void await(std::uint64_t waiting, WaitingClients::OnDecided on_decided) {
+    waiting_.await(waiting, std::move(on_decided));
+  }
+  void withdraw(std::uint64_t waiting) { waiting_.withdraw(waiting, *engine_); }
+  void deny_waiting() { waiting_.deny_all(*engine_); }
   /// What `decide` would say; counts nothing.
   Decision peek(const Request& request);
   /// The wall clock time that the last decision used.
@@ -204,6 +212,7 @@ class EngineDriver final : private Effects,
   bool engine_busy_ = false;
   std::optional<WallTime> caught_up_by_;  ///< the wall clock for datagrams that `catch_up` receives
   Monitor monitor_;
+  WaitingClients waiting_;
 };
 
 }  // namespace starling
