@@ -30,6 +30,7 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -136,7 +137,14 @@ class Engine {
   /// Decides whether a request may pass, and counts it if so. The views in `request` must be valid during the
   /// call; those in the result are valid until the next call. Cost: O(rules x descriptors), without memory
   /// allocation for known callers.
+  ///
+  /// Under `admission: strict` it denies with `Denial::unproved` what it cannot prove at once.
   Decision decide(const Request& request, Time now) noexcept;
+  /// See `Node::decide_then`. The callback of a request that has waited runs at the end of an `on_tick`.
+  std::uint64_t decide_then(const Request& request, Time now,
+                            std::function<void(const Decision&)> on_decided);
+  /// See `Node::withdraw`.
+  void withdraw(std::uint64_t waiting) noexcept;
 
   /// Processes a datagram of at most 65,535 bytes that arrived at the port `to` of this node. Returns an
   /// empty view if it was accepted, else the reason for the refusal, such as "wrong_cluster" or "from_self";

@@ -123,7 +123,7 @@ class Node {
   /// The destructor closes the handles, and the loop frees them in its next iterations. So run the loop until
   /// it has no more work (`uv_run(loop, UV_RUN_DEFAULT)`) before `uv_loop_close`. After the callback of
   /// `stop()`, no handle is left. The destructor may be called in any callback of the loop and in that of
-  /// `stop()`, but not in `log`.
+  /// `stop()`, but not in `log` or that of `decide_then`.
   ///
   /// Your program may also close the handles of the node itself, as `uv_walk` with `uv_close` on everything
   /// does at the end of many libuv programs. Peers treat this like a crash too. If the loop has finished
@@ -143,7 +143,22 @@ class Node {
   /// next call of any function of this node. Cost: O(rules x descriptors), without memory allocation for
   /// known callers. Never blocks. When the node is idle or has left, every request is allowed, uncounted and
   /// without `limits`; check `ready()` or `state()`.
+  ///
+  /// Under `admission: strict` it denies with `Denial::unproved` what it cannot prove at once.
   Decision decide(const Request& request) noexcept;
+
+  /// Like `decide`, but the request may wait for the peers, at most for `strict-wait`. Rules with `admission:
+  /// strict` need this form. Returns 0 if `on_decided` has been called inside this call. Otherwise it returns
+  /// a number for `withdraw`, and `on_decided` is called once, from the loop; the node has a copy of
+  /// `request`.
+  ///
+  /// The decision is valid until `on_decided` returns or calls the node. It must not throw, and must not
+  /// destroy the node. What still waits when the node has left is denied, without `limits`. If the node is
+  /// destroyed earlier, the callback never runs.
+  std::uint64_t decide_then(const Request& request, std::function<void(const Decision&)> on_decided);
+  /// The client of a waiting request has left: its callback never runs, and it counts nothing unless it was
+  /// decided already. Other numbers are ignored.
+  void withdraw(std::uint64_t waiting) noexcept;
 
   /// True if the node has the counts of its peers (or `join-timeout` is over) and is not leaving. Use it for
   /// a readiness probe. Requests may be decided earlier, but then more than the limit may pass.

@@ -9,6 +9,7 @@
 
 #include "embed/options_reader.hpp"
 #include "embed/public_view.hpp"
+#include "node/waiting_clients.hpp"
 
 namespace starling::embed {
 namespace {
@@ -95,9 +96,12 @@ std::string Endpoint::to_string() const {
 void Effects::notify(std::string_view, std::string_view) {}
 
 struct Engine::Impl {
+  CountedDecision decide(const Request& request, Time now, MayWait may_wait) noexcept;
+
   EngineOptions options;
   std::unique_ptr<starling::Engine> engine = nullptr;
   std::uint64_t failed = 0;
+  WaitingClients waiting = {};
 };
 
 Engine::Engine(EngineOptions options) : impl_(std::make_unique<Impl>(Impl{.options = std::move(options)})) {}
@@ -119,14 +123,34 @@ Error Engine::start(Time now) {
   }
 }
 
-Decision Engine::decide(const Request& request, Time now) noexcept {
-  if (!impl_->engine) return {};
+CountedDecision Engine::Impl::decide(const Request& request, Time now, MayWait may_wait) noexcept {
+  if (!engine) return {};
   try {
-    return impl_->engine->decide(request, instant_of(now), wall_of(now));
+    return engine->decide(request, instant_of(now), wall_of(now), BeginsCall::yes, may_wait);
   } catch (...) {
-    ++impl_->failed;
+    ++failed;
     return {};
   }
+}
+
+Decision Engine::decide(const Request& request, Time now) noexcept {
+  return impl_->decide(request, now, MayWait::no);
+}
+
+std::uint64_t Engine::decide_then(const Request& request, Time now,
+                                  std::function<void(const Decision&)> on_decided) {
+  const CountedDecision decision =
+      impl_->decide(request, now, state() == State::left ? MayWait::no : MayWait::yes);
+  if (decision.waiting == 0)
+    on_decided(decision);
+  else
+    impl_->waiting.await(decision.waiting, [tell = std::move(on_decided)](
+                                               const Request&, const Decision& late) { tell(late); });
+  return decision.waiting;
+}
+
+void Engine::withdraw(std::uint64_t waiting) noexcept {
+  if (impl_->engine) impl_->waiting.withdraw(waiting, *impl_->engine);
 }
 
 std::string_view Engine::on_datagram(const Endpoint& from, Port to, std::span<const std::byte> bytes,
@@ -152,6 +176,8 @@ void Engine::on_tick(Time now, Effects& effects) {
   if (!impl_->engine) return;
   Outlet outlet(effects);
   impl_->engine->on_tick(instant_of(now), wall_of(now), outlet);
+  impl_->waiting.deliver(*impl_->engine, instant_of(now));
+  if (state() == State::left) impl_->waiting.deny_all(*impl_->engine);
 }
 
 std::int64_t Engine::next_deadline_ns() const noexcept {

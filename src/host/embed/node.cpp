@@ -36,6 +36,7 @@ struct Node::Impl {
       : loop(*callers), options(std::move(given)), log(make_callback_log(options.log, options.log_level)) {}
 
   Error start();
+  CountedDecision decide(const Request& request, MayWait may_wait) noexcept;
   bool has_left();
   /// Called from the loop once a second.
   void look();
@@ -50,6 +51,7 @@ struct Node::Impl {
   std::optional<starling::EngineDriver> node;  // set from a successful start until the node has left
   bool tried = false;
   bool stopping = false;
+  MayWait may_wait_now = MayWait::yes;
   CallerCheck caller;
   bool fork_warned = false;
   bool other_rules_warned = false;
@@ -118,6 +120,8 @@ Status Node::Impl::status() const {
 bool Node::Impl::has_left() {
   if (node && node->state() != EngineState::left && !node->is_cut_off()) return false;
   if (node) {
+    may_wait_now = MayWait::no;
+    node->deny_waiting();
     if (node->state() == EngineState::left) node->finish_saving();
     last = status();
     last.state = State::left;
@@ -142,18 +146,36 @@ Error Node::start() {
   }
 }
 
-Decision Node::decide(const Request& request) noexcept {
-  if (!impl_->node) return {};
-  if (!impl_->caller.is_on_thread()) end_after_call_on_other_thread("Node::decide()");
+CountedDecision Node::Impl::decide(const Request& request, MayWait may_wait) noexcept {
+  if (!node) return {};
+  if (!caller.is_on_thread()) end_after_call_on_other_thread("Node::decide()");
   try {
-    if (impl_->caller.is_forked()) impl_->warn_of_fork();
-    return impl_->node->decide(request);
+    if (caller.is_forked()) warn_of_fork();
+    return node->decide(request, may_wait);
   } catch (const std::exception& problem) {
-    impl_->on_failure(problem.what());
+    on_failure(problem.what());
   } catch (...) {
-    impl_->on_failure("unknown exception");
+    on_failure("unknown exception");
   }
   return {};
+}
+
+Decision Node::decide(const Request& request) noexcept {
+  return impl_->decide(request, MayWait::no);
+}
+
+std::uint64_t Node::decide_then(const Request& request, std::function<void(const Decision&)> on_decided) {
+  const CountedDecision decision = impl_->decide(request, impl_->may_wait_now);
+  if (decision.waiting == 0)
+    on_decided(decision);
+  else
+    impl_->node->await(decision.waiting,
+                       [tell = std::move(on_decided)](const Request&, const Decision& late) { tell(late); });
+  return decision.waiting;
+}
+
+void Node::withdraw(std::uint64_t waiting) noexcept {
+  if (impl_->node) impl_->node->withdraw(waiting);
 }
 
 bool Node::ready() const noexcept {
