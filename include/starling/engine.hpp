@@ -112,7 +112,8 @@ struct EngineOptions {
   /// Rules as YAML text; empty: each `principal` may make 100 requests per 10 s.
   std::string rules = {};
   /// Other settings, as in `NodeOptions::settings`: heartbeat-interval, sync-interval, join-timeout,
-  /// max-counters (`start()` reserves memory for all counters), egress-limit, secret-keys, show-secrets.
+  /// max-counters (`start()` reserves memory for all counters), egress-limit, secret-keys, show-secrets,
+  /// strict-wait.
   std::map<std::string, std::string> settings = {};
 };
 #ifdef _GLIBCXX_DEBUG

@@ -60,8 +60,8 @@ tl::expected<NodeInputs, StartError> read_node_inputs(const std::map<std::string
   if (!reference) return cannot_start(reference.error(), 2);
   NodeInputs in{.environment = environment_with(*reference), .file = {.rules = RuleSet::built_in()}};
   if (as_reference) in.reference = *reference;
-  if (reference->has_envoy_files && !flags.contains("config"))
-    in.understand = understand_as_envoy(reference->modes);
+  const bool has_envoy_files = reference->has_envoy_files && !flags.contains("config");
+  if (has_envoy_files) in.understand = understand_as_envoy(reference->modes);
   const std::string config = config_path(flags, in.environment);
   if (!config.empty()) {
     auto read = read_config_texts(config);
@@ -75,6 +75,12 @@ tl::expected<NodeInputs, StartError> read_node_inputs(const std::map<std::string
     return cannot_start(as_it_was_said(loaded.error().message, *reference), loaded.error().is_usage ? 2 : 1);
   in.loaded = std::move(*loaded);
   const Settings& settings = in.loaded.settings;
+  xds::EnvoyModes modes = reference->modes;
+  modes.admission = settings.envoy_admission;
+  if (has_envoy_files) {  // they were read before the settings
+    in.understand = understand_as_envoy(modes);
+    for (Rule& rule : in.file.rules.rules) rule.admission = modes.admission;
+  }
 
   if (!settings.admin_token_file.empty()) {
     auto read = admin::read_token_file(settings.admin_token_file);
@@ -89,7 +95,7 @@ tl::expected<NodeInputs, StartError> read_node_inputs(const std::map<std::string
   if (!settings.xds_server.empty()) {
     auto options = xds_options_of(settings);
     if (!options) return cannot_start(options.error());
-    options->modes = reference->modes;
+    options->modes = modes;
     options->stream.headers = reference->xds_headers;
     in.xds = std::move(*options);
     if (!in.file.has_rules) in.file.rules.rules.clear();  // no built-in rule

@@ -10,3 +10,4 @@ rules:
     match: {path: "/login*", client_ip: "*"}      # for many apps, /login/ and /login;x are the same page
     by: [client_ip]                               # one counter per address, whatever follows /login
     limits: [{requests: 5, per: 1m}, {requests: 60, per: 1h}]
+    admission: strict                             # exactly the limit, also for parallel requests

@@ -28,6 +28,7 @@ tl::expected<ConfigFile, std::vector<ConfigError>> read_envoy_config(std::span<c
   for (Rule& rule : config->rules.rules) {
     if (rule.domain.empty()) rule.domain = config->rules.domain;
     rule.from = "imported";
+    rule.admission = modes.admission;
     rule.quota_mode = rule.quota_mode || modes.quota;
     if (!modes.shadow) continue;
     rule.learning = true;

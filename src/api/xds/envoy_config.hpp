@@ -17,6 +17,7 @@ namespace starling::xds {
 struct EnvoyModes {
   bool shadow = false;
   bool quota = false;
+  Admission admission = Admission::optimistic;
 };
 
 /// Slow. Every rule names its domain. The warnings are what rules cannot express. No files are no rules.

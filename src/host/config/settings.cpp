@@ -158,6 +158,13 @@ Expected read_xds_server(std::string_view text, Settings& settings) {
              : "http://HOST:PORT or https://HOST:PORT";
 }
 
+Expected read_envoy_admission(std::string_view text, Settings& settings) {
+  const auto found = std::find(admission_names.begin(), admission_names.end(), text);
+  if (found == admission_names.end()) return "optimistic, guarded or strict";
+  settings.envoy_admission = static_cast<Admission>(found - admission_names.begin());
+  return {};
+}
+
 Expected read_max_counters(std::string_view text, Settings& settings) {
   if (read_number<std::uint32_t>(text, 1, max_counters_max, settings.max_counters)) return {};
   return fmt::format("a whole number from 1 to {}", max_counters_max);
@@ -317,6 +324,10 @@ constexpr std::array specs{
     SettingSpec{"xds-timeout", "", "STARLING_XDS_TIMEOUT", "DURATION", "5s",
                 "The node becomes ready after this time even without rules by xDS; 0s is never",
                 read_duration<&Settings::xds_timeout, 0, day_ms>},
+    SettingSpec{"envoy-admission", "", "STARLING_ENVOY_ADMISSION", "optimistic|guarded|strict", "optimistic",
+                "Admission of rules in Envoy's format: those by xDS, and the files of a node that is started "
+                "as ratelimit",
+                read_envoy_admission},
     SettingSpec{"cluster", "", "STARLING_CLUSTER", "NAME", "starling",
                 "Name of the cluster. Nodes with different names ignore each other", read_cluster},
     SettingSpec{"key-file", "", "STARLING_KEY_FILE", "FILE", "",
@@ -337,6 +348,10 @@ constexpr std::array specs{
         "sync-interval", "", "STARLING_SYNC_INTERVAL", "DURATION", "500ms",
         "Time between periodic flushes of counts to the peers; counts near their limit are sent at once",
         read_duration<&Settings::sync_interval, 10, day_ms>},
+    SettingSpec{"strict-wait", "", "STARLING_STRICT_WAIT", "DURATION", "500ms",
+                "Longest time that a request waits for the peers under `admission: strict`; keep it below "
+                "the gateway's timeout",
+                read_duration<&Settings::strict_wait, 10, 5'000>},
     SettingSpec{"join-timeout", "", "STARLING_JOIN_TIMEOUT", "DURATION", "2s",
                 "The node becomes ready after this time even if the counts of some peers are missing",
                 read_duration<&Settings::join_timeout, 0, 3'600'000>},
@@ -462,7 +477,7 @@ Given given(const SettingSpec& spec, const std::map<std::string, std::string>& f
 /// The names that an unknown key may mean. All of them are too many for a line, so families are told as one.
 std::string names_for(std::string_view key) {
   const auto family_of = [](std::string_view name) {
-    for (const std::string_view family : {"tls", "xds", "client", "log", "state", "report"})
+    for (const std::string_view family : {"tls", "xds", "client", "log", "state", "report", "spoe", "grpc"})
       if (name.starts_with(family)) return family;
     return std::string_view();
   };

@@ -60,6 +60,7 @@ struct Settings {
   std::string xds_cert_file;
   std::string xds_key_file;
   std::chrono::milliseconds xds_timeout{};  ///< 0: never
+  Admission envoy_admission = Admission::optimistic;
   std::string cluster;
   std::string key_file;               ///< path; empty: gossip is not sealed
   std::string node_name;              ///< empty: the host's name
@@ -67,6 +68,7 @@ struct Settings {
   std::chrono::milliseconds resolve_interval{};
   std::optional<std::chrono::milliseconds> heartbeat_interval;  ///< empty: depends on the size of the cluster
   std::chrono::milliseconds sync_interval{};
+  std::chrono::milliseconds strict_wait{};
   std::chrono::milliseconds join_timeout{};
   std::chrono::milliseconds drain_timeout{};
   std::string state_dir;  ///< empty: counts are not saved

@@ -24,13 +24,13 @@ using Flags = std::map<std::string, std::string>;
 /// Stands for the file name in messages about rules that were passed as a string.
 constexpr std::string_view rules_text_name = "rules";
 
-constexpr std::array<std::string_view, 13> node_settings{
+constexpr std::array<std::string_view, 14> node_settings{
     "dns-servers",    "resolve-interval", "heartbeat-interval", "sync-interval", "join-timeout",
     "drain-timeout",  "max-counters",     "egress-limit",       "key-file",      "state-dir",
-    "state-interval", "secret-keys",      "show-secrets"};
-constexpr std::array<std::string_view, 7> engine_settings{
+    "state-interval", "secret-keys",      "show-secrets",       "strict-wait"};
+constexpr std::array<std::string_view, 8> engine_settings{
     "heartbeat-interval", "sync-interval", "join-timeout", "max-counters",
-    "egress-limit",       "secret-keys",   "show-secrets"};
+    "egress-limit",       "secret-keys",   "show-secrets", "strict-wait"};
 
 std::string joined(const std::vector<std::string>& lines) {
   return fmt::format("{}", fmt::join(lines, "\n"));

@@ -34,6 +34,8 @@ void read_rules(YamlReader& reader, const YamlNode& node, ConfigDocument& docume
 void read_root(YamlReader& reader, const YamlNode& root, ConfigDocument& document) {
   if (const std::string advice = foreign_file_advice(root, document.file); !advice.empty())
     return reader.error(root.place(), advice);
+  Admission admission = Admission::optimistic;
+  std::optional<Place> admission_place;
   reader.read_map(root, "the file",
                   {{"domain",
                     [&](const YamlNode& node) {
@@ -45,8 +47,19 @@ void read_root(YamlReader& reader, const YamlNode& root, ConfigDocument& documen
                       if (const auto said = reader.read_flag(node, "learning"))
                         document.learning = {*said, node.place()};
                     }},
+                   {"admission",
+                    [&](const YamlNode& node) {
+                      admission_place = node.place();
+                      reader.read_choice(node, "admission", admission_names, admission);
+                    }},
                    {"rules", [&](const YamlNode& node) { read_rules(reader, node, document); }},
                    {"settings", [&](const YamlNode& node) { read_settings(reader, node, document); }}});
+  if (admission_place && !document.has_rules)
+    reader.error(
+        *admission_place,
+        "admission: expected `rules` in the same YAML document, found none; it applies only to these");
+  for (PlacedRule& placed : document.rules)
+    if (!placed.has_admission) placed.rule.admission = admission;
 }
 
 ConfigDocument read_document(const YamlNode& root, std::string_view text, const std::string& file) {

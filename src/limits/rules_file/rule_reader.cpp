@@ -115,7 +115,11 @@ void RuleReader::read_plain_keys(const YamlNode& node) {
           if (const auto said = reader_.read_flag(value, "rule: unlimited")) rule_.unlimited = *said;
         }},
        {"algorithm", choice("rule: algorithm", algorithm_names, rule_.algorithm)},
-       {"admission", choice("rule: admission", admission_names, rule_.admission)},
+       {"admission",
+        [&](const YamlNode& value) {
+          placed_.has_admission = true;
+          reader_.read_choice(value, "rule: admission", admission_names, rule_.admission);
+        }},
        {"when_isolated", choice("rule: when_isolated", when_isolated_names, rule_.when_isolated)},
        {"when_full", choice("rule: when_full", when_full_names, rule_.when_full)},
        {"count_denied", choice("rule: count_denied", count_denied_names, rule_.count_denied)},

@@ -16,6 +16,7 @@ struct PlacedRule {
   Place place;
   std::vector<Place> replaces;  ///< of each name in `rule.replaces`
   bool sound = false;           ///< false: it has errors, and only its name can be used
+  bool has_admission = false;   ///< false: that of the file applies
 };
 
 PlacedRule read_rule(YamlReader& reader, const YamlNode& node, const std::string& file);
