@@ -1,7 +1,8 @@
 """Every metric of /metrics and its labels. Dashboard and alerts may use these and no others; test_monitoring compares them
 with what real nodes serve."""
 
-GOSSIP_KINDS = {"delta", "pull", "heartbeat", "inquiry", "witness", "overrides", "overrides_query", "names_query", "names", "vitals", "rules_page"}
+GOSSIP_KINDS = {"delta", "pull", "heartbeat", "inquiry", "witness", "overrides", "overrides_query", "names_query", "names", "vitals", "rules_page",
+                "claim"}
 
 # name -> {label: its values, or None if they are not a fixed set}; histograms by their name without _bucket, _sum, _count
 METRICS = {
@@ -11,6 +12,13 @@ METRICS = {
     "starling_forwarded_ignored_total": {},
     "starling_calls_total": {"result": {"begun", "ended", "repeated", "expired", "unknown"}},
     "starling_calls_open": {},
+    "starling_strict_decisions_total": {},
+    "starling_strict_waits_total": {},
+    "starling_strict_wait_seconds_total": {},
+    "starling_strict_waiting_requests": {},
+    "starling_strict_allowances": {},
+    "starling_strict_silent_peers": {},
+    "starling_strict_unproved_total": {"result": {"passed", "denied_missing", "denied_late", "denied_crowded"}},
     "starling_decision_duration_seconds": {},
     "starling_uncounted_limits_total": {},
     "starling_truncated_decisions_total": {},

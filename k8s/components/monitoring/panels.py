@@ -88,6 +88,18 @@ ROWS = [
         graph("Ends of calls", "Leases that came back, and those that never did (expired). Many that expire: a gateway does not report "
               "the ends of its calls, so callers are denied too early.", "ops",
               ("sum by (result) (rate(starling_calls_total{}[rate]))", "{{result}}")),
+        graph("Strict limits", "Requests under `admission: strict`: all, those that waited for the peers, and those that were decided "
+              "without a proof.", "reqps",
+              ("sum(rate(starling_strict_decisions_total{}[rate]))", "decided"),
+              ("sum(rate(starling_strict_waits_total{}[rate]))", "waited"),
+              ("sum by (result) (rate(starling_strict_unproved_total{}[rate]))", "unproved: {{result}}")),
+        graph("Wait under strict limits", "Mean time that a waiting request spends until its decision; 0 while none waits.", "s",
+              ("sum(rate(starling_strict_wait_seconds_total{}[rate])) / clamp_min(sum(rate(starling_strict_waits_total{}[rate])), 0.000001)",
+               "mean")),
+        graph("State of strict limits", "Requests that wait, counters with an allowance, and peers that requests no longer wait for.", "short",
+              ("sum(starling_strict_waiting_requests{})", "waiting"),
+              ("sum(starling_strict_allowances{})", "allowances"),
+              ("max(starling_strict_silent_peers{})", "silent peers")),
     ]),
     ("Latency", [
         graph("Duration of a decision", "Time for one decision inside the node, without network and queueing. Only a sample is "

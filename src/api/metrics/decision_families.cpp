@@ -1,4 +1,5 @@
 #include <array>
+#include <chrono>
 #include <map>
 #include <string>
 #include <utility>
@@ -19,6 +20,28 @@ ByName by_name(const std::vector<RuleTally>& tallies) {
     for (std::size_t i = 0; i < sum.size(); ++i) sum[i] += tally.requests[i];
   }
   return sums;
+}
+
+void add_strict(const StrictCounts& strict, FamilyList& out) {
+  out.counter("starling_strict_decisions_total", "Requests that were decided under a strict limit.",
+              static_cast<double>(strict.decided));
+  out.counter("starling_strict_waits_total", "Requests that have begun to wait for the peers.",
+              static_cast<double>(strict.waited));
+  out.counter("starling_strict_wait_seconds_total", "Time that decided requests have waited.",
+              std::chrono::duration<double>(strict.waited_for).count());
+  out.counter("starling_strict_unproved_total",
+              "Requests that were decided without a proof. passed, denied_missing: a node did not answer. "
+              "denied_late: no proof in time. denied_crowded: too many were waiting.");
+  out.add({{"result", "passed"}}, strict.passed_unproved);
+  out.add({{"result", "denied_missing"}}, strict.denied_missing);
+  out.add({{"result", "denied_late"}}, strict.denied_unproved - strict.crowded_out);
+  out.add({{"result", "denied_crowded"}}, strict.crowded_out);
+  out.gauge("starling_strict_waiting_requests", "Requests that wait for the peers.",
+            static_cast<double>(strict.waiting));
+  out.gauge("starling_strict_allowances", "Counters for which this node keeps an allowance.",
+            static_cast<double>(strict.allowances));
+  out.gauge("starling_strict_silent_peers", "Live peers that requests no longer wait for.",
+            static_cast<double>(strict.silent_peers));
 }
 
 }  // namespace
@@ -69,6 +92,7 @@ void add_decisions(const Snapshot& snapshot, FamilyList& out) {
     out.add({{"result", result}}, count);
   out.gauge("starling_calls_open", "Calls that this node has permitted and that hold something.",
             static_cast<double>(engine.calls_open));
+  add_strict(engine.strict, out);
 
   out.counter("starling_requests_total",
               "Responses to gateways by protocol and status. json: POST /json. grpc: OK, OVER_LIMIT, or the "

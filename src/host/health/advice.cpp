@@ -9,6 +9,7 @@
 #include <system_error>
 #include <utility>
 
+#include "health/admission_advice.hpp"
 #include "health/advice_list.hpp"
 #include "health/advice_texts.hpp"
 #include "health/key_advice.hpp"
@@ -260,6 +261,7 @@ std::vector<Advice> Adviser::all() && {
   on_counters();
   on_connections();
   if (!status_.is_waking) advise_on_peers(status_, out_);
+  advise_on_admission(status_, out_);
   on_overrides();
   on_saving();
   on_log();

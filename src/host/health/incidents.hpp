@@ -53,6 +53,10 @@ enum class Incident : std::uint8_t {
   stood_still,        ///< a millisecond in which the process had work and did not run
   receive_dropped,    ///< the kernel dropped a datagram because the receive buffer was full
   tls_failed,         ///< a handshake
+  strict_passed,      ///< a request passed a strict limit without a proof
+  strict_missing,     ///< one was denied because a node was missing
+  strict_late,        ///< one was denied because its proof did not come in time
+  strict_crowded,     ///< one was denied because too many were waiting
   reports_refused,    ///< the report of a call made no sense
 };
 inline constexpr std::size_t incidents_count = static_cast<std::size_t>(Incident::reports_refused) + 1;

@@ -1,4 +1,5 @@
 health_sources = files(
+  'admission_advice.cpp',
   'advice.cpp',
   'advice_list.cpp',
   'advice_log.cpp',

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cmath>
 
+#include "health/admission_advice.hpp"
 #include "health/incident_texts.hpp"
 #include "health/override_texts.hpp"
 #include "health/rule_advice.hpp"
@@ -40,6 +41,7 @@ void Monitor::start(Engine& engine, Instant started, Effects& effects) {
     denial_log_ = std::make_unique<DenialLog>(log_, settings_.secret_keys);
   compare_keys();
   edits_.on_rules(engine_->shared_rules());
+  facts_.admission = admission_facts(engine_->rules(), settings_.strict_wait);
   watched_at_ = Loop::now();
   standstill_ = Standstill(clocks());
   update_figures(engine_->counts(), watched_at_);
@@ -76,6 +78,10 @@ void Monitor::observe_totals(const EngineCounts& counts, Instant now) {
       {Incident::overrides_clock, counts.overrides.refused_clock},
       {Incident::overrides_flawed, counts.overrides.refused_flawed},
       {Incident::overrides_unknown, counts.overrides.refused_unknown},
+      {Incident::strict_passed, counts.strict.passed_unproved},
+      {Incident::strict_missing, counts.strict.denied_missing},
+      {Incident::strict_late, counts.strict.denied_unproved - counts.strict.crowded_out},
+      {Incident::strict_crowded, counts.strict.crowded_out},
       {Incident::log_lost, log_->stats().dropped},
       {Incident::calls_unended, counts.calls.expired}};
   for (const auto& [incident, total] : totals) incidents_.observe(incident, total, now);
@@ -348,6 +354,7 @@ void Monitor::reload_failed(std::string error, bool vanished) {
 void Monitor::on_rules(std::string from) {
   compare_keys();
   edits_.on_rules(engine_->shared_rules());
+  facts_.admission = admission_facts(engine_->rules(), settings_.strict_wait);
   facts_.rules_from = std::move(from);
   ++facts_.reloads.ok;
   last_reload_ = Loop::now();

@@ -14,6 +14,7 @@
 #include "config/settings.hpp"
 #include "discovery/dns_fault.hpp"
 #include "engine/view.hpp"
+#include "health/admission_facts.hpp"
 #include "health/differing_rules.hpp"
 #include "health/incidents.hpp"
 #include "health/link_status.hpp"
@@ -94,6 +95,7 @@ struct NodeStatus {
   std::string software;                                               ///< version of this node
   std::optional<std::string> older_peer;  ///< the name of a live peer of version 0.2.0 or before
   std::vector<std::string> edits;         ///< of rules, that have restarted counts or changed their unit
+  AdmissionFacts admission;
   SavedCounts saved;
   TlsStatus tls;
   XdsStatus xds;

@@ -1,0 +1,91 @@
+#include "health/admission_advice.hpp"
+
+#include <algorithm>
+
+#include "base/shown_text.hpp"
+#include "health/advice_texts.hpp"
+#include "limiter/guard.hpp"
+
+namespace starling {
+namespace {
+
+void advise_on_strict_wait(const NodeStatus& status, AdviceList& out) {
+  constexpr int round_trips_min = 4;
+  const PeerView* farthest = nullptr;
+  for (const PeerView& peer : status.peers)
+    if (is_live(peer) && (farthest == nullptr || peer.rtt_us > farthest->rtt_us)) farthest = &peer;
+  if (farthest == nullptr || status.is_waking) return;
+  const std::int64_t needed_ms = round_trips_min * farthest->rtt_us.value_or(0) / 1000;
+  const std::int64_t wait_ms = status.admission.strict_wait / std::chrono::milliseconds(1);
+  if (wait_ms < needed_ms)
+    out.add("strict_wait_short",
+            "--strict-wait is {}, but four round trips to {} take {}. Strict rules may then decide without a "
+            "proof. Raise --strict-wait above that, and the gateway's timeout above --strict-wait.",
+            time_text(wait_ms), named(*farthest), time_text(needed_ms));
+}
+
+void advise_on_unproved(const NodeStatus& status, AdviceList& out) {
+  // Notes, because the node that is missing has an item of its own.
+  if (const std::uint64_t count = status[Incident::strict_passed].recent; count != 0)
+    out.note("strict_passed_unproved",
+             "{} request(s) {} passed a strict limit without a proof, because a node {}. More than the limit "
+             "may have passed. `when_isolated: deny` refuses requests while a node is missing.",
+             count, lately, status.older_peer ? "is too old to answer" : "did not answer");
+  if (const std::uint64_t count = status[Incident::strict_missing].recent; count != 0)
+    out.note("strict_node_missing",
+             "{} request(s) {} were denied below a strict limit, because a node did not answer and the rule "
+             "has `when_isolated: deny`.",
+             count, lately);
+  const auto denied = [&](std::string_view code, Incident incident, std::string_view why,
+                          const char* remedy) {
+    if (const Incidents::View& view = status[incident]; view.recent != 0)
+      out.event({.code = code,
+                 .quiet_for = view.quiet_for,
+                 .over_after = AdviceList::over_later,
+                 .fact = fmt::format("{} request(s) {} were denied below a strict limit, because {}.",
+                                     view.recent, lately, why),
+                 .remedy = remedy});
+  };
+  denied(
+      "strict_denied_unproved", Incident::strict_late, "the peers' answers did not come in time",
+      "Raise --strict-wait and the gateway's timeout. In a program that embeds the node, use `decide_then`.");
+  denied("strict_crowded", Incident::strict_crowded, "too many others were waiting",
+         "Add nodes, or use `admission: strict` for fewer requests.");
+}
+
+}  // namespace
+
+AdmissionFacts admission_facts(const RuleSet& rules, Duration strict_wait) {
+  AdmissionFacts facts{.strict_wait = strict_wait};
+  for (const Rule& rule : rules.rules) {
+    facts.has_strict = facts.has_strict || rule.admission == Admission::strict;
+    if (rule.admission != Admission::guarded) continue;
+    for (const Limit& limit : rule.limits)
+      if (limit.requests > 0 && (!facts.smallest_guarded || limit.requests < facts.smallest_guarded->limit))
+        facts.smallest_guarded = AdmissionFacts::Guarded{.rule = rule.name, .limit = limit.requests};
+  }
+  return facts;
+}
+
+void advise_on_admission(const NodeStatus& status, AdviceList& out) {
+  if (status.admission.has_strict) {
+    if (status.older_peer)
+      out.add("not_yet_strict",
+              "Rules with `admission: strict` are not yet strict: {} has version 0.2.0 or older, and admits "
+              "requests without asking. Finish the upgrade.",
+              shown(*status.older_peer));
+    advise_on_strict_wait(status, out);
+  }
+  advise_on_unproved(status, out);
+  const auto nodes_count =
+      static_cast<Hits>(1 + std::count_if(status.peers.begin(), status.peers.end(),
+                                          [](const PeerView& peer) { return is_live(peer); }));
+  const auto& guarded = status.admission.smallest_guarded;
+  if (guarded && nodes_count > 1 && guarded->limit / nodes_count < guarded_share_min)
+    out.note("guarded_off",
+             "`admission: guarded` is off for limits below {} on {} nodes, such as the {} of rule {}: they "
+             "work like `optimistic`. Use `admission: strict` for small limits.",
+             guarded_share_min * nodes_count, nodes_count, guarded->limit, in_quotes(guarded->rule));
+}
+
+}  // namespace starling

@@ -1,0 +1,23 @@
+/// What the advice needs to know about the admission of all rules. It is found when they change, because
+/// there may be 100,000.
+#pragma once
+
+#include <optional>
+#include <string>
+
+#include "base/time.hpp"
+#include "rules/rules.hpp"
+
+namespace starling {
+
+struct AdmissionFacts {
+  struct Guarded {
+    std::string rule;
+    Hits limit = 0;
+  };
+  bool has_strict = false;
+  Duration strict_wait{};
+  std::optional<Guarded> smallest_guarded = {};
+};
+
+}  // namespace starling
