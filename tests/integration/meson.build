@@ -26,6 +26,7 @@ foreach theme : [
   'image',
   'reports',
   'running_calls',
+  'strict',
   'rls_json',
   'http_hostile',
   'settings',

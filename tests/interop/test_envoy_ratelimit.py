@@ -4,6 +4,7 @@
 from envoy_proxy import EnvoyCase, need_envoy, replaced
 
 from harness import main, wait_equal, wait_until
+from harness.burst import together
 
 month_s, year_s = 30 * 86400, 365 * 86400
 alice, bob = {"X-Api-Key": "alice"}, {"X-Api-Key": "bob"}
@@ -56,6 +57,14 @@ class RateLimit(EnvoyCase):
         """(ok, over_limit, error, failure_mode_allowed) of Envoy's own count"""
         found = envoy.stats("cluster.app.ratelimit.")
         return tuple(found.get(name, 0) for name in ("ok", "over_limit", "error", "failure_mode_allowed"))
+
+    def test_exactly_the_strict_limit_for_logins_passes_of_a_burst(self):
+        nodes, _, envoy = self.start({"login": "[{requests: 5, per: 366d}]"}, nodes_count=3, strict_wait="5s")
+        statuses = together(lambda session: session.request("/login").status, [self.enterContext(envoy.session()) for _ in range(60)])
+        self.assertEqual(sorted(statuses), [200] * 5 + [429] * 55)
+        self.assertEqual(self.stats(envoy), (5, 55, 0, 0))
+        for node in nodes:
+            self.assertGreater(node.metrics().value("starling_strict_decisions_total"), 0)
 
     # --- one node
 

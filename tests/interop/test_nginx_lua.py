@@ -28,6 +28,7 @@ unix_address = '"unix:/run/starling/http.sock"'
 
 class NginxLua(Contract, Scripted, GatewayCase):
     variants_limited = ("open", "tcp")
+    variant_by_tcp = "tcp"
     unchecked_mark = "the request passes uncounted"
     avoids_hung_node = True
     has_cramped_variant = True

@@ -72,6 +72,12 @@ class Rules(XdsCase):
         self.assertEqual(node.status()["rules_count"], 0)
         self.assertEqual(node.terminate(), 0)
 
+    def test_a_setting_makes_them_strict(self):
+        self.serve().publish("1", shop=users(3))
+        node = self.follower(1, envoy_admission="strict").wait_ready()
+        self.assertEqual(self.passed(node, 5, domain="shop", user="a"), 3)
+        self.assertEqual(node.metrics().value("starling_strict_decisions_total"), 5)
+
     def test_bad_responses_are_refused_with_a_reason_and_the_last_good_rules_stay(self):
         server = self.serve()
         server.publish("1", shop=users(3))

@@ -12,6 +12,7 @@ CHECK, WATCH = "/grpc.health.v1.Health/Check", "/grpc.health.v1.Health/Watch"
 DATA, HEADERS, RST_STREAM, SETTINGS, PING, GOAWAY, WINDOW_UPDATE = 0, 1, 3, 4, 6, 7, 8
 END_STREAM = ACK = 1
 END_HEADERS = 4
+CANCEL = 8
 
 
 def varint(value):
@@ -57,6 +58,9 @@ class GrpcClient:
         self._socket.sendall(self._frame(HEADERS, END_HEADERS, self._last_id, block) +
                              self._frame(DATA, END_STREAM, self._last_id, body))
         return self._last_id
+
+    def cancel(self, stream):
+        self._socket.sendall(self._frame(RST_STREAM, 0, stream, struct.pack(">I", CANCEL)))
 
     def call(self, path, message):
         """The reply's message, or None if the call was refused."""

@@ -8,6 +8,7 @@ import select
 import socket
 
 from harness import patience, wait_equal, wait_until
+from harness.burst import together
 
 from .case import first_gateway_host, gateway_port
 
@@ -24,6 +25,7 @@ class Contract:
     keeps_connection_with_refused_body = True  # or may close it when it answers before it has read the body
     tells_original = False       # the configuration hands over method, host and path for rules that ask for them
     variants_limited = ("open",)  # variants whose every-day behaviour is tested
+    variant_by_tcp = "open"      # asks at the address of its node, not at a Unix socket
     has_timeout = True           # short enough for a test to wait for it
     unchecked_mark = None        # what its log says once for each request that passes unchecked
     avoids_hung_node = False     # stops asking a node that hangs
@@ -65,6 +67,20 @@ class Contract:
                 self.assertEqual(self.backend().requests_count() - before, limit + 1)
                 self.assertEqual(node.total(principal=variant), limit)
                 self.assert_log_is_quiet(process)
+
+    def test_exactly_a_strict_limit_passes_of_a_burst_at_three_gateways(self):
+        rules = self.rules('rules: [{name: login, match: {principal: "*"}, admission: strict, limits: [{requests: 5, per: 366d}]}]')
+        settings = {name: value for name, value in self.settings_beside().items() if not name.endswith("_listen")}
+        processes = [self.gateway(node, number, self.variant_by_tcp)
+                     for number, node in enumerate(self.cluster(3, config=rules, strict_wait="5s", **settings), start=1)]
+        clients = [self.enterContext(self.client(number)) for number in (1, 2, 3) * 20]
+        for key in ("alice", "bob", "carol"):
+            answers = together(lambda client, key=key: client.get(key=key), clients)
+            self.assertEqual(sorted(answer.status for answer in answers), [200] * 5 + [429] * 55)
+            for answer in answers:
+                (self.assert_allowed if answer.status == 200 else self.assert_denied)(answer)
+        for process in processes:
+            self.assert_log_is_quiet(process)
 
     def assert_log_is_quiet(self, process):
         """Nothing that is said once per denial may be an error."""

@@ -56,6 +56,32 @@ TEST_SUITE("spoe.session") {
     CHECK(answer.items["body"] == R"({"message":"rate limit exceeded: 5 per 60 s; retry in 7 s"})");
   }
 
+  TEST_CASE_FIXTURE(Talk, "a request that waits is answered after later ones, and before the goodbye") {
+    TextBuffer output;
+    Session session(agent, tally, [&](std::string_view frames) { output.append(frames); });
+    session.serve_one(hello(), output);
+    service.next_waiting = 1;
+    session.serve_one(frame_of({.type = FrameType::notify, .stream_id = 9}, message({{"p", typed("x")}})),
+                      output);
+    session.serve_one(notify(), output);
+    session.end(output);
+    REQUIRE(service.awaited.contains(1));
+    service.limit.allowed = false;
+    service.awaited.extract(1).mapped()({}, service.decide({}));
+    auto frames = frames_in(output.view());
+    REQUIRE(frames.size() == 4);
+    CHECK(frames[1].items["verdict"] == "allowed");
+    CHECK(frames[2].head.stream_id == 9);
+    CHECK(frames[2].items["verdict"] == "denied");
+    CHECK(frames[3].head.type == FrameType::agent_disconnect);
+  }
+
+  TEST_CASE_FIXTURE(Talk, "the end of a session withdraws its waiting requests") {
+    service.next_waiting = 1;
+    CHECK(after(hello() + notify()).head.type == FrameType::agent_hello);
+    CHECK(service.awaited.empty());
+  }
+
   TEST_CASE_FIXTURE(Talk, "each message is a descriptor, and the first value of a key counts") {
     const std::string ipv4 = "\x06\x0a\x01\x02\x03";
     const std::string ipv6 = "\x07\x20\x01\x0d\xb8"s + std::string(12, '\1');

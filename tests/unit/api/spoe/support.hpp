@@ -80,6 +80,8 @@ struct NotingService final : CheckService {
   LimitStatus limit{.rule = "each", .limit = 5, .window_s = 60, .remaining = 4, .reset_ms = 7000};
   std::string_view lease;
   bool is_ready = true;
+  std::uint64_t next_waiting = 0;
+  std::map<std::uint64_t, OnDecided> awaited;
 
   Decision decide(const Request& request) override {
     if (request.domain == "throw") throw std::runtime_error("a bug");
@@ -92,6 +94,14 @@ struct NotingService final : CheckService {
     }
     return {.allowed = limit.allowed, .limits = {&limit, 1}, .tightest = &limit, .lease = lease};
   }
+  Decision decide_or_wait(const Request& request, std::uint64_t& waiting) override {
+    waiting = std::exchange(next_waiting, 0);
+    return decide(request);
+  }
+  void await(std::uint64_t waiting, OnDecided&& on_decided) override {
+    awaited[waiting] = std::move(on_decided);
+  }
+  void withdraw(std::uint64_t waiting) override { awaited.erase(waiting); }
   WallTime decided_at() const override { return {}; }
   std::string_view node_name() const override { return "test"; }
   bool ready() const override { return is_ready; }

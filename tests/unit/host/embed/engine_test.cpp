@@ -79,6 +79,59 @@ struct Two {
 }  // namespace
 
 TEST_SUITE("embed.engine") {
+  TEST_CASE("under a strict limit, decide_then waits for the proof that decide lacks") {
+    Two two;
+    for (Engine& each : two.engines)
+      REQUIRE_FALSE(
+          each.replace_rules("rules: [{name: x, match: {principal: '*'}, admission: strict, at_once: 1}]"));
+    two.run(3000);
+    Engine& engine = two.engines[0];
+    const Entry entry{"principal", "bob"};
+    const Descriptor descriptor{.entries = {&entry, 1}};
+    const Request request{.descriptors = {&descriptor, 1}};
+    std::string told;
+    const auto tell = [&](const Decision& decision) { told += decision.allowed ? '+' : '-'; };
+
+    SUBCASE("decide denies") {
+      const Decision decision = engine.decide(request, two.now);
+      REQUIRE_FALSE(decision.allowed);
+      CHECK(decision.tightest->denial == Denial::unproved);
+    }
+    SUBCASE("one of two passes, and a third is denied at once") {
+      for (Engine& each : two.engines) CHECK(each.decide_then(request, two.now, tell) != 0);
+      CHECK(told.empty());
+      two.run(100);
+      CHECK(engine.decide_then(request, two.now, tell) == 0);
+      CHECK(told == "+--");
+    }
+    SUBCASE("a withdrawn request takes no slot") {
+      engine.withdraw(engine.decide_then(request, two.now, tell));
+      engine.decide_then(request, two.now, tell);
+      two.run(100);
+      CHECK(told == "+");
+    }
+    SUBCASE("a call that is withdrawn after its decision is ended") {
+      const Entry other{"principal", "carol"};
+      const Descriptor first{.entries = {&other, 1}};
+      std::uint64_t second = 0;
+      engine.decide_then({.descriptors = {&first, 1}}, two.now,
+                         [&](const Decision&) { engine.withdraw(second); });
+      second = engine.decide_then(request, two.now, tell);
+      two.run(100);
+      CHECK(told.empty());
+      engine.decide_then(request, two.now, tell);
+      two.run(100);
+      CHECK(told == "+");
+    }
+    SUBCASE("what still waits when the engine has left is denied") {
+      engine.decide_then(request, two.now, tell);
+      engine.leave(two.now.monotonic_ns, two.now, two.outboxes[0]);
+      engine.on_tick(two.now, two.outboxes[0]);
+      CHECK(engine.state() == State::left);
+      CHECK(told == "-");
+    }
+  }
+
   TEST_CASE("two engines find each other, share a limit, and part") {
     Two two;
     two.run(3000);

@@ -74,6 +74,28 @@ TEST_SUITE("embed.node") {
     node.stop(nullptr);
   }
 
+  TEST_CASE("decide_then calls back from the loop if the request has to wait, and else at once") {
+    CallersLoop callers;
+    NodeOptions options = alone();
+    options.rules = "admission: strict\nrules: [{name: x, match: {}, limits: [{requests: 1, per: 366d}]}]";
+    Node first(&callers.loop, options);
+    REQUIRE_FALSE(first.start());
+    options.neighborhood = first.status().heartbeat_address;
+    options.settings["strict-wait"] = "5s";
+    Node second(&callers.loop, options);
+    REQUIRE_FALSE(second.start());
+    const Entry entry{"principal", "alice"};
+    const Descriptor descriptor{.entries = {&entry, 1}};
+    const Request request{.descriptors = {&descriptor, 1}};
+    std::string told;
+    const auto tell = [&](const Decision& decision) { told += decision.allowed ? '+' : '-'; };
+    second.withdraw(second.decide_then(request, tell));
+    REQUIRE(second.decide_then(request, tell) != 0);
+    while (told.empty()) uv_run(&callers.loop, UV_RUN_ONCE);
+    CHECK(second.decide_then(request, tell) == 0);
+    CHECK(told == "+-");
+  }
+
   TEST_CASE("stop calls back from the loop, once, with nothing left in it") {
     CallersLoop callers;
     Node node(&callers.loop, alone());

@@ -1,4 +1,5 @@
 unit_sources = files(
+  'admission_advice_test.cpp',
   'denial_log_test.cpp',
   'differing_rules_test.cpp',
   'incidents_test.cpp',

@@ -22,6 +22,23 @@ std::string with_match(std::string_view match) {
 }
 
 TEST_SUITE("rules_file.config_file") {
+  TEST_CASE("the admission of a document is the default of its own rules") {
+    const auto config = parse_config(R"(
+rules:
+  - {name: a, match: {a: "*"}, at_once: 1}
+  - {name: b, match: {b: "*"}, at_once: 1, admission: optimistic}
+admission: strict
+---
+rules: [{name: c, match: {c: "*"}, at_once: 1}]
+)",
+                                     "f");
+    REQUIRE(config);
+    CHECK(config->rules.rules.at(0).admission == Admission::strict);
+    CHECK(config->rules.rules.at(1).admission == Admission::optimistic);
+    CHECK(config->rules.rules.at(2).admission == Admission::optimistic);
+    CHECK_FALSE(parse_config("admission: strict", "f"));
+  }
+
   TEST_CASE("everything a file may say is read") {
     const auto config = parse_config(R"(
 domain: gateway
@@ -267,8 +284,8 @@ rules:
 
   TEST_CASE("a policy that is not there is refused with those that are") {
     const std::string rule = "rules:\n  - name: r\n    match: {p: a}\n    limits: [{requests: 1, per: 1s}]\n";
-    check_errors(rule + "    admission: strict\n",
-                 {"5:16: rule: admission: expected optimistic, guarded, found \"strict\""});
+    check_errors(rule + "    admission: exact\n",
+                 {"5:16: rule: admission: expected optimistic, guarded, strict, found \"exact\""});
     check_errors(rule + "    when_isolated: [deny]\n",
                  {"5:20: rule: when_isolated: expected local, share, learning, deny, found a list"});
     check_errors(rule + "    when_full: allow\n",
