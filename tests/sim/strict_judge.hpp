@@ -29,7 +29,9 @@ class StrictJudge {
     const Descriptor descriptor{.entries = std::span(&entry, 1)};
     ++unanswered_[node];
     simulation_.offer(node, {.descriptors = std::span(&descriptor, 1), .hits = hits},
-                      [this, node](const CountedDecision& decision) { judge(node, decision); });
+                      [this, node, asked_at = simulation_.wall(node)](const CountedDecision& decision) {
+                        judge(node, asked_at, decision);
+                      });
   }
 
   /// Call before a node stops. Its calls end. If it is killed, all of its hits may be lost.
@@ -56,15 +58,20 @@ class StrictJudge {
     return all;
   }
 
-  /// While calls end and more are wanted than fit, requests queue for the places, and may run out of time.
-  bool had_queue(const CounterId& id, Hits limit) {
-    Hits wanted = sum(id);
-    for (const auto& [node, count] : unanswered_) wanted += static_cast<Hits>(count);
-    if (wanted > limit) queued_at_[id] = simulation_.now();
-    return simulation_.now() - queued_at_[id] < strict_wait_default / 2;
+  Hits slid_into(const CounterId& id, WallTime wall) {
+    if (!promise_.slides || id.window == Window{}) return 0;
+    return sum(id.previous()) * id.window.remaining_ms(wall) / id.window.length_ms();
   }
 
-  void judge(NodeIndex node, const CountedDecision& decision) {
+  /// What was used at `asked_at`, and has passed since.
+  Hits used_since(const CounterId& id, WallTime asked_at) {
+    if (!promise_.slides || id.window == Window{}) return sum(id);
+    const CounterId then{.key = id.key, .window = Window::at(asked_at, id.window.length_s)};
+    const Hits rounded_up = sum(then.previous()) > 0 || then != id ? 1 : 0;
+    return slid_into(then, asked_at) + rounded_up + sum(then) + (then == id ? 0 : sum(id));
+  }
+
+  void judge(NodeIndex node, WallTime asked_at, const CountedDecision& decision) {
     --unanswered_[node];
     bool may_deny = !promise_.denies_only_at_limit;
     for (std::size_t i = 0; i < decision.limits.size(); ++i) {
@@ -72,16 +79,13 @@ class StrictJudge {
       const bool is_call = status.kind() == LimitKind::at_once;
       const CounterId id{.key = decision.counters[i].key,
                          .window = is_call ? Window{} : decision.counters[i].window};
-      const Hits before = promise_.slides && !is_call ? sum(id.previous()) : 0;
-      const Hits slid_in =
-          before == 0 ? 0 : before * id.window.remaining_ms(simulation_.wall(node)) / id.window.length_ms();
-      const Hits used = sum(id) + slid_in + status.hits;
-      // What slides in may be rounded up, and the end of a call takes time to get known.
-      may_deny = may_deny || used + (before > 0 ? 1 : 0) > status.limit ||
+      const Hits used = sum(id) + slid_into(id, simulation_.wall(node)) + status.hits;
+      // The end of a call takes time to get known.
+      may_deny = may_deny || used_since(id, asked_at) + status.hits > status.limit ||
                  (is_call && status.denial == Denial::limit);
-      if (is_call && had_queue(id, status.limit) && !decision.allowed) may_deny = true;
       if (!decision.allowed) continue;
-      const Hits rounded_off = before > 0 ? promise_.groups_count - 1 : 0;  // each group rounds its own part
+      const Hits rounded_off =
+          promise_.slides ? promise_.groups_count - 1 : 0;  // each group rounds its own part
       if (used > status.limit * promise_.groups_count + rounded_off)
         fail(node, fmt::format("{} of {} have passed", used, status.limit));
       const OriginId origin = simulation_.engine(node).origin();
@@ -115,7 +119,6 @@ class StrictJudge {
   Promise promise_;
   std::map<CounterId, std::map<OriginId, Hits>> passed_;  // calls: those that run, without a window
   std::map<NodeIndex, int> unanswered_;
-  std::map<CounterId, Instant> queued_at_;
   std::vector<OriginId> gone_;
   Hits passed_count_ = 0;
   std::string failure_;

@@ -147,6 +147,19 @@ TEST_SUITE("sim.strict") {
     CHECK(cluster.burst(100) == 10);
   }
 
+  TEST_CASE("an overloaded sliding window builds no queue, and is used up") {
+    SimulationOptions options = strict_options(5, 1000);
+    options.rules.rules[0].limits[0].window_s = 1;
+    options.rules.rules[0].algorithm = Algorithm::sliding_window;
+    Duration longest{};
+    options.on_late = [&](NodeIndex, bool, Duration waited) { longest = std::max(longest, waited); };
+    StrictCluster cluster(options);
+    for (NodeIndex node = 0; node < 5; ++node) cluster.load(node, "a", 2000, cluster.now() + seconds(5));
+    cluster.pass(seconds(4));
+    CHECK(viewed(cluster, 0, "a", Window::at(cluster.wall(0), 1).id.value - 1) >= 990);
+    CHECK(longest / milliseconds(1) < 10);
+  }
+
   TEST_CASE("under steady load few requests wait, and not for long") {
     for (const std::size_t nodes : {3, 10}) {
       ExperimentOptions options;

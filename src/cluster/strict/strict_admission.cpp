@@ -127,17 +127,51 @@ CountedDecision StrictAdmission::decide(const Request& request, BeginsCall begin
   KeptRequest kept(request);
   waiting_bytes_ += kept.bytes_count();
   waiting_.emplace_hint(waiting_.end(), later.waiting,
-                        Waiting{.request = std::move(kept), .begins = begins, .since = around.now});
+                        Waiting{.request = std::move(kept),
+                                .begins = begins,
+                                .since = around.now,
+                                .rooms = rooms_of_needs(around)});
   unclaimed_.push_back(later.waiting);
   return later;
 }
 
-bool StrictAdmission::try_again(std::uint64_t number, bool is_last, const ClusterState& around) {
+std::vector<StrictAdmission::Room> StrictAdmission::rooms_of_needs(const ClusterState& around) const {
+  std::vector<Room> rooms;
+  for (const auto& [account, hits, needs_all] : needs_) {
+    if (!is_ready_ || (!account.slides && account.kind != LimitKind::at_once)) continue;
+    const Hits spare =
+        saturating_sub(account.limit, limiter_.usage().balance(account, around, counters_).counted() + hits);
+    rooms.push_back({.id = account.counter, .charged_max = counters_.value(account.counter) + spare});
+  }
+  return rooms;
+}
+
+bool StrictAdmission::has_lost_room(const std::vector<Room>& rooms) {
+  AppliedLimits& applied = limiter_.applied();
+  for (const Room& room : rooms) {
+    CounterId next = room.id;
+    ++next.window.id.value;
+    if (counters_.value(room.id) + counters_.value(next) <= room.charged_max) continue;
+    for (std::size_t i = 0; i < applied.count; ++i) {
+      AppliedLimits::Claim& claim = applied.claims[i];
+      if (applied.counters[i].key != room.id.key || claim.veto != Denial::unproved || claim.rule->quota_mode)
+        continue;
+      claim.veto = Denial::limit;
+      return true;
+    }
+  }
+  return false;
+}
+
+bool StrictAdmission::try_again(std::uint64_t number, Occasion occasion, const ClusterState& around) {
+  const bool is_last = occasion == Occasion::last;
   const auto found = waiting_.find(number);
   if (found == waiting_.end()) return true;
   Waiting& waiting = found->second;
   limiter_.find(waiting.request.get(), around.wall, counters_);
-  const Verdict verdict = examine(is_last, around);
+  Verdict verdict = examine(is_last, around);
+  if (verdict == Verdict::waits && occasion != Occasion::before_claim && has_lost_room(waiting.rooms))
+    verdict = Verdict::denied;
   if (verdict == Verdict::waits && !is_last) return false;
   const CountedDecision decision = finish(verdict, waiting.request.get(), waiting.begins, around);
   counts_.waited_for += around.now - waiting.since;
@@ -166,7 +200,7 @@ void StrictAdmission::claim(const ClusterState& around, Effects& effects) {
   Wants wanted;
   std::vector<std::uint64_t> numbers;
   for (const std::uint64_t number : std::exchange(unclaimed_, {})) {
-    if (try_again(number, false, around)) continue;
+    if (try_again(number, Occasion::before_claim, around)) continue;
     numbers.push_back(number);
     add_wants(needs_, wanted);
   }
@@ -198,7 +232,7 @@ void StrictAdmission::on_answers(std::uint64_t time, const ClusterState& around,
   Wants lacking;
   std::vector<std::uint64_t>& numbers = claimed_.at(time);
   for (const std::uint64_t number : std::exchange(numbers, {})) {
-    if (try_again(number, false, around)) continue;
+    if (try_again(number, Occasion::after_claim, around)) continue;
     const bool stays = std::ranges::all_of(needs_, is_wanted);
     (stays ? numbers : unclaimed_).push_back(number);
     if (stays) add_wants(needs_, lacking);
@@ -257,7 +291,7 @@ void StrictAdmission::on_tick(const ClusterState& around, Effects& effects) {
   refresh();
   for (const std::uint64_t time : claims_.on_tick(around, effects)) on_answers(time, around, effects);
   while (!waiting_.empty() && waiting_.begin()->second.since + wait_max_ <= around.now)
-    try_again(waiting_.begin()->first, true, around);
+    try_again(waiting_.begin()->first, Occasion::last, around);
   if (is_ready_ && claims_.size() < claims_max) claim(around, effects);
   if (next_sweep_ > around.now) return;
   next_sweep_ = around.now + std::chrono::seconds(1);

@@ -63,10 +63,18 @@ class StrictAdmission {
 
  private:
   enum class Verdict : std::uint8_t { passes, denied, waits, misses_node };
+  /// The room that a request has found in a sliding window or under `at_once`: it is gone when `id` and the
+  /// next window have more than `charged_max`.
+  struct Room {
+    CounterId id;
+    Hits charged_max = 0;
+  };
+  enum class Occasion : std::uint8_t { before_claim, after_claim, last };
   struct Waiting {
     KeptRequest request;
     BeginsCall begins;
     Instant since;
+    std::vector<Room> rooms;
   };
   using Wants = std::map<CounterId, Want>;  // by `strict_key`; ordered, so that a simulation can be repeated
 
@@ -83,7 +91,11 @@ class StrictAdmission {
   /// By how much the allowance should grow after `need`.
   Hits refill_of(const Want& need, const ClusterState& around) const;
   /// Decides a waiting request if that is possible. False if it goes on waiting.
-  bool try_again(std::uint64_t number, bool is_last, const ClusterState& around);
+  bool try_again(std::uint64_t number, Occasion occasion, const ClusterState& around);
+  std::vector<Room> rooms_of_needs(const ClusterState& around) const;
+  /// Denies the examined request if others have taken its room. Such limits make new room all the time, so
+  /// under overload requests would queue until their time is over.
+  bool has_lost_room(const std::vector<Room>& rooms);
   void claim(const ClusterState& around, Effects& effects);
   void on_answers(std::uint64_t time, const ClusterState& around, Effects& effects);
   void follow_limits(Instant now, Effects& effects);
