@@ -3,6 +3,7 @@
 
 import collections
 import http.client
+import itertools
 import json
 import signal
 import socket
@@ -129,6 +130,17 @@ class Bursts(StrictCase):
     def test_calls_that_have_waited_get_leases(self):
         answers = together(lambda node: node.check(export="a"), self.start() * 10)
         self.assertEqual([bool(each.headers["Starling-Lease"]) for each in answers if each.status == 200], [True, True])
+
+    def test_a_rule_that_is_not_strict_and_ends_above_its_limit_gets_advice(self):
+        one, two = self.cluster(2, config=self.rules(rules.replace("admission: strict", "")), sync_mode="fixed", sync_interval="1s")
+        users = itertools.count()
+
+        def overshoot():
+            user = str(next(users))
+            return sum(node.check(user=user).status == 200 for node in (one, two) * 5) == 10 and user
+        self.assertNotIn("above_limit", advice(one))
+        user = wait_until("both nodes to admit the whole limit", overshoot)
+        wait_until("the advice", lambda: one.check(user=user).status == 429 and "above_limit" in advice(one))
 
     def test_by_starling_check(self):
         nodes = self.start()

@@ -77,6 +77,12 @@ void advise_on_admission(const NodeStatus& status, AdviceList& out) {
     advise_on_strict_wait(status, out);
   }
   advise_on_unproved(status, out);
+  if (const auto& over = status.admission.overshoot)
+    out.note(
+        "above_limit",
+        "Rule {} has let {} requests of one caller pass, with a limit of {}. Several nodes have decided "
+        "before they heard of each other. `admission: strict` keeps the limit also for parallel requests.",
+        in_quotes(over->rule), over->passed, over->limit);
   const auto nodes_count =
       static_cast<Hits>(1 + std::count_if(status.peers.begin(), status.peers.end(),
                                           [](const PeerView& peer) { return is_live(peer); }));

@@ -15,9 +15,15 @@ struct AdmissionFacts {
     std::string rule;
     Hits limit = 0;
   };
+  struct Overshoot {
+    std::string rule;
+    Hits limit = 0;
+    Hits passed = 0;
+  };
   bool has_strict = false;
   Duration strict_wait{};
   std::optional<Guarded> smallest_guarded = {};
+  std::optional<Overshoot> overshoot = {};  ///< from `OvershootWatch`
 };
 
 }  // namespace starling

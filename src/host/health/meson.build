@@ -15,6 +15,7 @@ health_sources = files(
   'monitor.cpp',
   'override_texts.cpp',
   'peer_advice.cpp',
+  'overshoot_watch.cpp',
   'peer_log.cpp',
   'reach_advice.cpp',
   'refused_senders.cpp',

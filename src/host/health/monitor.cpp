@@ -167,6 +167,7 @@ NodeStatus Monitor::status(const SavedCounts& saved) const {
       std::min(sync_socket_.receive_buffer_bytes(), heartbeat_socket_.receive_buffer_bytes());
   status.software = build_version();
   if (const Peer* older = engine_->peer_without_secrets()) status.older_peer = older->name;
+  status.admission.overshoot = overshoot_.latest(now);
   status.saved = saved;
   status.only_learns = engine_->only_learns(now, Loop::wall());
   status.listed_as = engine_->listed_as();
@@ -254,6 +255,7 @@ void Monitor::log_resolution(const Resolution& resolution) {
 }
 
 void Monitor::log_override(const Notice& notice, std::string_view change) {
+  overshoot_.on_limits_changed(Loop::wall());
   const OverrideView& view = *notice.changed;
   const std::string text =
       fmt::format("override {} {} {}", change, describe(view.what, view.unit), story_of(view, Loop::wall()));
@@ -359,6 +361,7 @@ void Monitor::on_rules(std::string from) {
   ++facts_.reloads.ok;
   last_reload_ = Loop::now();
   rules_since_ = Loop::wall();
+  overshoot_.on_limits_changed(rules_since_);
 }
 
 }  // namespace starling

@@ -11,6 +11,7 @@
 #include "health/edit_watch.hpp"
 #include "health/key_standing.hpp"
 #include "health/node_counts.hpp"
+#include "health/overshoot_watch.hpp"
 #include "health/peer_log.hpp"
 #include "health/standstill.hpp"
 
@@ -38,6 +39,7 @@ class Monitor {
     if (decision.limits.empty() && request.lease.empty()) unmatched_.on_request(request, now);
     missing_keys_.on_request(request);
     sample_.on_decision(request, decision, now);
+    if (!decision.allowed) overshoot_.on_denial(decision, *engine_, now);
     if (denial_log_) denial_log_->on_decision(request, decision, engine_->rules(), now, wall);
     if (--decisions_to_sample_ == 0) {
       decisions_to_sample_ = decisions_per_sample;
@@ -101,6 +103,7 @@ class Monitor {
   Incidents incidents_;
   RefusedSenders refused_;
   RequestSample sample_;
+  OvershootWatch overshoot_;
   KeyStanding keys_;
   UnmatchedRequests unmatched_;
   MissingKeys missing_keys_;
