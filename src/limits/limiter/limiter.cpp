@@ -278,6 +278,9 @@ const LimitStatus* Limiter::tell_waits(const ClusterState& around, const Counter
     if (status.denial != Denial::none)
       status.allowed = false;  // an alternative may have lost its excuse by that
     status.reset_ms = std::min(status.reset_ms, wait_ms_max(status.denial));
+    // Others have taken the room that the request waited for, but there is new room already.
+    if (applied.claims[i].veto == Denial::limit)
+      status.reset_ms = std::min(status.reset_ms, wait_ms_max(Denial::unproved));
   }
   if (applied.count == 1) return applied.statuses.data();
   excuse_quotas(applied);
