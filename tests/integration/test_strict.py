@@ -132,12 +132,13 @@ class Bursts(StrictCase):
         self.assertEqual([bool(each.headers["Starling-Lease"]) for each in answers if each.status == 200], [True, True])
 
     def test_a_rule_that_is_not_strict_and_ends_above_its_limit_gets_advice(self):
-        one, two = self.cluster(2, config=self.rules(rules.replace("admission: strict", "")), sync_mode="fixed", sync_interval="1s")
-        users = itertools.count()
+        one, two = self.cluster(2, config=self.rules(rules.replace("admission: strict", "")))
+        users, links = itertools.count(), [self.pipeline(one), self.pipeline(two)]
 
         def overshoot():
             user = str(next(users))
-            return sum(node.check(user=user).status == 200 for node in (one, two) * 5) == 10 and user
+            sent = [link.send(check(f"user={user}") * 5) for link in links]
+            return sum(each.status == 200 for link in sent for each in link.take(5)) == 10 and user
         self.assertNotIn("above_limit", advice(one))
         user = wait_until("both nodes to admit the whole limit", overshoot)
         wait_until("the advice", lambda: one.check(user=user).status == 429 and "above_limit" in advice(one))

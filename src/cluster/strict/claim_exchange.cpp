@@ -103,18 +103,19 @@ void ClaimExchange::answer(const wire::Claim& question, const Peer& from, const 
     if (!counters_.retention().accepts(window, around.wall)) continue;  // the clocks differ too much
     ceiling.current += allowances_.shrink(account, stake.keep, around.now) +
                        wanted_before(account, question.time, question.sender);
-    if (question.attempt > 0) publish(account, around.now);
+    if (question.attempt > 0) publish(account, question.attempt >= 3, around.now);
   }
   gossip_.outbox().send(answer, from.sync, Purpose::urgent, effects);
 }
 
 /// A ceiling cannot prove that a limit is used up. For that the asker needs the counts themselves.
-void ClaimExchange::publish(const Account& account, Instant now) {
+void ClaimExchange::publish(const Account& account, bool again, Instant now) {
   for (const CounterId& id : {account.counter, account.counter.previous()}) {
     const CounterRow row = counters_.find(id);
-    if (const CounterTable::Own own = counters_.own(row); own.hits > own.published)
-      gossip_.on_admitted(row, {.own = {.hits = own.hits, .published = own.published, .value = own.value}},
-                          now);
+    const CounterTable::Own own = counters_.own(row);
+    // One hit with nothing left of the limit is urgent.
+    if (own.hits > own.published || (again && counters_.has_own(row)))
+      gossip_.on_admitted(row, {.own = {.hits = 1, .published = 0, .value = own.value}}, now);
   }
 }
 

@@ -73,7 +73,8 @@ class ClaimExchange {
   void ask(std::uint64_t time, Open& claim, const ClusterState& around, Effects& effects);
   wire::Stake stake_of(const Want& want, bool is_first, const ClusterState& around) const;
   void answer(const wire::Claim& question, const Peer& from, const ClusterState& around, Effects& effects);
-  void publish(const Account& account, Instant now);
+  /// `again`: also what was published, because a lost delta is repeated later than a request can wait.
+  void publish(const Account& account, bool again, Instant now);
   void take(const wire::Claim& answer, Instant now);
   /// What the claims of this node want that come before this one of `node`.
   Hits wanted_before(const Account& account, std::uint64_t time, OriginId node) const;
