@@ -228,7 +228,7 @@ enum class LimitKind : std::uint8_t {
   fixed,      ///< hits in a window of fixed length, which may slide
   calendar,   ///< hits in a calendar period
   at_once,    ///< calls at the same time
-  unlimited,  ///< nothing
+  unlimited,  ///< nothing is counted
 };
 
 /// True if limits of this kind count hits for a time.

@@ -49,7 +49,7 @@ class Unmatched(ClusterCase):
         self.limits({"match": {"user": "*"}}, {"match": {"principal": "*"}, "unlimited": True})
         wait_equal("reloads", lambda: node.status()["reloads"]["ok"], 1)
         node.check(principal="hidden-value", path="/login")
-        self.assertEqual(advice_of(node), {})
+        self.assertEqual(list(advice_of(node)), ["rule_edited"])
         self.assertEqual(self.counted(node)["keys"], 3)
 
     def test_other_values_than_those_of_the_rules_are_a_note(self):

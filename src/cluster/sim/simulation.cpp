@@ -298,8 +298,10 @@ void Simulation::tick(NodeIndex index) {
 
 Result<void> Simulation::hand_over(const Datagram& datagram) {
   Shell shell(*this, datagram.to);
-  return nodes_[datagram.to].engine->on_datagram(datagram.from, datagram.port, datagram.bytes, now_,
-                                                 wall(datagram.to), shell);
+  const Result<void> outcome = nodes_[datagram.to].engine->on_datagram(
+      datagram.from, datagram.port, datagram.bytes, now_, wall(datagram.to), shell);
+  see_refunds(datagram.to);  // it may have brought the charge that one waits for
+  return outcome;
 }
 
 std::optional<bool> Simulation::request(NodeIndex node, std::string_view principal, Hits hits) {

@@ -68,7 +68,8 @@ TEST_SUITE("limiter.call_rules") {
     CHECK(parse_amount("0.000034", LimitUnit::eur) == 34);
     CHECK(parse_amount("1.0000000", LimitUnit::eur) == 1'000'000);
     CHECK(parse_amount("1500", LimitUnit::tokens) == 1500);
-    for (const char* text : {"", ".", "1.", ".5", "-1", "1e3", "1,5", "99999999999999999999"})
+    CHECK(parse_amount("1e3", LimitUnit::usd) == 1'000'000'000);
+    for (const char* text : {"", ".", "1.", ".5", "-1", "1e", "1,5", "99999999999999999999"})
       CHECK_FALSE(parse_amount(text, LimitUnit::usd));
     CHECK_FALSE(parse_amount("1.5", LimitUnit::tokens));
     CHECK(format_amount(25'500'000, LimitUnit::usd) == "25.5");

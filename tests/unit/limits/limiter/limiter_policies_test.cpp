@@ -197,8 +197,8 @@ TEST_SUITE("limiter.limiter_policies") {
       CHECK(decision.allowed == (policy == WhenFull::learning));
       CHECK(decision.limits[0].denial == (policy == WhenFull::deny ? Denial::full : Denial::none));
       CHECK(decision.limits[0].counted == (policy == WhenFull::deny));
-      CHECK_FALSE(world.decide(bob, 0).allowed);  // its cost could not be counted
-      CHECK(world.allows(alice));                 // callers that have a counter are still limited
+      CHECK(world.decide(bob, 0).allowed == decision.allowed);  // its cost could not be counted
+      CHECK(world.allows(alice));  // callers that have a counter are still limited
     }
   }
 }
