@@ -2,7 +2,6 @@
 """A real Envoy asks by its HTTP rate limit filter over gRPC, with scripts/gateways/envoy/ratelimit.yaml."""
 
 from envoy_proxy import EnvoyCase, need_envoy, replaced
-
 from harness import main, wait_equal, wait_until
 from harness.burst import together
 

@@ -165,9 +165,9 @@ TEST_SUITE("sim.strict") {
       ExperimentOptions options;
       options.nodes = nodes;
       options.admission = Admission::strict;
-      options.windows = 10;
+      options.windows = 100;
       const ExperimentResult result = Experiment(options).run();
-      CHECK(result.admitted == 10'000);
+      CHECK(result.admitted == 100'000);
       CHECK(result.false_rejection_pct.max == 0);
       CHECK(result.waited_pct <= 3);
       CHECK(result.wait_ms.max <= 3);

@@ -37,10 +37,10 @@ std::uint64_t ClaimExchange::begin(std::vector<Want> wants, const ClusterState& 
 wire::Stake ClaimExchange::stake_of(const Want& want, bool is_first, const ClusterState& around) const {
   using Shape = wire::Stake::Shape;
   const Account& account = want.account;
-  const Hits rest =
-      is_first
-          ? saturating_sub(account.limit, usage_.balance(account, around, counters_).counted() + want.hits)
-          : 0;
+  const Hits rest = is_first
+                        ? saturating_sub(account.limit, usage_.balance(account, around, counters_).counted() +
+                                                            want.hits + account.limit / 32)
+                        : 0;
   const Shape of_hits = account.slides ? Shape::sliding : Shape::fixed;
   return {.key = account.counter.key,
           .window_id = account.counter.window.id,

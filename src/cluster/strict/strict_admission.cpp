@@ -78,13 +78,16 @@ StrictAdmission::Verdict StrictAdmission::examine(bool is_last, const ClusterSta
     may_be_proved = may_be_proved || claim.veto == Denial::unproved;
     if (claim.veto == Denial::isolated && !claim.rule->quota_mode) return Verdict::misses_node;
   }
+  if (may_be_proved && !is_last) return Verdict::waits;  // also if an alternative has room, for all count it
   if (!has_veto || limiter_.would_pass(around, counters_)) return Verdict::passes;
   return may_be_proved ? Verdict::waits : Verdict::misses_node;
 }
 
 Hits StrictAdmission::refill_of(const Want& need, const ClusterState& around) const {
   const Hits used = limiter_.usage().balance(need.account, around, counters_).counted() + need.hits;
-  const Hits fair = saturating_sub(need.account.limit, used) / 2 / around.nodes_count;
+  // The last hits go only to requests that wait. To collect them from allowances would take more round trips.
+  const Hits fair =
+      saturating_sub(need.account.limit, used + need.account.limit / 32) / 2 / around.nodes_count;
   const Hits left = saturating_sub(allowances_.of(need.account), need.hits);
   return 2 * left >= fair || allowances_.full() ? 0 : fair - left;
 }
@@ -118,9 +121,13 @@ CountedDecision StrictAdmission::decide(const Request& request, BeginsCall begin
   const bool is_crowded =
       waiting_.size() + decided_.size() >= waiting_max || waiting_bytes_ >= waiting_bytes_max;
   const Verdict verdict = examine(false, around);
-  if (verdict == Verdict::waits && may_wait == MayWait::yes && is_crowded) ++counts_.crowded_out;
-  if (verdict != Verdict::waits || may_wait == MayWait::no || is_crowded)
-    return finish(verdict, request, begins, around);
+  if (verdict == Verdict::waits && may_wait == MayWait::yes && is_crowded &&
+      !limiter_.would_pass(around, counters_))
+    ++counts_.crowded_out;
+  if (verdict != Verdict::waits) return finish(verdict, request, begins, around);
+  if (may_wait == MayWait::no || is_crowded)
+    return finish(limiter_.would_pass(around, counters_) ? Verdict::passes : verdict, request, begins,
+                  around);
   CountedDecision later;
   later.allowed = false;
   later.waiting = ++counts_.waited;
