@@ -80,9 +80,10 @@ class StrictRun {
   const Rule& rule() const { return options_.rules.rules[0]; }
   StrictJudge::Promise promise() const {
     const bool needs_all = rule().when_isolated == WhenIsolated::deny;
-    return {.groups_count = trouble_ >= Trouble::pause && !needs_all ? 2U : 1U,
-            .denies_only_at_limit = trouble_ == Trouble::none || (trouble_ <= Trouble::joins && !needs_all),
-            .slides = rule().algorithm == Algorithm::sliding_window};
+    return {
+        .groups_count = trouble_ >= Trouble::pause && !needs_all ? 2U : 1U,
+        .denies_only_at_limit = trouble_ <= Trouble::restarts || (trouble_ == Trouble::joins && !needs_all),
+        .slides = rule().algorithm == Algorithm::sliding_window};
   }
   void pass(Duration time) { simulation_.run_until(simulation_.now() + time); }
   void list(std::size_t count) {

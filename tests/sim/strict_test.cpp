@@ -113,6 +113,13 @@ TEST_SUITE("sim.strict") {
     CHECK(cluster.burst(10) == 5);
   }
 
+  TEST_CASE("with `share` the nodes that are left pass exactly their share") {
+    StrictCluster cluster(strict_options(4, 5, WhenIsolated::share));
+    cluster.kill(3);
+    cluster.pass(seconds(10));
+    CHECK(cluster.burst(10) == 3);
+  }
+
   TEST_CASE("a request that cannot wait is denied, and its next attempt passes") {
     StrictCluster cluster(strict_options(3, 1));
     CHECK(cluster.decide(MayWait::no).limits[0].denial == Denial::unproved);

@@ -25,6 +25,9 @@ const Membership::Census& Membership::take_census() const {
     if (!candidate.in_dns || candidate.is_own()) continue;
     const Peer* peer = find(candidate.origin);
     if (peer != nullptr && (peer->live() || peer->state == PeerState::left)) continue;
+    // The successor of a node that has left is not missing during its handshake.
+    const Peer* former = peer == nullptr ? find(candidate.tenant) : nullptr;
+    if (former != nullptr && former->state == PeerState::left) continue;
     if (candidate.origin == OriginId{}) {
       ++never_heard;
     } else {

@@ -23,7 +23,7 @@ bool divided(const Rule& rule, const ClusterState& around) {
 /// True if admission is guarded. A rule with `when_isolated: share` must not exceed its limit while the
 /// cluster is split, so it is guarded then too.
 bool guarded(const Rule& rule, Hits limit, const ClusterState& around) {
-  if (divided(rule, around)) return true;
+  if (divided(rule, around)) return rule.admission != Admission::strict;
   return rule.admission == Admission::guarded &&
          limit / std::max(around.nodes_count, 1U) >= guarded_share_min;
 }
