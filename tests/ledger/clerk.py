@@ -40,6 +40,7 @@ class Clerk:
 
     def _addend(self, step: Addend, applied: list[Terms]) -> None:
         allowed = self._cluster.addend(step)
+        self._ledger.now = self._cluster.now()  # it may have waited
         if not any(terms.lease_ms for terms in applied):  # the manual does not say whether running calls deny a report
             reasons = [(terms.rule.name, self._ledger.usage(terms, limit).reasons(step.hits).keys())
                        for terms in applied if terms.enforced for limit in terms.limits]

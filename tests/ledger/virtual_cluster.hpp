@@ -59,7 +59,11 @@ class VirtualCluster {
   /// Passes time until all nodes that are up are ready.
   void wait_ready();
   /// As if all machines were suspended: a month of heartbeats would take too long.
-  void skip(Duration length) { now_ += length; }
+  void skip(Duration length) {
+    for (Node& each : nodes_)
+      if (each.engine) save(each);  // as it would soon
+    now_ += length;
+  }
 
  private:
   using Bytes = std::vector<std::byte>;

@@ -30,6 +30,27 @@ Account account_at(const OpenCalls::Hold& hold, WallTime wall) {
   return account;
 }
 
+/// A full table has no row for the end of a hold. Then it ends a second later, when there may be one.
+bool postpone_if_full(OpenCalls::Hold& hold, Instant now, const CounterTable& counters) {
+  if (counters.has_room_for_own(counters.find(ended_of(hold.begun))) ||
+      counters.find(hold.begun) == no_counter_row)
+    return false;
+  hold.until = now + std::chrono::seconds(1);
+  return true;
+}
+
+/// Returns the call with the holds that can end now. The others stay open.
+OpenCalls::Call take_ending(OpenCalls& open, std::uint64_t number, Instant now,
+                            const CounterTable& counters) {
+  OpenCalls::Call call = open.end(number);
+  if (!counters.full()) return call;
+  OpenCalls::Call rest{.holds = {}, .is_old = call.is_old, .until = never};
+  for (OpenCalls::Hold& hold : std::exchange(call.holds, {}))
+    (postpone_if_full(hold, now, counters) ? rest : call).holds.push_back(hold);
+  if (!rest.holds.empty()) open.begin(number, std::move(rest));
+  return call;
+}
+
 }  // namespace
 
 std::string_view Leases::begin(const AppliedLimits& applied, const ClusterState& around,
@@ -129,7 +150,8 @@ Uncounted Leases::end(LeaseEnd how, std::span<const CallCost> costs, const Appli
   const Uncounted uncounted = settlement.book(costs, applied);
   if (uncounted == Uncounted::full) ++totals_.uncounted;
   if (lease.is_old) end_old(costs, applied, around, counters);
-  if (lease.lender == self_) release(open_.end(lease.number), around, counters);
+  if (lease.lender == self_)
+    release(take_ending(open_, lease.number, around.now, counters), around, counters);
 
   // Other calls may wait for the end of this one at its lender. And a gateway that gets no answer soon tells
   // another node, which should not count the cost again.
@@ -187,6 +209,8 @@ void Leases::release(const OpenCalls::Call& call, const ClusterState& around, Co
 void Leases::expire(std::uint64_t number, const ClusterState& around, CounterTable& counters) {
   Calls& calls = usage_.calls();
   OpenCalls::Call call = open_.end(number);
+  for (OpenCalls::Hold& hold : call.holds)
+    if (hold.until <= around.now) postpone_if_full(hold, around.now, counters);
   bool was_running = call.holds.empty();
   std::erase_if(call.holds, [&](const OpenCalls::Hold& hold) {
     if (hold.until > around.now) return false;
@@ -208,7 +232,8 @@ void Leases::expire(std::uint64_t number, const ClusterState& around, CounterTab
 }
 
 void Leases::settle(const Receipts::YieldsTo& yields_to, const ClusterState& around, CounterTable& counters) {
-  for (const std::uint64_t number : open_.take_returned()) release(open_.end(number), around, counters);
+  for (const std::uint64_t number : open_.take_returned())
+    release(take_ending(open_, number, around.now, counters), around, counters);
   while (const auto overdue = open_.next_overdue(around.now)) expire(*overdue, around, counters);
   receipts_.settle(yields_to, usage_, around, counters);
   relayed_.settle(usage_, around, counters);
