@@ -100,9 +100,11 @@ Result<bool> OverrideTable::join(OverrideEntry entry, WallTime wall) {
     return fail(ErrorCode::bad_field);
   }
   const auto gone_ms = entry.gone_ms();
-  if (gone_ms && *gone_ms <= ms_since_epoch(wall)) return false;
   const Place place = place_of(entry.what, hash_);
   const auto row = rows_.find(place);
+  // A saved file may have an override and, behind it, its deletion of long ago.
+  const bool ends_held = row != rows_.end() && entry.stamp > row->second.entry.stamp;
+  if (gone_ms && *gone_ms <= ms_since_epoch(wall) && !ends_held) return false;
   if (row != rows_.end()) {
     const OverrideEntry& held = row->second.entry;
     if (!same_subject(held.what, entry.what)) {
