@@ -17,6 +17,7 @@ class Call:
     is_certain: bool
     is_orphan: bool = False  # its node has stopped
     is_paid: bool = False  # a cost without a lease stands for it
+    may_be_paid: bool = False
 
     def surely_runs(self, now: int) -> bool:
         return self.is_certain and not self.is_orphan and not self.is_paid and now < self.began + self.lease_ms.low
@@ -42,7 +43,7 @@ class Calls:
     def end(self, call: Call, now: int) -> None:
         if call in self.open and not call.is_orphan:  # costs without a lease can still be taken for an orphan
             self.open.remove(call)
-            if call.is_paid:  # so that cost was of another call
+            if call.is_paid or call.may_be_paid:  # so that cost was of another call
                 self.pay_any(now, call.lease_ms.high)
 
     def pay_oldest(self, now: int, lease_ms: int) -> None:
@@ -63,6 +64,7 @@ class Calls:
             for call in self.open:
                 if call.is_paid:
                     call.is_paid = call.is_certain = False
+                    call.may_be_paid = True
 
     def _loose(self, now: int) -> int:
         return sum(now <= until for until in self._loose_until)

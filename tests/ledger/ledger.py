@@ -56,6 +56,7 @@ class Ledger:
         self.is_calm = True  # False: nodes may not know what the others have just done, or may have no room for it
         self.full_node: int | None = None
         self._unheard_ends: list[Call] = []
+        self._maybe_corrected: set[Key] = set()  # a correction was refused at a bound, or was not saved
         self._costs: list[tuple[Terms, int]] = []
         self._has_exact_clock = has_exact_clock
         self.call_windows: set[str] = set()  # as `per`; protocol/README.md has their lengths
@@ -152,6 +153,10 @@ class Ledger:
             self._charge(of_check if limit.window.per in PERIODS else self.key(terms, limit), difference, node)
         elif not lease.is_late_at(self.now) and not self.is_corrected_since(lease, of_check):
             self._refund(of_check, -difference, node, max(lease.time_ms, REFUND_WAITS_MS))
+        elif of_check in self._maybe_corrected:
+            before = dict(self.accounts)
+            self._refund(of_check, -difference, node, max(lease.time_ms, REFUND_WAITS_MS))
+            self.or_else(before)
 
     def correct(self, terms: Terms, limit: Limit, used: int) -> None:
         key = self.key(terms, limit)
@@ -174,6 +179,7 @@ class Ledger:
 
     def or_else(self, other: Accounts) -> None:
         """Each account is as it is now, or as in `other`."""
+        self._maybe_corrected |= {key for key, account in self.accounts.items() if account.corrections != other.get(key, EMPTY).corrections}
         self.accounts = {key: self.account(key).or_else(other.get(key, EMPTY)) for key in self.accounts | other}
 
     def allow_for_overlap(self, before: Accounts) -> None:
@@ -210,6 +216,7 @@ class Ledger:
             return
         for key, account in self.accounts.items():
             if key.per not in PERIODS and int(key.per[:-1]) < SAVED_FROM_S:
+                self._maybe_corrected.add(key)
                 self.accounts[key] = account.or_else(EMPTY)
 
     def make_room(self) -> None:

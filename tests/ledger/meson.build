@@ -8,9 +8,12 @@ test('ledger',
   suite: 'sim',
   timeout: 300)
 
-# Two nodes restart from copied directories while only the third has a short window.
-test('ledger seed 826', python, args: [files('run.py'), '--engines', ledger_engines, '--seeds', '826'],
-  env: integration_env, suite: 'sim')
+# Rare stories: a restart from copied directories while only the third node has a short window; calls that end at a full table;
+# a restart long after an override was deleted.
+foreach seed : ['826', '50021', '54375', '52447']
+  test('ledger seed ' + seed, python, args: [files('run.py'), '--engines', ledger_engines, '--seeds', seed],
+    env: integration_env, suite: 'sim')
+endforeach
 
 test('ledger nodes',
   python,

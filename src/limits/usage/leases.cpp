@@ -39,14 +39,14 @@ bool postpone_if_full(OpenCalls::Hold& hold, Instant now, const CounterTable& co
   return true;
 }
 
-/// Returns the call with the holds that can end now. The others stay open.
+/// Returns the call. Holds whose end cannot be counted now also stay open.
 OpenCalls::Call take_ending(OpenCalls& open, std::uint64_t number, Instant now,
                             const CounterTable& counters) {
   OpenCalls::Call call = open.end(number);
   if (!counters.full()) return call;
   OpenCalls::Call rest{.holds = {}, .is_old = call.is_old, .until = never};
-  for (OpenCalls::Hold& hold : std::exchange(call.holds, {}))
-    (postpone_if_full(hold, now, counters) ? rest : call).holds.push_back(hold);
+  for (OpenCalls::Hold& hold : call.holds)
+    if (postpone_if_full(hold, now, counters)) rest.holds.push_back(hold);
   if (!rest.holds.empty()) open.begin(number, std::move(rest));
   return call;
 }
