@@ -33,7 +33,7 @@ namespace {
 std::pair<int, std::string> group_of(const starling::SettingSpec& spec) {
   const auto has = [&](auto... parts) { return ((spec.name.find(parts) != std::string_view::npos) || ...); };
   if (has("tls-")) return {6, "TLS"};
-  if (has("xds-")) return {7, "Rules by xDS"};
+  if (has("xds-", "envoy-")) return {7, "Rules by xDS"};
   if (has("config", "bind", "neighborhood", "key-file", "attributes", "hops", "state-dir"))
     return {0, "Common"};
   if (has("-port", "-listen", "grpc-", "admin-")) return {1, "Ports and sockets"};

@@ -54,7 +54,7 @@ rules:
         for front_end in ("http", "grpc", "admin"):
             self.assertEqual(page.value("starling_front_end_errors_total", front_end=front_end, reason="accept_failed"), 0)
         kinds = {dict(labels)["kind"] for labels in page.values("starling_gossip_packets_total")}
-        self.assertEqual(len(kinds), 11)
+        self.assertEqual(len(kinds), 12)
         self.assertEqual(len(page.values("starling_gossip_packets_total")), 2 * len(kinds))
         self.assertEqual(len(page.values("starling_gossip_egress_bytes_total")), 8)
         self.assertEqual(page.sum("starling_gossip_dropped_total"), 0)
@@ -123,7 +123,7 @@ rules:
         self.assertLess(page.value("starling_loop_busy_seconds_sum"), node.status()["node"]["uptime_ms"] / 1000 + 1)
 
     def test_gossip_between_two_nodes(self):
-        first, second = self.cluster(2, config=self.one_rule(100))
+        first, second = self.cluster(2, config=self.one_rule(30))  # the last hits are urgent, whenever the periodic flush comes
         first.hit(30, principal="alice")
         self.wait_totals([second], 30, principal="alice")
         sender, receiver = first.metrics(), second.metrics()

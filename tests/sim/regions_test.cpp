@@ -90,7 +90,7 @@ TEST_SUITE("sim.regions") {
     settle(world);
     world.run_until(world.now() + seconds(5));
     int passed = 0;
-    for (NodeIndex request = 0; request < 1200; ++request) {
+    for (NodeIndex request = 0; request < 5000; ++request) {
       passed += world.request(request % 3, "alice") == true ? 1 : 0;
       world.run_until(world.now() + std::chrono::microseconds(400));
     }

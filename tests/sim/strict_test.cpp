@@ -94,6 +94,18 @@ TEST_SUITE("sim.strict") {
     }
   }
 
+  TEST_CASE("a claim for many callers takes several datagrams") {
+    StrictCluster cluster(strict_options(3, 2));
+    for (int callers = 1; callers <= 60; ++callers) {
+      for (int caller = 0; caller < callers; ++caller)
+        for (NodeIndex node = 0; node < 3; ++node)
+          cluster.ask(node, 1, fmt::format("{}-{}", callers, caller));
+      cluster.pass(milliseconds(50));
+    }
+    CHECK(cluster.judge.failure() == "");
+    CHECK(cluster.judge.passed_count() == 60 * 61);
+  }
+
   TEST_CASE("a dead peer delays requests once, and what passes without it is counted") {
     StrictCluster cluster(strict_options(3, 5));
     cluster.kill(2);

@@ -1,5 +1,6 @@
 // Encodes and decodes the claims of strict admission, and their answers.
 #include <algorithm>
+#include <array>
 
 #include "starling_generated.h"
 #include "wire/codec.hpp"
@@ -18,11 +19,13 @@ std::span<const std::byte> Encoder::encode(const Claim& claim) {
     ceilings_at = builder_.CreateUninitializedVectorOfStructs(count, &out);
     for (const Ceiling& each : std::span(claim.ceilings).first(count)) *out++ = {each.current, each.previous};
   } else if (count > 0) {
-    fb::Stake* out = nullptr;
-    stakes_at = builder_.CreateUninitializedVectorOfStructs(count, &out);
+    // Not in place: FlatBuffers 2.0 would align the vector to the 40 bytes of an element, and pad too much.
+    std::array<fb::Stake, stakes_per_claim_max> stakes;
+    fb::Stake* out = stakes.data();
     for (const Stake& each : std::span(claim.stakes).first(count))
       *out++ = {each.key.value, each.window_id.value, each.limit,
                 each.keep,      each.window_s,        static_cast<std::uint8_t>(each.shape)};
+    stakes_at = builder_.CreateVectorOfStructs(stakes.data(), count);
   }
   builder_.Finish(fb::CreateClaim(builder_, claim.sender.value, claim.recipient.value, claim.is_answer,
                                   claim.time, claim.attempt, claim.part, claim.sent_ns, claim.counts_as.value,

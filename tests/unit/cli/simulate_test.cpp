@@ -78,7 +78,7 @@ TEST_SUITE("cli.simulate") {
         {"--loss -1%", "from 0%"},
         {"--loss nan%", "such as 1%"},
         {"--scheme raft", "gossip or split"},
-        {"--admission strict", "optimistic or guarded"},
+        {"--admission exact", "guarded or strict"},
         {"--sync fixed", "adaptive, or a fixed interval"},
         {"--sync 0ms", "from 1ms"},
         {"--sync 2h", "from 1ms"},
