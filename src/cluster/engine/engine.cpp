@@ -299,7 +299,9 @@ CountedDecision Engine::decide(const Request& request, Instant now, WallTime wal
   return conclude(request, around, begins);
 }
 
-CountedDecision Engine::conclude(const Request& request, const ClusterState& around, BeginsCall begins) {
+[[gnu::always_inline]] inline CountedDecision Engine::conclude(const Request& request,
+                                                               const ClusterState& around,
+                                                               BeginsCall begins) {
   const CountedDecision decision = limiter_.decide_found(request, around, counters_, begins);
   publish(decision.charges, around.now);
   top_.on_decision(request, decision);
