@@ -11,6 +11,7 @@ import re
 import shutil
 import sys
 import threading
+import uuid
 
 here = pathlib.Path(__file__).resolve()
 sys.path[:0] = [str(here.parents[1] / "integration"), str(here.parents[1] / "monitoring")]
@@ -66,7 +67,7 @@ class Traffic:
                 while not self._ending.wait(0.05):
                     answer = json.request("/json", "POST", '{"domain": "gateway", "descriptors": [{"entries": [{"key": "principal", "value": "bob"}]}]}')
                     assert answer.status == 200, answer
-                    assert grpc.call(RATE_LIMIT, rate_limit_request("gateway", trial="x" + str(id(answer)))) is not None
+                    assert grpc.call(RATE_LIMIT, rate_limit_request("gateway", trial=uuid.uuid4().hex)) is not None
         except Exception as problem:  # shown by `stop`
             self._problems.append(problem)
 
