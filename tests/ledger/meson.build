@@ -10,7 +10,7 @@ test('ledger',
 
 # Rare stories: a restart from copied directories while only the third node has a short window; calls that end at a full table;
 # a restart long after an override was deleted.
-foreach seed : ['826', '50021', '54375', '52447']
+foreach seed : ['826', '50021', '54375', '70117', '52447']
   test('ledger seed ' + seed, python, args: [files('run.py'), '--engines', ledger_engines, '--seeds', seed],
     env: integration_env, suite: 'sim')
 endforeach

@@ -39,18 +39,6 @@ bool postpone_if_full(OpenCalls::Hold& hold, Instant now, const CounterTable& co
   return true;
 }
 
-/// Returns the call. Holds whose end cannot be counted now also stay open.
-OpenCalls::Call take_ending(OpenCalls& open, std::uint64_t number, Instant now,
-                            const CounterTable& counters) {
-  OpenCalls::Call call = open.end(number);
-  if (!counters.full()) return call;
-  OpenCalls::Call rest{.holds = {}, .is_old = call.is_old, .until = never};
-  for (OpenCalls::Hold& hold : call.holds)
-    if (postpone_if_full(hold, now, counters)) rest.holds.push_back(hold);
-  if (!rest.holds.empty()) open.begin(number, std::move(rest));
-  return call;
-}
-
 }  // namespace
 
 std::string_view Leases::begin(const AppliedLimits& applied, const ClusterState& around,
@@ -150,8 +138,7 @@ Uncounted Leases::end(LeaseEnd how, std::span<const CallCost> costs, const Appli
   const Uncounted uncounted = settlement.book(costs, applied);
   if (uncounted == Uncounted::full) ++totals_.uncounted;
   if (lease.is_old) end_old(costs, applied, around, counters);
-  if (lease.lender == self_)
-    release(take_ending(open_, lease.number, around.now, counters), around, counters);
+  if (lease.lender == self_) release(open_.end(lease.number), around, counters);
 
   // Other calls may wait for the end of this one at its lender. And a gateway that gets no answer soon tells
   // another node, which should not count the cost again.
@@ -197,23 +184,29 @@ void Leases::end_old(std::span<const CallCost> costs, const AppliedLimits& appli
 
 void Leases::release(const OpenCalls::Call& call, const ClusterState& around, CounterTable& counters) {
   Calls& calls = usage_.calls();
-  for (const OpenCalls::Hold& hold : call.holds) {
+  OpenCalls::Call rest{.holds = {}, .is_old = call.is_old, .until = never};
+  for (OpenCalls::Hold hold : call.holds) {
     const Hits room = usage_.room_for_calls(account_at(hold, around.wall), around, counters);
-    calls.end(hold.begun, room, counters);
+    if (postpone_if_full(hold, around.now, counters))
+      rest.holds.push_back(hold);
+    else
+      calls.end(hold.begun, room, counters);
     if (has_window(hold.account.kind) && !call.is_old &&
         calls.unclosed(hold.account.holder, hold.begun.window, counters) > 0)
       calls.close(hold.account.holder, hold.begun.window, room, counters);
   }
+  if (!rest.holds.empty()) open_.begin(open_.next_number(), std::move(rest));
 }
 
 void Leases::expire(std::uint64_t number, const ClusterState& around, CounterTable& counters) {
   Calls& calls = usage_.calls();
   OpenCalls::Call call = open_.end(number);
-  for (OpenCalls::Hold& hold : call.holds)
-    if (hold.until <= around.now) postpone_if_full(hold, around.now, counters);
   bool was_running = call.holds.empty();
-  std::erase_if(call.holds, [&](const OpenCalls::Hold& hold) {
-    if (hold.until > around.now) return false;
+  for (OpenCalls::Hold& hold : std::exchange(call.holds, {})) {
+    if (hold.until > around.now || postpone_if_full(hold, around.now, counters)) {
+      call.holds.push_back(hold);
+      continue;
+    }
     const Hits room = usage_.room_for_calls(account_at(hold, around.wall), around, counters);
     calls.end(hold.begun, room, counters);
     // Otherwise a cost without a lease has closed it.
@@ -222,8 +215,7 @@ void Leases::expire(std::uint64_t number, const ClusterState& around, CounterTab
                                              Calls::unended(hold.begun, {}, counters);
     if (is_unclosed) calls.close(hold.account.holder, hold.begun.window, room, counters);
     was_running = was_running || is_unclosed || hold.account.kind == LimitKind::at_once;
-    return true;
-  });
+  }
   call.until = never;
   if (!call.holds.empty())
     open_.begin(number, std::move(call));
@@ -232,8 +224,7 @@ void Leases::expire(std::uint64_t number, const ClusterState& around, CounterTab
 }
 
 void Leases::settle(const Receipts::YieldsTo& yields_to, const ClusterState& around, CounterTable& counters) {
-  for (const std::uint64_t number : open_.take_returned())
-    release(take_ending(open_, number, around.now, counters), around, counters);
+  for (const std::uint64_t number : open_.take_returned()) release(open_.end(number), around, counters);
   while (const auto overdue = open_.next_overdue(around.now)) expire(*overdue, around, counters);
   receipts_.settle(yields_to, usage_, around, counters);
   relayed_.settle(usage_, around, counters);
