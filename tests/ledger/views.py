@@ -43,8 +43,6 @@ def compare_top(ledger: Ledger, rows: list[Json], by: str, may_lack_names: bool,
         nameless = [0, *named.get(("", "", per), [])] if may_lack_names else []
         is_left_out = may_lack_names and not found and per in ledger.call_windows
         for used, booked in () if is_left_out else sums.values():
-            if may_have_old_rows and used.high > booked.high and any(each > booked.high for each in found):
-                continue  # what is held may be that of the former mean
             if used.low and not any(each in used for each in found) and not any(each in used | booked for each in nameless):
                 raise Difference("top", f"{about}: expected {used}, found {found}, and without a name {named.get(('', '', per))}")
         for each in () if may_have_old_rows else found:
@@ -66,7 +64,5 @@ def _sums(ledger: Ledger) -> dict[tuple[str, str, str], dict[int, tuple[Span, Sp
             windows[begin] = (used | windows[begin][0] if begin in windows else used, usage.booked)
         if terms.at_once:
             slots = ledger.calls[terms.owner].slots(ledger.now)
-            if any(each.lease_ms.low != each.lease_ms.high for each in ledger.calls[terms.owner].open):
-                slots |= Span(0, 0)  # after an edit of `lease`
             sums[terms.rule.name, terms.owner[1], AT_ONCE] = {0: (slots, slots)}
     return sums

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cmath>
+#include <utility>
 
 #include "rules/matching.hpp"
 #include "usage/corrections.hpp"
@@ -21,26 +22,24 @@ void CounterReader::note_override(const Rule& rule, const std::vector<Matcher>& 
 
 void CounterReader::prepare(const ClusterState& around) {
   around_ = around;
+  if (std::exchange(changes_count_, limiter_.changes_count()) == limiter_.changes_count()) return;
   const std::vector<Rule>& rules = limiter_.rules().rules;
-  if (rules_.lock() != limiter_.shared_rules()) {
-    rules_ = limiter_.shared_rules();
-    at_once_.clear();
-    by_other_keys_.clear();
-    for (const Rule& rule : rules) {
-      if (rule.lease_s > 0) call_lengths_.insert({call_window_s(rule.lease_s), cost_window_s});
-      looks_back_ = looks_back_ || rule.lease_s > 0 || rule.algorithm == Algorithm::sliding_window;
-      if (rule.at_once) at_once_[call_window_s(rule.lease_s)] = *rule.at_once;
-      note_override(rule, {}, rule.limits);
-      for (const Override& other : rule.overrides) note_override(rule, other.match, other.limits);
-    }
+  at_once_.clear();
+  by_other_keys_.clear();
+  for (const Rule& rule : rules) {
+    if (rule.lease_s > 0) call_lengths_.insert({call_window_s(rule.lease_s), cost_window_s});
+    looks_back_ = looks_back_ || rule.lease_s > 0 || rule.algorithm == Algorithm::sliding_window;
+    if (rule.at_once) at_once_[call_window_s(rule.lease_s)] = *rule.at_once;
+    note_override(rule, {}, rule.limits);
+    for (const Override& other : rule.overrides) note_override(rule, other.match, other.limits);
   }
   for (const RuntimeOverride& runtime : limiter_.runtime_overrides())
     if (const auto rule = limiter_.find_rule(runtime.rule))
       note_override(rules[*rule], runtime.match, runtime.limits);
 }
 
-std::span<const Limit> CounterReader::limits_of(std::uint32_t rule, std::string_view principal) const {
-  if (const Terms* terms = limiter_.index().terms_of_all(rule)) return terms->limits;
+std::optional<Terms> CounterReader::terms_of(std::uint32_t rule, std::string_view principal) const {
+  if (const Terms* terms = limiter_.index().terms_of_all(rule)) return *terms;
   // A fingerprint, a network or a text that was cut is not the value that overrides match.
   const Rule& own = limiter_.rules().rules[rule];
   if (by_other_keys_.contains(&own) || principal.find_first_of("~/") != std::string_view::npos ||
@@ -56,7 +55,7 @@ std::span<const Limit> CounterReader::limits_of(std::uint32_t rule, std::string_
     if (is_clear) entries[count++] = {.key = key, .value = part.substr(key.size() + 1)};
   });
   if (!is_clear || !principal.empty()) return {};
-  return limiter_.index().terms(rule, {.entries = std::span(entries).first(count)}).limits;
+  return limiter_.index().terms(rule, {.entries = std::span(entries).first(count)});
 }
 
 std::optional<CounterReader::Reading> CounterReader::read(const CounterId& id, bool needs_name) const {
@@ -78,23 +77,39 @@ std::optional<CounterReader::Reading> CounterReader::read_named(const CounterId&
   Account account{.counter = id, .kind = kind_of(id.window)};
   if (name.caller != 0 && limiter_.usage().calls().counts_slots(id, name.caller))
     account.kind = LimitKind::at_once;
-  bool may_hold = false;  // the name is older than the rule's `expected_cost`
-  if (const auto index = limiter_.find_rule(name.rule)) {
-    const Rule& rule = limiter_.rules().rules[*index];
-    name.rule = rule.name;
-    may_hold = name.caller == 0 && rule.expected_cost > 0;
-    account.slides = rule.algorithm == Algorithm::sliding_window && account.kind == LimitKind::fixed;
-    if (name.caller != 0)
-      account.holder = {.caller = name.caller,
-                        .group = name.group,
-                        .lease_s = rule.lease_s,
-                        .expected_cost = rule.expected_cost};
-    for (const Limit& limit : limits_of(*index, name.principal))
-      if (has_window(account.kind) && limit.window_s == id.window.length_s) name.limit = limit.requests;
-  }
+  const auto index = limiter_.find_rule(name.rule);
+  if (index) apply_rule(*index, name, account);
   account.limit = name.limit;
   const Hits used = limiter_.usage().balance(account, around_, counters_).used();
-  return Reading{.account = account, .name = name, .used = used, .doubt = used == 0 && may_hold ? 1.0 : 0.0};
+  const bool lacks_holder = index && name.caller == 0 && limiter_.rules().rules[*index].expected_cost > 0;
+  return Reading{.account = account,
+                 .name = name,
+                 .used = used,
+                 .doubt = used == 0 && lacks_holder ? 1.0 : 0.0,
+                 .lacks_holder = lacks_holder};
+}
+
+void CounterReader::apply_rule(std::uint32_t index, CounterName& name, Account& account) const {
+  const Rule& rule = limiter_.rules().rules[index];
+  const std::optional<Terms> terms = terms_of(index, name.principal);
+  name.rule = rule.name;
+  if (account.kind == LimitKind::at_once) {
+    if (terms) name.limit = terms->at_once.value_or(name.limit);
+    // After an edit of `lease`, calls run in windows of several lengths. They are one account.
+    if (rule.lease_s > 0) account.counter.window = Window::at(around_.wall, call_window_s(rule.lease_s));
+    return;
+  }
+  if (terms) {
+    name.group = limiter_.finder().group_of(index, terms->limits);
+    for (const Limit& limit : terms->limits)
+      if (limit.window_s == account.counter.window.length_s) name.limit = limit.requests;
+  }
+  account.slides = rule.algorithm == Algorithm::sliding_window && account.kind == LimitKind::fixed;
+  if (name.caller != 0)
+    account.holder = {.caller = name.caller,
+                      .group = name.group,
+                      .lease_s = rule.lease_s,
+                      .expected_cost = rule.expected_cost};
 }
 
 std::optional<CounterReader::Reading> CounterReader::read_unnamed(const CounterId& id) const {

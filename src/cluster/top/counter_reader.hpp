@@ -26,6 +26,7 @@ class CounterReader {
     Hits used = 0;
     /// Above 0: only a name can tell whether it is a caller that uses something. Ask for the highest first.
     double doubt = 0;
+    bool lacks_holder = false;  ///< the name is older than the rule's `expected_cost`, and leads to no calls
   };
   /// Call before `read`, whenever the time or the rules may have changed.
   void prepare(const ClusterState& around);
@@ -37,8 +38,10 @@ class CounterReader {
  private:
   std::optional<Reading> read_named(const CounterId& id, CounterName name) const;
   std::optional<Reading> read_unnamed(const CounterId& id) const;
-  /// The limits that the caller has now; empty if its name does not tell.
-  std::span<const Limit> limits_of(std::uint32_t rule, std::string_view principal) const;
+  /// Brings name and account up to date with the rule.
+  void apply_rule(std::uint32_t index, CounterName& name, Account& account) const;
+  /// The terms that the caller has now; nothing if its name does not tell.
+  std::optional<Terms> terms_of(std::uint32_t rule, std::string_view principal) const;
   void note_override(const Rule& rule, const std::vector<Matcher>& match, const std::vector<Limit>& limits);
   double doubt_in_call_window(const CounterId& id) const;
 
@@ -46,8 +49,8 @@ class CounterReader {
   Limiter& limiter_;
   const NameBook& names_;
   ClusterState around_;
-  std::weak_ptr<const RuleSet> rules_;     // that the following is about
-  std::set<std::uint32_t> call_lengths_;   // they stay, because their counters outlive an edit
+  std::optional<std::uint64_t> changes_count_;  // of the limiter, which the following is about
+  std::set<std::uint32_t> call_lengths_;        // they stay, because their counters outlive an edit
   bool looks_back_ = false;                // a caller can use something without a hit in the current window
   std::set<std::uint32_t> lengths_;        // of limits whose windows look like those of calls
   std::set<const Rule*> by_other_keys_;    // with overrides for keys that are not in the names of callers

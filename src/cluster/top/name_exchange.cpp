@@ -2,7 +2,18 @@
 
 #include <algorithm>
 
+#include "rules/limit_window.hpp"
+
 namespace starling {
+namespace {
+
+/// The calls of a caller keep their key when an edit of `lease` changes their window.
+bool fits_window(const wire::CounterName& name, std::uint32_t window_s) {
+  return name.window_s == window_s ||
+         (name.caller != 0 && is_call_window(name.window_s) && is_call_window(window_s));
+}
+
+}  // namespace
 
 static_assert(wire::rule_name_bytes_max == rule_text_bytes_max);
 static_assert(wire::principal_bytes_max == principal_text_bytes_max);
@@ -94,7 +105,8 @@ Result<void> NameExchange::on_names(const wire::Names& names, const Endpoint& fr
   for (const wire::CounterName& name : names.names) {
     const auto asked = asked_.find(name.key);
     const bool wanted = asked != asked_.end() && asked->second.of == names.sender &&
-                        asked->second.window_s == name.window_s && now - asked->second.at <= answer_taken_for;
+                        fits_window(name, asked->second.window_s) &&
+                        now - asked->second.at <= answer_taken_for;
     if (!wanted) {
       ++refused_count_;
       continue;

@@ -194,18 +194,17 @@ TopView TopBoard::top(const TopQuery& query, const ClusterState& around, Effects
   };
   std::sort(ranked.begin(), ranked.end(), hotter);
   std::sort(unnamed.begin(), unnamed.end(), hotter);
+  // Several rows may lead to one account.
+  ranked.erase(std::unique(ranked.begin(), ranked.end(),
+                           [](const Ranked& a, const Ranked& b) { return a.counter == b.counter; }),
+               ranked.end());
   ranked.resize(std::min({ranked.size(), query.rows_max, top_rows_max}));
   for (const Ranked& each : ranked) {
     const auto reading = reader_.read(each.counter, true);
     if (!reading) continue;
     view.rows.push_back(row_of(*reading, !query.one_per_rule));
-    if (!reading->name) {
-      unnamed.push_back(each);
-    } else if (const auto rule = limiter_.find_rule(reading->name->rule)) {
-      // A name from before the rule had `expected_cost` does not lead to the caller's calls.
-      if (reading->name->caller == 0 && limiter_.rules().rules[*rule].expected_cost > 0)
-        doubtful.push_back(each.counter);
-    }
+    if (!reading->name) unnamed.push_back(each);
+    if (reading->lacks_holder) doubtful.push_back(each.counter);
   }
   unnamed.resize(std::min(unnamed.size(), TopScan::unnamed_max));
   for (const Ranked& each : unnamed) ask_for(each.counter, now, view);

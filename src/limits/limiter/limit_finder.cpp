@@ -183,6 +183,14 @@ bool LimitFinder::add_calendar_limit(const Claim& claim, const Limit& limit, con
   return keep(limit_counter(hash_, claim.caller, limit.window_s, period.start_s, wall_), claim);
 }
 
+std::uint64_t LimitFinder::group_of(std::uint32_t rule, std::span<const Limit> limits) const {
+  std::uint64_t group = rules_.index.key_state(rule);
+  // What a large tenant's calls cost says nothing about those of a small one.
+  if (!std::ranges::equal(limits, rules_.rules->rules[rule].limits))
+    for (const Limit& limit : limits) group = hash_(hash_(group, ~limit.requests), limit.window_s);
+  return group;
+}
+
 bool LimitFinder::add_budget(const Rule& rule, std::uint32_t rule_index, Asked asked, const Terms& terms,
                              std::uint64_t caller) {
   const Request& request = asked.request;
@@ -200,11 +208,7 @@ bool LimitFinder::add_budget(const Rule& rule, std::uint32_t rule_index, Asked a
   if (rule.lease_s > 0) {
     outcome_.has_calls = true;
     claim.asks = !asked.has_cost && asked.given_back == 0 && request.lease.empty();
-    claim.group = rules_.index.key_state(rule_index);
-    // What a large tenant's calls cost says nothing about those of a small one.
-    if (!std::ranges::equal(terms.limits, rule.limits))
-      for (const Limit& limit : terms.limits)
-        claim.group = hash_(hash_(claim.group, ~limit.requests), limit.window_s);
+    claim.group = group_of(rule_index, terms.limits);
   }
   if (!add_limits(claim, rule_index, asked, terms)) return false;
   if (terms.unlimited || !terms.at_once || !claim.asks) return true;

@@ -49,6 +49,8 @@ class LimitFinder {
   const IndexedRules& rules() const { return rules_; }
   const std::vector<RuntimeOverride>& runtime_overrides() const { return runtime_overrides_; }
   CallerStates& callers() { return callers_; }
+  /// `Holder::group` of the callers that have these limits under the rule.
+  std::uint64_t group_of(std::uint32_t rule, std::span<const Limit> limits) const;
 
  private:
   /// A descriptor of the request, with its cost.

@@ -122,6 +122,7 @@ class Limiter {
   std::span<const Charge> settle(const Receipts::YieldsTo& yields_to, const ClusterState& around,
                                  CounterTable& counters);
 
+  const LimitFinder& finder() const { return finder_; }
   CallerStates& callers() { return finder_.callers(); }
   const RuleIndex& index() { return finder_.index(); }
   std::optional<std::uint32_t> find_rule(std::string_view name) const {
