@@ -13,6 +13,7 @@ class Rest(NamedTuple):
     node: int
     amount: Span
     until: Span
+    behind: int = 0  # charges that it may still take: its node had no room for them, or they met a sum below 0
 
 
 class Account(NamedTuple):
@@ -35,8 +36,13 @@ class Account(NamedTuple):
         by_node = [sum((each.amount for each in waiting if each.node == other), ZERO) for other in {each.node for each in waiting}]
         taken = sum((each.at_most(amount) for each in by_node), ZERO)
         taken |= taken.at_most(amount)
+        taken += Span(0, sum(each.behind for each in waiting))
         share = exactly(amount) if len(waiting) == 1 and full_node is None else Span(0, amount)
-        rests = [each._replace(amount=(each.amount - share).at_least(0)) for each in waiting]
+        rests = [each._replace(amount=each.amount | ZERO, behind=min(each.behind + amount, each.amount.high))
+                 if each.behind or each.node == full_node or self.used.low < 0
+                 else each._replace(amount=(each.amount - share).at_least(0)) for each in waiting]
+        if self.used.low < 0:  # "at most what is counted there"
+            taken |= taken.at_most(max(0, self.used.low + amount))
         added = Span(max(0, min(amount, CHARGED_MAX - self.charged)), amount)
         if self.given_back + taken.high > GIVEN_BACK_MAX:
             taken |= ZERO
@@ -53,6 +59,11 @@ class Account(NamedTuple):
     def correct(self, used: int) -> "Account":
         return Account(exactly(used), (), self.corrections + 1,
                        self.charged + max(0, used - self.used.low), self.given_back + max(0, self.used.high - used))
+
+    def with_room_at(self, node: int | None) -> "Account":
+        """The node may hear of a charge before it hears that another one has given it back."""
+        late = sum(each.behind for each in self.rests if each.node == node)
+        return self._replace(used=self.used - Span(0, late), given_back=self.given_back + late, outcomes=()) if late else self
 
     def without_rests_at(self, node: int) -> "Account":
         return self._replace(rests=tuple(each for each in self.rests if each.node != node))

@@ -223,6 +223,7 @@ class Ledger:
         """The full table has room again. It may have dropped windows that have ended and do not slide."""
         for call in self._unheard_ends:
             self.calls[call.terms.owner].end(call, self.now)
+        self.accounts = {key: account.with_room_at(self.full_node) for key, account in self.accounts.items()}
         self.full_node, self._unheard_ends = None, []
         sliding = {rule.first_name for rule in self.policy.rules if rule.sliding}
         for key, account in self.accounts.items():

@@ -9,8 +9,9 @@ test('ledger',
   timeout: 300)
 
 # Rare stories: a restart from copied directories while only the third node has a short window; calls that end at a full table;
-# a restart long after an override was deleted.
-foreach seed : ['826', '50021', '54375', '70117', '52447']
+# a restart long after an override was deleted; refunds that wait and cross others; the largest corrections at two nodes; `top` after
+# an override, and after an edit of `lease`.
+foreach seed : ['826', '50021', '54375', '70117', '52447', '51791', '71367', '71577', '54242', '74013', '74232', '50134', '53540']
   test('ledger seed ' + seed, python, args: [files('run.py'), '--engines', ledger_engines, '--seeds', seed],
     env: integration_env, suite: 'sim')
 endforeach

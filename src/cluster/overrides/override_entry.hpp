@@ -70,7 +70,6 @@ OverrideFlaw flaw_of_subject(const RuntimeOverride& what);
 OverrideFlaw flaw_of(const OverrideEntry& entry);
 
 /// Nodes up to version 0.2.0 refuse a whole packet that has a higher limit.
-inline constexpr Hits older_nodes_limit_max = 1'000'000'000'000;
 bool is_too_large_for_older_nodes(const RuntimeOverride& what);
 
 wire::OverrideEntry to_wire(const OverrideEntry& entry);

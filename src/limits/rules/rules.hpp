@@ -22,6 +22,7 @@ inline constexpr std::size_t limits_per_rule_max = 8;
 inline constexpr std::size_t overrides_per_rule_max = 1'000'000;
 inline constexpr std::size_t callers_per_list_max = 1'000'000;
 inline constexpr Hits limit_requests_max = 100'000'000'000'000;
+inline constexpr Hits older_nodes_limit_max = 1'000'000'000'000;  ///< of version 0.2.0
 inline constexpr std::uint32_t lease_s_default = 60;
 inline constexpr std::uint32_t lease_s_max = 24 * 3600;
 inline constexpr std::uint32_t retry_after_s_default = 24 * 3600;

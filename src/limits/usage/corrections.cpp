@@ -5,6 +5,7 @@
 #include <cstdlib>
 
 #include "rules/limit_window.hpp"
+#include "rules/rules.hpp"
 #include "usage/refunds.hpp"
 
 namespace starling {
@@ -64,15 +65,19 @@ Booked with_corrections(const CounterId& charged, Booked stored, const CounterTa
   return stored;
 }
 
-Uncounted book_correction(const CounterId& charged, Hits used, WallTime wall, CounterTable& counters,
+Uncounted book_correction(const Account& account, Hits used, WallTime wall, CounterTable& counters,
                           Charges& charges) {
+  const CounterId& charged = account.counter;
   const Booked stored{.charged = counters.value(charged),
                       .refunded = counters.value(Refunds::id_of(charged))};
   const Booked before = with_corrections(charged, stored, counters);
   const std::int64_t corrected = static_cast<std::int64_t>(used) - before.signed_sum() + before.corrected;
-  const std::int64_t difference = static_cast<std::int64_t>(used) - stored.signed_sum();
+  const std::int64_t difference = account.limit <= older_nodes_limit_max
+                                      ? static_cast<std::int64_t>(used) - stored.signed_sum()
+                                      : std::max<std::int64_t>(corrected - before.corrected, 0);
   const auto size = [](std::int64_t amount) { return static_cast<Hits>(std::abs(amount)); };
-  if (difference < 0 && stored.refunded + size(difference) > Refunds::given_back_max)
+  if ((difference < 0 && stored.refunded + size(difference) > Refunds::given_back_max) ||
+      (corrected < 0 && before.refunded + size(corrected) > Refunds::given_back_max))
     return Uncounted::too_much;
 
   const Hits number = corrections_of(charged, counters) + 1;

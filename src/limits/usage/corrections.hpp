@@ -6,7 +6,9 @@
 /// applies.
 ///
 /// Nodes of 0.2.0 know only charges and refunds. For them the difference is booked there too, and two more
-/// counters say how much of each was booked so, so that it can be taken out again.
+/// counters say how much of each was booked so, so that it can be taken out again. Under a limit that is too
+/// large for them only a rise is booked, which makes peers publish what they hold back. Anything more would
+/// use up the range of the counters when corrections are repeated.
 ///
 /// Source: a last-writer-wins register with a Lamport clock; Shapiro et al. (2011).
 #pragma once
@@ -29,7 +31,7 @@ bool is_saved(const CounterId& id);
 Booked with_corrections(const CounterId& charged, Booked stored, const CounterTable& counters);
 
 /// Makes `used` the sum of the window. Nothing changes if the result is not `none`.
-Uncounted book_correction(const CounterId& charged, Hits used, WallTime wall, CounterTable& counters,
+Uncounted book_correction(const Account& account, Hits used, WallTime wall, CounterTable& counters,
                           Charges& charges);
 
 }  // namespace starling

@@ -74,7 +74,10 @@ Uncounted Usage::book_refund(const Account& account, Hits& hits, const ClusterSt
   if (amount == 0 || counters.retention().is_over(account.counter.window, around.wall))
     return Uncounted::none;
   const CounterId id = Refunds::id_of(account.counter);
-  if (counters.value(id) + amount > Refunds::given_back_max) return Uncounted::too_much;
+  const Booked parts = booked(account.counter, counters);
+  if (std::max(counters.value(id), saturating_sub(parts.charged, parts.sum())) + amount >
+      Refunds::given_back_max)
+    return Uncounted::too_much;
   // The mark first: without it no node would look for the refund.
   const CounterId mark = Refunds::mark_of(id.window);
   const CounterRow marked = counters.find(mark);
@@ -103,12 +106,12 @@ Usage::GivenBack Usage::give_back(const Account& account, Hits hits, Duration wa
 
 Uncounted Usage::correct(const Account& account, Hits used, WallTime wall, CounterTable& counters) {
   has_refunds_ = true;
-  const Uncounted uncounted = book_correction(account.counter, used, wall, counters, charges_);
+  const Uncounted uncounted = book_correction(account, used, wall, counters, charges_);
   const CounterId previous = account.counter.previous();
   if (uncounted != Uncounted::none || !account.slides || previous == account.counter ||
       booked(previous, counters).sum() == 0)
     return uncounted;
-  return book_correction(previous, 0, wall, counters, charges_);
+  return book_correction({.counter = previous, .limit = account.limit}, 0, wall, counters, charges_);
 }
 
 void Usage::on_moving(CounterRow row, const CounterTable& counters) {
