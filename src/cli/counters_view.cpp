@@ -76,12 +76,17 @@ std::string render_counters(const Json& document, const Paint& paint) {
 
 std::string render_corrections(const Json& document, const Paint& paint) {
   std::vector<std::vector<std::string>> rows;
-  for (const Json& each : member_of(document, "corrections"))
+  for (const Json& each : member_of(document, "corrections")) {
+    std::string windows;
+    for (const Json& per : member_of(each, "per"))
+      if (per.is_string())
+        windows.append(windows.empty() ? "" : ",").append(printable(per.get<std::string>()));
     rows.push_back({text_of(each, "rule"), match_text(member_of(each, "match")),
                     fmt::format("{} {}", text_of(each, "amount"), text_of(each, "unit")),
-                    text_of(each, "set_by"), text_of(each, "set_on"), text_of(each, "set_at")});
+                    text_of(each, "set_by"), text_of(each, "set_on"), text_of(each, "set_at"), windows});
+  }
   if (rows.empty()) return "no count was set by hand in the current windows\n";
-  return render_table({"RULE", "WHO", "SET TO", "SET BY", "SET ON", "SET AT"}, rows, paint);
+  return render_table({"RULE", "WHO", "SET TO", "SET BY", "SET ON", "SET AT", "PER"}, rows, paint);
 }
 
 }  // namespace starling::cli

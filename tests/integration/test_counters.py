@@ -29,6 +29,7 @@ class Counters(ClusterCase):
 
         self.assertIn("0 of 20", self.counters("reset", "--rule", "each", "--as", "tom", "principal=alice"))
         wait_equal("a new beginning", lambda: self.nodes[1].check(principal="alice").status, 200)
+        self.assertIn("18 of 20", self.counters("set", "--rule", "each", "--used", "18requests", "principal=alice", node=1))
         self.assertIn("19 of 20", self.counters("set", "--rule", "each", "--used", "19", "principal=alice", node=1))
         wait_until("the count on the other node", lambda: "19 of 20" in self.counters("show", "principal=alice"))
         self.assertEqual(self.nodes[0].check(principal="alice").status, 200)
@@ -43,6 +44,7 @@ class Counters(ClusterCase):
     def test_mistakes_are_told(self):
         self.assertIn("expected the name of a rule", self.counters("reset", "--rule", "all", "principal=alice", code=1))
         self.assertIn("has no limit per time for this caller", self.counters("reset", "--rule", "each", "user=alice", code=1))
+        self.assertIn("expected an amount in requests", self.counters("set", "--rule", "each", "--used", "9usd", "principal=alice", code=1))
         self.assertIn("expected an amount in requests", self.counters("set", "--rule", "each", "--used", "-1", "principal=alice", code=1))
         self.assertIn("nothing is counted", self.counters("show", "principal=nobody"))
 

@@ -36,7 +36,10 @@ using ReadChange = tl::expected<Change, std::string>;
 
 std::optional<Hits> read_used(const JsonBody& value, LimitUnit unit) {
   if (value.is_number_unsigned()) return value.get<Hits>();
-  return value.is_string() ? parse_amount(value.get_ref<const std::string&>(), unit) : std::nullopt;
+  if (!value.is_string()) return std::nullopt;
+  const auto& text = value.get_ref<const std::string&>();
+  const auto with_unit = parse_amount_in_unit(text);
+  return with_unit && with_unit->unit == unit ? with_unit->hits : parse_amount(text, unit);
 }
 
 ReadChange read_change(std::string_view body, const RuleSet& rules) {
