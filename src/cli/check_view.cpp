@@ -32,7 +32,7 @@ std::string verdict_of(const Json& limit) {
   if (reason == "share") verdict += ": this part of the divided cluster has used its share of the limit";
   if (reason == "held_back") verdict += ": held back until the peers have received this node's counts";
   if (reason == "unproved") verdict += ": the peers have not confirmed in time that it has room";
-  if (reason == "isolated") verdict += ": no peer can be reached";
+  if (reason == "isolated") verdict += ": `when_isolated: deny`, and a node cannot be reached";
   if (reason == "full") verdict += ": the table of counters is full";
   if (reason == "in_flight") verdict += ": running calls will probably use up what is left";
   return fmt::format("{}{}", verdict, contradiction);

@@ -52,7 +52,7 @@ std::string_view passing_reason(Denial denial) {
     case Denial::share:
       return "a part of the rate limiter cannot be reached, and the other part has used its share";
     case Denial::isolated:
-      return "the rate limiter is cut off from its cluster";
+      return "a part of the rate limiter cannot be reached";
     case Denial::full:
       return "the rate limiter has no room for a new caller";
     default:

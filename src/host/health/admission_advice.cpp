@@ -29,8 +29,10 @@ void advise_on_unproved(const NodeStatus& status, AdviceList& out) {
   if (const std::uint64_t count = status[Incident::strict_passed].recent; count != 0)
     out.note("strict_passed_unproved",
              "{} request(s) {} passed a strict limit without a proof, because a node {}. More than the limit "
-             "may have passed. `when_isolated: deny` refuses requests while a node is missing.",
-             count, lately, status.older_peer ? "is too old to answer" : "did not answer");
+             "may have passed. {}",
+             count, lately, status.older_peer ? "is too old to answer" : "did not answer",
+             status.older_peer ? "Finish the upgrade."
+                               : "`when_isolated: deny` refuses requests while a node is missing.");
   if (const std::uint64_t count = status[Incident::strict_missing].recent; count != 0)
     out.note("strict_node_missing",
              "{} request(s) {} were denied below a strict limit, because a node did not answer and the rule "
@@ -58,7 +60,11 @@ void advise_on_unproved(const NodeStatus& status, AdviceList& out) {
 AdmissionFacts admission_facts(const RuleSet& rules, Duration strict_wait) {
   AdmissionFacts facts{.strict_wait = strict_wait};
   for (const Rule& rule : rules.rules) {
-    facts.has_strict = facts.has_strict || rule.admission == Admission::strict;
+    if (rule.admission == Admission::strict) {
+      facts.has_strict = true;
+      if (rule.when_isolated == WhenIsolated::deny) facts.needs_all_nodes = true;
+      if (rule.expected_cost > 0 && !rule.at_once) facts.strict_in_vain = rule.name;
+    }
     if (rule.admission != Admission::guarded) continue;
     for (const Limit& limit : rule.limits)
       if (limit.requests > 0 && (!facts.smallest_guarded || limit.requests < facts.smallest_guarded->limit))
@@ -76,6 +82,17 @@ void advise_on_admission(const NodeStatus& status, AdviceList& out) {
               shown(*status.older_peer));
     advise_on_strict_wait(status, out);
   }
+  if (status.admission.needs_all_nodes && status.counts.known_count > status.counts.nodes_count)
+    out.note("strict_needs_all",
+             "Strict rules with `when_isolated: deny` need all {} listed nodes, and only {} answer. They "
+             "deny what needs a proof; a node that has started since denies all their requests. Start the "
+             "missing nodes, or take them out of the neighborhood.",
+             status.counts.known_count, status.counts.nodes_count);
+  if (!status.admission.strict_in_vain.empty())
+    out.note("strict_without_effect",
+             "`admission: strict` has no effect on rule {}: with `expected_cost`, costs are known only after "
+             "the call. Add `at_once` to bound the calls that run.",
+             in_quotes(status.admission.strict_in_vain));
   advise_on_unproved(status, out);
   if (const auto& over = status.admission.overshoot)
     out.note(

@@ -21,7 +21,9 @@ struct AdmissionFacts {
     Hits passed = 0;
   };
   bool has_strict = false;
+  bool needs_all_nodes = false;  ///< a strict rule has `when_isolated: deny`
   Duration strict_wait{};
+  std::string strict_in_vain = {};  ///< a strict rule with `expected_cost` and without `at_once`
   std::optional<Guarded> smallest_guarded = {};
   std::optional<Overshoot> overshoot = {};  ///< from `OvershootWatch`
 };

@@ -36,7 +36,8 @@ class Monitor {
 
   /// For the request of a gateway, which the engine has got at `now`.
   void on_decision(const Request& request, const CountedDecision& decision, Instant now, WallTime wall) {
-    if (decision.limits.empty() && request.lease.empty()) unmatched_.on_request(request, now);
+    if (decision.limits.empty() && request.lease.empty() && decision.uncounted != Uncounted::other_unit)
+      unmatched_.on_request(request, now);
     missing_keys_.on_request(request);
     sample_.on_decision(request, decision, now);
     if (!decision.allowed) overshoot_.on_denial(decision, *engine_, now);

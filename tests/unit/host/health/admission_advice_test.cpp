@@ -39,6 +39,25 @@ TEST_SUITE("health.admission_advice") {
     }
   }
 
+  TEST_CASE("a strict rule says when it lacks a node, or has nothing to prove") {
+    RuleSet rules = RuleSet::built_in();
+    Rule& rule = rules.rules[0];
+    rule.admission = Admission::strict;
+    const auto codes = [&](std::uint32_t known_count) {
+      NodeStatus status;
+      status.admission = admission_facts(rules, std::chrono::milliseconds(500));
+      status.counts.known_count = known_count;
+      return admission_codes(status);
+    };
+    CHECK(codes(2).empty());
+    rule.when_isolated = WhenIsolated::deny;
+    CHECK(codes(2) == "strict_needs_all;");
+    rule.expected_cost = 5;
+    CHECK(codes(1) == "strict_without_effect;");
+    rule.at_once = 2;
+    CHECK(codes(1).empty());
+  }
+
   TEST_CASE("guarded is off below four hits for each node") {
     CHECK(admission_codes(one_of_two(Admission::guarded, 7)) == "guarded_off;");
     CHECK(admission_codes(one_of_two(Admission::guarded, 8)).empty());
