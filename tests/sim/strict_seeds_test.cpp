@@ -80,10 +80,9 @@ class StrictRun {
   const Rule& rule() const { return options_.rules.rules[0]; }
   StrictJudge::Promise promise() const {
     const bool needs_all = rule().when_isolated == WhenIsolated::deny;
-    return {
-        .groups_count = trouble_ >= Trouble::pause && !needs_all ? 2U : 1U,
-        .denies_only_at_limit = trouble_ <= Trouble::restarts || (trouble_ == Trouble::joins && !needs_all),
-        .slides = rule().algorithm == Algorithm::sliding_window};
+    return {.groups_count = trouble_ >= Trouble::pause && !needs_all ? 2U : 1U,
+            .denies_only_at_limit = trouble_ <= Trouble::joins,
+            .slides = rule().algorithm == Algorithm::sliding_window};
   }
   void pass(Duration time) { simulation_.run_until(simulation_.now() + time); }
   void list(std::size_t count) {
@@ -162,6 +161,10 @@ class StrictRun {
 }  // namespace
 
 TEST_SUITE("sim.strict") {
+  TEST_CASE("reordered heartbeats of a restart deny nothing") {
+    for (const std::uint64_t seed : {300'018, 300'696}) CHECK(StrictRun(seed).run() == "");
+  }
+
   TEST_CASE("drawn runs keep the promises of strict admission") {
     const char* const wanted = std::getenv("STRICT_SEEDS");  // NOLINT(concurrency-mt-unsafe): one thread
     const std::string seeds = wanted == nullptr ? "1:399" : wanted;

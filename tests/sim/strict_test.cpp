@@ -125,6 +125,21 @@ TEST_SUITE("sim.strict") {
     CHECK(cluster.burst(10) == 5);
   }
 
+  TEST_CASE("with `deny` a node that is listed and never starts delays requests once") {
+    Simulation simulation(strict_options(3, 1, WhenIsolated::deny));
+    StrictJudge judge(simulation, {});
+    simulation.list_in_dns(std::vector<NodeIndex>{0, 1});
+    for (const NodeIndex node : {0, 1}) simulation.start(node);
+    simulation.run_until(simulation.now() + seconds(3));
+    simulation.list_in_dns(std::vector<NodeIndex>{0, 1, 2});
+    for (int request = 0; request < 5; ++request) {
+      judge.ask(0, "a");
+      simulation.run_until(simulation.now() + milliseconds(300));
+    }
+    CHECK(simulation.engine(0).counts().strict.denied_missing == 5);
+    CHECK(simulation.engine(0).counts().strict.waited == 1);
+  }
+
   TEST_CASE("with `share` the nodes that are left pass exactly their share") {
     StrictCluster cluster(strict_options(4, 5, WhenIsolated::share));
     cluster.kill(3);

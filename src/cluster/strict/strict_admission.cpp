@@ -32,10 +32,11 @@ void StrictAdmission::on_ready() {
   has_met_all_ = voters_.missing_count() == 0 && gossip_.joined();
 }
 
-void StrictAdmission::refresh() {
+void StrictAdmission::refresh(Instant now) {
   is_in_use_ = true;
   if (is_ready_ && !has_met_all_) on_ready();
   if (voters_.refresh()) begin_anew();
+  voters_.follow_missing(now);
 }
 
 void StrictAdmission::begin_anew() {
@@ -46,17 +47,22 @@ void StrictAdmission::begin_anew() {
   }
 }
 
-Denial StrictAdmission::veto_of(const Want& need, bool is_last) const {
+Denial StrictAdmission::veto_of(const Want& need, bool is_last, const ClusterState& around) const {
   if (!is_ready_ && !is_last) return Denial::unproved;
-  if (need.needs_all && !has_met_all_) return Denial::isolated;
+  const Denial for_missing =
+      voters_.is_awaiting(around.now) && !is_last ? Denial::unproved : Denial::isolated;
+  if (need.needs_all && (!has_met_all_ || around.isolated)) return for_missing;
   if (!is_ready_ || allowances_.of(need.account) >= need.hits) return Denial::none;
-  if (need.needs_all && voters_.missing_count() > 0) return Denial::isolated;
+  if (need.needs_all && voters_.missing_count() > 0) return for_missing;
   return voters_.silent_count() == voters_.all().size() ? Denial::none : Denial::unproved;
 }
 
 StrictAdmission::Verdict StrictAdmission::examine(bool is_last, const ClusterState& around) {
   needs_.clear();
-  if (!limiter_.would_pass(around, counters_)) return Verdict::denied;
+  // A single node looks isolated from the moment when DNS lists a second one.
+  ClusterState hoped = around;
+  hoped.isolated = around.isolated && !voters_.is_awaiting(around.now);
+  if (!limiter_.would_pass(hoped, counters_)) return Verdict::denied;
   AppliedLimits& applied = limiter_.applied();
   bool may_be_proved = false;
   bool has_veto = false;
@@ -73,7 +79,7 @@ StrictAdmission::Verdict StrictAdmission::examine(bool is_last, const ClusterSta
                                           .needs_all = claim.rule->when_isolated == WhenIsolated::deny});
     need.account.holder = {};
     need.account.limit = budget_of(*claim.rule, status.limit, around);
-    claim.veto = veto_of(need, is_last);
+    claim.veto = veto_of(need, is_last, around);
     has_veto = has_veto || claim.veto != Denial::none;
     may_be_proved = may_be_proved || claim.veto == Denial::unproved;
     if (claim.veto == Denial::isolated && !claim.rule->quota_mode) return Verdict::misses_node;
@@ -117,7 +123,7 @@ CountedDecision StrictAdmission::finish(Verdict verdict, const Request& request,
 
 CountedDecision StrictAdmission::decide(const Request& request, BeginsCall begins, MayWait may_wait,
                                         const ClusterState& around) {
-  refresh();
+  refresh(around.now);
   const bool is_crowded =
       waiting_.size() + decided_.size() >= waiting_max || waiting_bytes_ >= waiting_bytes_max;
   const Verdict verdict = examine(false, around);
@@ -261,7 +267,7 @@ Result<void> StrictAdmission::on_claim(const wire::Claim& message, const Address
                                        const ClusterState& around, Effects& effects) {
   const Peer* peer = membership_.live_sender(message.sender, message.recipient, from);
   if (peer == nullptr) return fail(ErrorCode::unknown_sender);
-  refresh();
+  refresh(around.now);
   if (is_ready_) {
     claims_.on_message(message, *peer, around, effects);
     return {};
@@ -295,7 +301,7 @@ void StrictAdmission::follow_peers() {
 void StrictAdmission::on_tick(const ClusterState& around, Effects& effects) {
   follow_limits(around.now, effects);
   if (!is_in_use_) return;
-  refresh();
+  refresh(around.now);
   for (const std::uint64_t time : claims_.on_tick(around, effects)) on_answers(time, around, effects);
   while (!waiting_.empty() && waiting_.begin()->second.since + wait_max_ <= around.now)
     try_again(waiting_.begin()->first, Occasion::last, around);

@@ -78,14 +78,14 @@ class StrictAdmission {
   };
   using Wants = std::map<CounterId, Want>;  // by `strict_key`; ordered, so that a simulation can be repeated
 
-  void refresh();
+  void refresh(Instant now);
   /// Drops all claims and what they have granted.
   void begin_anew();
   void follow_peers();
   /// Sets the vetoes for the request that the limiter has found, and `needs_`. `is_last`: it cannot wait any
   /// more.
   Verdict examine(bool is_last, const ClusterState& around);
-  Denial veto_of(const Want& need, bool is_last) const;
+  Denial veto_of(const Want& need, bool is_last, const ClusterState& around) const;
   CountedDecision finish(Verdict verdict, const Request& request, BeginsCall begins,
                          const ClusterState& around);
   /// By how much the allowance should grow after `need`.

@@ -20,6 +20,11 @@ bool Voters::refresh() {
   return true;
 }
 
+void Voters::follow_missing(Instant now) {
+  if (std::exchange(missing_before_, missing_count()) < missing_count() && silent_count_ == 0)
+    awaited_until_ = now + patience_;
+}
+
 void Voters::on_asked(std::size_t index, Instant now) {
   Voter& voter = all_[index];
   // A question from before a pause of this node, or one that was withdrawn, proves nothing.

@@ -1,7 +1,8 @@
 /// The peers whose answers a claim needs.
 ///
 /// A peer that is dead or stands still stays a member for seconds. Claims wait for it once. Then it is
-/// *silent*, and left out until it answers in time again.
+/// *silent*, and left out until it answers in time again. A node that DNS lists before its first heartbeat
+/// has arrived is *awaited* for as long.
 #pragma once
 
 #include <set>
@@ -51,6 +52,10 @@ class Voters {
   std::uint32_t missing_count() const {
     return silent_count_ + membership_.known_count() - membership_.nodes_count();
   }
+  /// Call after `refresh`.
+  void follow_missing(Instant now);
+  /// True if the missing nodes may still be in their handshake.
+  bool is_awaiting(Instant now) const { return silent_count_ == 0 && now < awaited_until_; }
   /// Live peers whose version knows no claims.
   bool has_old() const { return all_.size() + 1 < membership_.nodes_count(); }
 
@@ -61,6 +66,8 @@ class Voters {
   std::set<OriginId> ungreeted_;
   std::optional<std::uint64_t> changes_;  // of the membership
   std::uint32_t silent_count_ = 0;
+  std::uint32_t missing_before_ = 0;
+  Instant awaited_until_{};
 };
 
 }  // namespace starling
