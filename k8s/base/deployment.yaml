@@ -4,6 +4,9 @@ metadata:
   name: starling
 spec:
   replicas: 3
+  # DNS may give out old addresses for 30 s, to new nodes and to gateways. With this pause after each pod, the last of three old pods
+  # still answers when the first new one is known everywhere. With n pods, 30 / n seconds are enough.
+  minReadySeconds: 15
   selector:
     matchLabels: {app.kubernetes.io/name: starling, app.kubernetes.io/instance: starling}
   strategy:
@@ -44,16 +47,17 @@ spec:
             - {name: STARLING_CONFIG, value: /etc/starling}
             - name: STARLING_NODE_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
+            - {name: STARLING_UNLISTED_TIMEOUT, value: 45s}  # a node that finds nobody waits until a DNS cache of 30 s has expired
           ports:
             - {name: http, containerPort: 8080}
             - {name: grpc, containerPort: 8081}
             - {name: admin, containerPort: 9090}
             - {name: rate-limit-dc, containerPort: 4290, protocol: UDP}
             - {name: dc-heartbeat, containerPort: 4291, protocol: UDP}
-          startupProbe:  # /readyz is 200 when the node has its peers' counts, or after --join-timeout (2 s)
+          startupProbe:  # must allow more than --unlisted-timeout plus --join-timeout (2 s)
             httpGet: {path: /readyz, port: admin}
             periodSeconds: 1
-            failureThreshold: 30
+            failureThreshold: 90
           readinessProbe:
             httpGet: {path: /readyz, port: admin}
             periodSeconds: 2

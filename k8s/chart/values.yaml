@@ -26,6 +26,9 @@ env: {}
 keysSecret: ""              # encrypts gossip with the key `keys` of this Secret
 adminTokenSecret: ""        # lets clients with the key `token` of this Secret change limits from other machines
 
+# Set this if gateways find the nodes by DNS (the Service NAME-nodes). A pod that is to stop then answers for 40 s instead of 5 s.
+dnsClients: false
+
 resources:
   requests: {cpu: 100m, memory: 256Mi}
   limits: {memory: 768Mi}   # no CPU limit, because throttling delays answers to gateways

@@ -15,3 +15,24 @@ config:
             image: starling:0.2.0
             env:
               - {name: NEIGHBORHOOD_HOST, value: starling-peers}
+              - {name: STARLING_UNLISTED_TIMEOUT, value: 45s}  # Envoy Gateway's startup probe allows 300 s
+          # ../base/deployment.yaml explains these times.
+          strategy:
+            type: RollingUpdate
+            rollingUpdate: {maxSurge: 1, maxUnavailable: 0}
+          patch:
+            type: StrategicMerge
+            value:
+              spec:
+                minReadySeconds: 15
+                template:
+                  spec:
+                    containers:
+                      - name: envoy-ratelimit
+                        lifecycle: {preStop: {sleep: {seconds: 5}}}
+        rateLimitPDB:  # the pods hold the counts, so evictions must not stop all at once
+          maxUnavailable: 1
+          patch:
+            type: StrategicMerge
+            value:
+              spec: {unhealthyPodEvictionPolicy: AlwaysAllow}

@@ -31,6 +31,7 @@ helm = Helm(getattr(kustomize, "load", None))
 # Each component of k8s/, and the values that do the same.
 options = {
     "components/admin-token": ("adminTokenSecret=starling-admin-token",),
+    "components/dns-clients": ("dnsClients=true",),
     "components/hpa": ("hpa.enabled=true",),
     "components/monitoring": ("monitoring.enabled=true",),
     "components/networkpolicy": ("networkPolicy.enabled=true",),

@@ -68,6 +68,9 @@ env:
   - name: STARLING_NODE_NAME
     valueFrom: {fieldRef: {fieldPath: metadata.name}}
   {{- end }}
+  {{- if not (hasKey .Values.env "STARLING_UNLISTED_TIMEOUT") }}
+  - {name: STARLING_UNLISTED_TIMEOUT, value: 45s}
+  {{- end }}
   {{- if .Values.adminTokenSecret }}
   - {name: STARLING_ADMIN_TOKEN_FILE, value: /etc/starling-admin/token}
   {{- end }}
@@ -86,7 +89,7 @@ ports:
 startupProbe:
   httpGet: {path: /readyz, port: admin}
   periodSeconds: 1
-  failureThreshold: 30
+  failureThreshold: 90
 readinessProbe:
   httpGet: {path: /readyz, port: admin}
   periodSeconds: 2
@@ -98,7 +101,7 @@ livenessProbe:
 {{- if not $nginx }}
 lifecycle:
   preStop:
-    sleep: {seconds: 5}
+    sleep: {seconds: {{ .Values.dnsClients | default false | ternary 40 5 }}}
 {{- end }}
 resources:
   {{- toYaml .Values.resources | nindent 2 }}

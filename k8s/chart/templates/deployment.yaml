@@ -7,6 +7,7 @@ spec:
   {{- if not .Values.hpa.enabled }}
   replicas: {{ .Values.replicas }}
   {{- end }}
+  minReadySeconds: 15
   selector:
     matchLabels:
       {{- include "starling.selector" . | nindent 6 }}
@@ -29,7 +30,7 @@ spec:
       serviceAccountName: {{ include "starling.name" . }}
       automountServiceAccountToken: false
       enableServiceLinks: false
-      terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds | default (ternary 40 30 $nginx) }}
+      terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds | default (ternary 40 (.Values.dnsClients | default false | ternary 65 30) $nginx) }}
       securityContext:
         runAsNonRoot: true
         {{- if not $nginx }}

@@ -5,6 +5,8 @@ kind: Kustomization
 resources:
   - ../../base
   - gateway
+components:
+  - ../../components/dns-clients
 # The rules match the descriptor entries that gateway/envoy.yaml creates.
 generatorOptions:
   disableNameSuffixHash: true

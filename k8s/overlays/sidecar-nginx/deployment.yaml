@@ -4,6 +4,7 @@ metadata:
   name: gateway
 spec:
   replicas: 3
+  minReadySeconds: 15  # ../../base/deployment.yaml explains this and the other times
   selector:
     matchLabels: {app.kubernetes.io/name: starling, app.kubernetes.io/instance: gateway}
   strategy:
@@ -49,6 +50,7 @@ spec:
             - {name: STARLING_TRUSTED_HOPS, value: "1"}
             - name: STARLING_NODE_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
+            - {name: STARLING_UNLISTED_TIMEOUT, value: 45s}
           ports:
             - {name: http, containerPort: 8080}
             - {name: grpc, containerPort: 8081}
@@ -58,7 +60,7 @@ spec:
           startupProbe:
             httpGet: {path: /readyz, port: admin}
             periodSeconds: 1
-            failureThreshold: 30
+            failureThreshold: 90
           readinessProbe:
             httpGet: {path: /readyz, port: admin}
             periodSeconds: 2

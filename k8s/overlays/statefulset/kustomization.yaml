@@ -25,3 +25,10 @@ patches:
       - op: add
         path: /spec/updateStrategy
         value: {type: RollingUpdate}
+      # With Parallel, Kubernetes 1.34 ignores minReadySeconds. But a StatefulSet waits for each old pod to end, so the sleep
+      # makes the same pause.
+      - op: remove
+        path: /spec/minReadySeconds
+      - op: replace
+        path: /spec/template/spec/containers/0/lifecycle/preStop/sleep/seconds
+        value: 18
