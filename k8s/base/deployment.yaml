@@ -5,7 +5,7 @@ metadata:
 spec:
   replicas: 3
   # DNS may give out old addresses for 30 s, to new nodes and to gateways. With this pause after each pod, the last of three old pods
-  # still answers when the first new one is known everywhere. With n pods, 30 / n seconds are enough.
+  # still answers when the first new one is known everywhere. With n pods, 30 / (n - 1) seconds are enough.
   minReadySeconds: 15
   selector:
     matchLabels: {app.kubernetes.io/name: starling, app.kubernetes.io/instance: starling}

@@ -7,6 +7,9 @@ resources:
   - deployment.yaml
   - services.yaml
   - poddisruptionbudget.yaml
+  - names.yaml
+configurations:
+  - name-references.yaml
 images:
   - name: starling
     newTag: 0.2.0

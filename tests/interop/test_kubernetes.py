@@ -5,6 +5,7 @@ Kubernetes and against the binary itself; pods of them started as far as address
 import copy
 import functools
 import http.client
+import json
 import pathlib
 import re
 import subprocess
@@ -13,21 +14,38 @@ import tempfile
 import unittest
 
 from envoy_proxy import Envoy, envoy_binary, replaced
-
-from kubernetes import (Facts, Kustomize, complaints, components, configmap_volume, environment_of, node_container, of_kind,
-                        overlays)
-from kubernetes.checks import nodes, pod_of
+from kubernetes import (
+    Facts,
+    Kustomize,
+    complaints,
+    components,
+    configmap_volume,
+    environment_of,
+    node_container,
+    of_kind,
+    overlays,
+)
+from kubernetes.checks import nodes, pod_of, rollouts, starts, workloads
+from kubernetes.kubelet import Kubelet
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "integration"))
 
-from harness import ClusterCase, binary, free_of_settings, long_window, main, request, skip, wait_equal, wait_until  # noqa: E402
+from harness import (
+    ClusterCase,
+    binary,
+    free_of_settings,
+    long_window,
+    main,
+    request,
+    skip,
+    wait_until,
+)
 
 tree = pathlib.Path(__file__).resolve().parents[2]
 gateways = tree / "scripts/gateways"
 kustomize = Kustomize()
 kubernetes_minor_min = 30  # from which on preStop sleeps without a shell; k8s/README.md says so
 with_crds = {"PodMonitor", "PrometheusRule", "ServiceMonitor"}
-zone = "test.svc.cluster.local"
 
 
 @functools.cache
@@ -41,6 +59,21 @@ def sets():
     found["overlays/daemonset + sealed"] = kustomize.build("overlays/daemonset", "components/sealed")
     found["overlays/envoy-ratelimit + networkpolicy"] = kustomize.build("overlays/envoy-ratelimit", "components/networkpolicy")
     return found
+
+
+def envoy_parts(documents):
+    """The text of Envoy's file, and its command with the variables filled in as by the kubelet."""
+    text = next(each["data"]["envoy.yaml"] for each in of_kind(documents, "ConfigMap") if "envoy.yaml" in each["data"])
+    container, = (each for workload in workloads(documents) for each in pod_of(workload)["spec"]["containers"] if each["name"] == "envoy")
+    variables = environment_of(container, "gateway")
+    return text, [re.sub(r'"\$\((\w+)\)"', lambda name: variables[name[1]], each) for each in container.get("command", [])]
+
+
+def envoy_config(documents):
+    """Both parts as one file, in which the cluster has the name of its statistics."""
+    text, command = envoy_parts(documents)
+    text += command[-1].partition("  clusters:\n")[2]
+    return re.sub(r"name: starling-nodes\b.*", "name: starling", replaced(text, "      alt_stat_name: starling\n", "", 1))
 
 
 class ManifestCase(ClusterCase):
@@ -110,6 +143,8 @@ class Manifests(ManifestCase):
                 ("probes", lambda docs: container(docs)["livenessProbe"]["httpGet"].update(path="/readyz")),
                 ("probes", lambda docs: container(docs).pop("startupProbe")),
                 ("endings", lambda docs: deployment(docs)["spec"]["template"]["spec"].update(terminationGracePeriodSeconds=15)),
+                ("starts", lambda docs: container(docs)["startupProbe"].update(failureThreshold=30)),
+                ("rollouts", lambda docs: (deployment(docs)["spec"].pop("minReadySeconds"), container(docs).pop("lifecycle"))),
                 ("endings", lambda docs: container(docs).pop("lifecycle")),
                 ("endings", lambda docs: container(docs)["env"].append({"name": "STARLING_DRAIN_TIMEOUT", "value": "25s"})),
                 ("restricted", lambda docs: container(docs)["securityContext"].pop("readOnlyRootFilesystem")),
@@ -149,6 +184,111 @@ class Manifests(ManifestCase):
                 lambda all_of: of_kind(all_of, "NetworkPolicy")[0]["spec"])
 
 
+class OwnKustomizations(ManifestCase):
+    """What people write on top of k8s/ has its effect, or fails."""
+
+    @staticmethod
+    def text(overlay, *names, **more):
+        return json.dumps({"resources": [f"{{k8s}}/{overlay}"], "components": [f"{{k8s}}/components/{each}" for each in names], **more})
+
+    def complaints(self, documents):
+        """A StatefulSet's serviceName cannot be changed, so it stays without prefix."""
+        return [each for each in complaints(documents, self.facts) if not each.endswith("expected the Service starling-peers")]
+
+    def test_each_component_has_its_effect_on_each_overlay_or_fails_in_words(self):
+        refused = {("overlays/daemonset", "hpa"), ("overlays/sidecar-nginx", "networkpolicy"), ("overlays/sidecar-nginx", "dns-clients")}
+        for overlay in overlays():
+            names = {each.removeprefix("components/") for each in components()} - {overlay.removeprefix("overlays/")}
+            for name in [each for each in names if (overlay, each) in refused]:
+                names.remove(name)
+                with self.subTest(overlay=overlay, component=name), self.assertRaisesRegex(AssertionError, f"remove the component {name}"):
+                    kustomize.build_text(self.text(overlay, name))
+            with self.subTest(overlay=overlay):
+                documents = kustomize.build_text(self.text(overlay, *sorted(names)))
+                self.assertEqual(complaints(documents, self.facts), [])
+                (workload, container), = nodes(documents)
+                mounted = {each["mountPath"] for each in container["volumeMounts"]}
+                for variable in ("STARLING_KEY_FILE", "STARLING_ADMIN_TOKEN_FILE"):
+                    self.assertIn(environment_of(container, "pod").get(variable, "").rpartition("/")[0], mounted, variable)
+                scaled = [each["spec"]["scaleTargetRef"] for each in of_kind(documents, "HorizontalPodAutoscaler")]
+                self.assertEqual([(each["kind"], each["name"]) for each in scaled],
+                                 [(workload["kind"], workload["metadata"]["name"])] if "hpa" in names else [])
+                monitor, = of_kind(documents, "PodMonitor")
+                self.assertLessEqual(monitor["spec"]["selector"]["matchLabels"].items(), pod_of(workload)["metadata"]["labels"].items())
+                for other in workloads(documents):
+                    if other is not workload:
+                        self.assertIn(other, self.sets[overlay])
+
+    def test_names_follow_prefix_suffix_and_namespace(self):
+        for overlay in overlays():
+            with self.subTest(overlay=overlay):
+                inner = {"inner/kustomization.yaml": self.text(overlay, namePrefix="prod-")}
+                more = [] if overlay == "overlays/daemonset" else ["{k8s}/components/hpa"]
+                documents = kustomize.build_text(
+                    json.dumps({"resources": ["inner"], "components": more, "nameSuffix": "-eu", "namespace": "shop"}), inner)
+                self.assertEqual(self.complaints(documents), [])
+                self.assertEqual([each for each in documents if each["apiVersion"].startswith("starling.")], [])
+                if overlay == "overlays/envoy-ratelimit":
+                    self.assertIn("{address: prod-starling-nodes-eu, port_value: 8081}", "".join(envoy_parts(documents)[1]))
+
+    def test_a_prefix_changes_no_other_variable(self):
+        variables = {"STARLING_CLUSTER": "starling", "neighborhood.host": "elsewhere"}
+        patch = {"apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": "starling"}, "spec": {"template": {"spec": {
+            "containers": [{"name": "starling", "env": [{"name": name, "value": value} for name, value in variables.items()]}]}}}}
+        (_, container), = nodes(kustomize.build_text(self.text("base", namePrefix="prod-", patches=[{"patch": json.dumps(patch)}])))
+        self.assertLessEqual(variables.items(), environment_of(container, "pod").items())
+
+    def test_two_installations_share_a_namespace(self):
+        for overlay, policy in (("overlays/envoy-ratelimit", ["networkpolicy"]), ("overlays/saved-counts", ["networkpolicy"]),
+                                ("overlays/sidecar-nginx", [])):
+            with self.subTest(overlay=overlay):
+                files = {f"{name}/kustomization.yaml": self.text(overlay, "own-selectors", *policy, namePrefix=f"{name}-") for name in "ab"}
+                documents = kustomize.build_text("resources: [a, b]\n", files)
+                self.assertEqual(len(nodes(documents)), 2)
+                self.assertEqual(self.complaints(documents), [])
+
+    def test_what_cannot_be_changed_is_as_released(self):
+        for overlay in overlays():
+            for workload in workloads(kustomize.build_text(self.text(overlay, namePrefix="prod-"))):
+                with self.subTest(overlay=overlay):
+                    spec, name = workload["spec"], workload["metadata"]["name"].removeprefix("prod-")
+                    program = "starling" if node_container(pod_of(workload)) else "envoy"
+                    self.assertEqual(spec["selector"],
+                                     {"matchLabels": {"app.kubernetes.io/name": program, "app.kubernetes.io/instance": name}})
+                    if workload["kind"] == "StatefulSet":
+                        self.assertEqual((spec["serviceName"], spec["podManagementPolicy"]), ("starling-peers", "Parallel"))
+
+    def test_envoy_takes_its_command_with_our_file_and_with_a_copy_of_the_example(self):
+        if envoy_binary() is None:
+            self.skipTest("no Envoy; scripts/interop --install --only envoy-ratelimit brings it")
+        ours, command = envoy_parts(self.sets["overlays/envoy-ratelimit"])
+        example = (gateways / "envoy/ratelimit.yaml").read_text(encoding="utf-8")
+        for text, clusters in ((ours, 2), (example, 3)):
+            done = subprocess.run([envoy_binary(), *command[1:], "--mode", "validate", "--config-path", self.rules(text, "envoy.yaml")],
+                                  capture_output=True, text=True, timeout=60, check=False)
+            self.assertEqual(done.returncode, 0, done.stderr[-500:])
+            self.assertIn(f"loading {clusters} cluster(s)", done.stderr)
+
+
+class EnvoyGateway(ManifestCase):
+    def test_its_pods_start_and_stop_like_ours(self):
+        values, = kustomize.load((tree / "k8s/envoy-gateway/values.yaml").read_text(encoding="utf-8"))
+        provider = values["config"]["envoyGateway"]["provider"]["kubernetes"]
+        self.assertEqual(provider.get("rateLimitPDB", {}).get("maxUnavailable"), 1)
+        given = provider["rateLimitDeployment"]
+        workload = {"kind": "Deployment", "metadata": {"name": "envoy-ratelimit"}, **given["patch"]["value"]}
+        container, = pod_of(workload)["spec"]["containers"]
+        self.assertEqual(container["name"], "envoy-ratelimit")  # any other name would add a container
+        self.assertGreater(container["lifecycle"]["preStop"]["sleep"]["seconds"], 0)
+        container.update(given["container"], startupProbe={"periodSeconds": 10, "failureThreshold": 30})  # as in its version 1.9
+        self.assertEqual(len(nodes([workload])), 1)
+        self.assertEqual([*starts([workload], self.facts), *rollouts([workload], self.facts)], [])
+
+    def test_its_guide_creates_the_service_before_the_pods(self):
+        text = (tree / "docs/envoy-gateway.md").read_text(encoding="utf-8")
+        self.assertLess(text.index("apply -f k8s/envoy-gateway/peers.yaml"), text.index("helm upgrade --install"))
+
+
 class Guide(unittest.TestCase):
     """k8s/README.md and the Dockerfile."""
 
@@ -165,6 +305,10 @@ class Guide(unittest.TestCase):
             with self.subTest(phrase=phrase):
                 words = re.sub(r"\b4290\b", "{}", phrase)
                 self.assertTrue(words in sources, f"expected src to say {words!r}")
+
+    def test_its_commands_for_any_pod_name_the_container(self):
+        text = (tree / "k8s/README.md").read_text(encoding="utf-8")
+        self.assertEqual(re.findall(r'kubectl exec "\$pod" (\S+ \S+)', text), ["-c starling"])
 
     def test_its_kustomization_to_copy_builds(self):
         text = (tree / "k8s/README.md").read_text(encoding="utf-8")
@@ -207,7 +351,7 @@ class Copies(ManifestCase):
         self.assertGreater(grace["terminationGracePeriodSeconds"], sleep_s + clients_s + drain_s)
 
     def test_envoy(self):
-        ours = self.data("overlays/envoy-ratelimit", "gateway-envoy")["envoy.yaml"]
+        ours = envoy_config(self.sets["overlays/envoy-ratelimit"])
         theirs = (gateways / "envoy/ratelimit.yaml").read_text(encoding="utf-8")
         ours = ours.replace("0.0.0.0", "127.0.0.1").replace("address: starling-nodes", "address: 127.0.0.1")
         backend = ours[ours.index("    - name: backend\n"):ours.index("  clusters:\n")]
@@ -226,33 +370,8 @@ class Copies(ManifestCase):
         return [re.sub(r"\s+$", "", line) for line in lines if line.strip()]
 
 
-class Pods(ManifestCase):
+class Pods(Kubelet, ManifestCase):
     """Pods of each overlay, three of each where there is no other number: their command, environment and volumes."""
-
-    def pod(self, documents, workload, number, hosts=None, secrets=None):
-        """A node in a pod of its own on host `number`, found with those on `hosts`; and the variables that it was given."""
-        container = node_container(pod_of(workload))
-        environment = environment_of(container, f"{workload['metadata']['name']}-{number}")
-        for mount in container["volumeMounts"]:
-            here = self.directory / f"{number}-{mount['name']}"
-            volume = next((each for each in pod_of(workload)["spec"]["volumes"] if each["name"] == mount["name"]), {})  # or a claim
-            if "configMap" in volume:
-                configmap_volume(here, next(each["data"] for each in of_kind(documents, "ConfigMap")
-                                            if each["metadata"]["name"] == volume["configMap"]["name"]))
-            elif "secret" in volume:
-                configmap_volume(here, secrets[volume["secret"]["secretName"]], volume["secret"]["defaultMode"])
-            else:
-                here.mkdir()
-            for name, value in environment.items():
-                environment[name] = re.sub(re.escape(mount["mountPath"]) + r"(?=/|$)", str(here), value)
-        neighborhood, = (name for name in environment if self.facts.variables[name] == "--neighborhood-host")
-        service = f"{environment[neighborhood]}.{zone}"
-        self.dns().set(service, [self.subnet.host(each) for each in hosts or [number]])
-        environment[neighborhood] = service + "."  # this machine's resolv.conf has no search list of a cluster's
-        name = environment.pop("STARLING_NODE_NAME")  # the harness gives it as a flag, which would come first anyway
-        node = self.node(number, environment=environment, node_name=name, dns_servers=self.dns().server, max_counters="10000")
-        node.name = name
-        return node, environment
 
     def test_they_listen_answer_their_probes_and_find_each_other(self):
         for index, name in enumerate(overlays()):
@@ -356,7 +475,7 @@ class Pods(ManifestCase):
         pods = [self.pod(documents, workload, number, (1, 2))[0] for number in (1, 2)]
         self.wait_together(pods)
         address = self.subnet.host(100)
-        config = next(each["data"]["envoy.yaml"] for each in of_kind(documents, "ConfigMap") if "envoy.yaml" in each["data"])
+        config = envoy_config(documents)
         for port, here in (("8000", "0.0.0.0"), ("9901", "127.0.0.1"), ("9000", "127.0.0.1")):
             config = replaced(config, f"address: {here}, port_value: {port}", f"address: {address}, port_value: {port}")
         # Two endpoints instead of one name with two addresses, which this machine's resolv.conf does not know.

@@ -7,6 +7,7 @@ kind: Component
 patches:
   - target: {group: apps, name: starling}  # Deployment, StatefulSet or DaemonSet
     patch: |-
+      - {op: test, path: /spec/template/spec/containers/0/name, value: starling}
       - op: add
         path: /spec/template/spec/securityContext/fsGroup
         value: 65532
@@ -17,6 +18,23 @@ patches:
         path: /spec/template/spec/containers/0/volumeMounts/-
         value: {name: admin-token, mountPath: /etc/starling-admin, readOnly: true}
       # A node refuses a token file that all users can read. The file belongs to root; fsGroup sets its group to that of the node.
+      - op: add
+        path: /spec/template/spec/volumes/-
+        value:
+          name: admin-token
+          secret: {secretName: starling-admin-token, defaultMode: 0440}
+  - target: {group: apps, name: gateway, labelSelector: app.kubernetes.io/name=starling}  # overlays/sidecar-nginx
+    patch: |-
+      - {op: test, path: /spec/template/spec/initContainers/0/name, value: starling}
+      - op: add
+        path: /spec/template/spec/securityContext/fsGroup
+        value: 65532
+      - op: add
+        path: /spec/template/spec/initContainers/0/env/-
+        value: {name: STARLING_ADMIN_TOKEN_FILE, value: /etc/starling-admin/token}
+      - op: add
+        path: /spec/template/spec/initContainers/0/volumeMounts/-
+        value: {name: admin-token, mountPath: /etc/starling-admin, readOnly: true}
       - op: add
         path: /spec/template/spec/volumes/-
         value:

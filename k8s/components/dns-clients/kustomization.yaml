@@ -6,9 +6,14 @@ kind: Component
 patches:
   - target: {group: apps, name: starling}  # Deployment, StatefulSet or DaemonSet
     patch: |-
+      - {op: test, path: /spec/template/spec/containers/0/name, value: starling}
       - op: replace
         path: /spec/template/spec/containers/0/lifecycle/preStop/sleep/seconds
         value: 40
       - op: replace
         path: /spec/template/spec/terminationGracePeriodSeconds
         value: 65
+  - target: {group: apps, name: gateway, labelSelector: app.kubernetes.io/name=starling}  # overlays/sidecar-nginx
+    patch: |-
+      - op: remove  # fails, and kustomize prints the path
+        path: /nginx asks the node in its own pod; remove the component dns-clients

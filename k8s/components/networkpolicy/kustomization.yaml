@@ -4,3 +4,8 @@ apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 resources:
   - networkpolicy.yaml
+patches:
+  - target: {group: apps, name: gateway, labelSelector: app.kubernetes.io/name=starling}  # overlays/sidecar-nginx
+    patch: |-
+      - op: remove  # fails, and kustomize prints the path
+        path: /sidecar-nginx has a NetworkPolicy of its own; remove the component networkpolicy

@@ -7,6 +7,7 @@ kind: Component
 patches:
   - target: {group: apps, name: starling}  # Deployment, StatefulSet or DaemonSet
     patch: |-
+      - {op: test, path: /spec/template/spec/containers/0/name, value: starling}
       - op: add
         path: /spec/template/spec/securityContext/fsGroup
         value: 65532
@@ -18,6 +19,23 @@ patches:
         path: /spec/template/spec/containers/0/volumeMounts/-
         value: {name: keys, mountPath: /etc/starling-keys, readOnly: true}
       # A node refuses a key file that all users can read. The file belongs to root; fsGroup sets its group to that of the node.
+      - op: add
+        path: /spec/template/spec/volumes/-
+        value:
+          name: keys
+          secret: {secretName: starling-keys, defaultMode: 0440}
+  - target: {group: apps, name: gateway, labelSelector: app.kubernetes.io/name=starling}  # overlays/sidecar-nginx
+    patch: |-
+      - {op: test, path: /spec/template/spec/initContainers/0/name, value: starling}
+      - op: add
+        path: /spec/template/spec/securityContext/fsGroup
+        value: 65532
+      - op: add
+        path: /spec/template/spec/initContainers/0/env/-
+        value: {name: STARLING_KEY_FILE, value: /etc/starling-keys/keys}
+      - op: add
+        path: /spec/template/spec/initContainers/0/volumeMounts/-
+        value: {name: keys, mountPath: /etc/starling-keys, readOnly: true}
       - op: add
         path: /spec/template/spec/volumes/-
         value:

@@ -5,6 +5,7 @@ kind: Kustomization
 resources:
   - ../../base
   - gateway
+  - names.yaml
 components:
   - ../../components/dns-clients
 # The rules match the descriptor entries that gateway/envoy.yaml creates.

@@ -9,6 +9,9 @@ resources:
   - services.yaml
   - poddisruptionbudget.yaml
   - networkpolicy.yaml
+  - names.yaml
+configurations:
+  - name-references.yaml
 images:
   - name: starling
     newTag: 0.2.0

@@ -2,7 +2,7 @@
 # peers` easier to read. Nodes need no fixed identity and no disk, so the base is a Deployment.
 #
 # podManagementPolicy is Parallel: otherwise each pod would be started only after the one before is ready, and the first would wait
-# for its peers until --join-timeout.
+# for its peers until --join-timeout. With Parallel, minReadySeconds has an effect only from Kubernetes 1.34 on.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:
@@ -18,17 +18,15 @@ patches:
         path: /spec/strategy
       - op: add
         path: /spec/serviceName
-        value: starling-peers
+        value: starling-peers  # gets no namePrefix. It only gives pods DNS names, which nodes do not use, and cannot be changed
       - op: add
         path: /spec/podManagementPolicy
         value: Parallel
       - op: add
         path: /spec/updateStrategy
         value: {type: RollingUpdate}
-      # With Parallel, Kubernetes 1.34 ignores minReadySeconds. But a StatefulSet waits for each old pod to end, so the sleep
-      # makes the same pause.
-      - op: remove
-        path: /spec/minReadySeconds
+  - target: {kind: ScaleTarget}
+    patch: |-
       - op: replace
-        path: /spec/template/spec/containers/0/lifecycle/preStop/sleep/seconds
-        value: 18
+        path: /workloadKind
+        value: StatefulSet

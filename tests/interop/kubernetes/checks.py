@@ -1,6 +1,7 @@
 """What must hold in a set of manifests so that pods start, find each other and stop in peace. Each check takes the documents and
 yields complaints, each a sentence; `complaints` runs them all. test_kubernetes.py breaks manifests to see each of them complain."""
 
+from .facts import seconds
 from .manifests import of_kind
 from .pods import node_container
 
@@ -13,12 +14,14 @@ volumes_restricted = {"configMap", "secret", "emptyDir", "projected", "downwardA
 secrets_of_users = {"starling-admin-token", "starling-keys"}  # made by hand, as the component says
 node_ports = {"http": "TCP", "grpc": "TCP", "admin": "TCP", "rate-limit-dc": "UDP", "dc-heartbeat": "UDP"}
 port_name_bytes_max = 15
+dns_cache_s = 30
+envoy_refresh_s = 5  # the default of dns_refresh_rate
 
 
 def complaints(documents, facts):
     found = []
-    for check in (selectors, references, services, discovery, node_containers, probes, endings, restricted, volumes, labels, policies,
-                  resources, images):
+    for check in (selectors, references, services, discovery, node_containers, probes, starts, rollouts, endings, restricted, volumes,
+                  labels, policies, resources, images):
         found += [f"{check.__name__}: {each}" for each in check(documents, facts)]
     return found
 
@@ -168,15 +171,42 @@ def probes(documents, _):
                     yield f"{name_of(workload)}: expected {name} of {container['name']} on one of {sorted(names)}, found {port}"
 
 
+def starts(documents, facts):
+    """A node that finds nobody waits until a cached answer has expired, and the kubelet lets it."""
+    for workload, container in nodes(documents):
+        given = [seconds(each["value"]) for each in container.get("env", []) if each["name"] == "STARLING_UNLISTED_TIMEOUT"]
+        probe = container.get("startupProbe", {})
+        allowed_s = probe.get("periodSeconds", 10) * probe.get("failureThreshold", 3)
+        if not given or not dns_cache_s < given[0] < allowed_s - seconds(facts.defaults["--join-timeout"]):
+            yield f"{name_of(workload)}: expected STARLING_UNLISTED_TIMEOUT between {dns_cache_s} and {allowed_s} s, found {given}"
+
+
+def sleep_s(workload):
+    return max(each.get("lifecycle", {}).get("preStop", {}).get("sleep", {}).get("seconds", 0) for each in containers_of(pod_of(workload)))
+
+
+def rollouts(documents, _):
+    """Of three pods, the last old one answers until every gateway that uses DNS knows the first new one."""
+    stale_s = dns_cache_s + envoy_refresh_s
+    by_dns = any(container["name"] == "envoy" for each in workloads(documents) for container in containers_of(pod_of(each)))
+    for workload, _container in nodes(documents):
+        pause_s = workload["spec"].get("minReadySeconds", 0)
+        # A StatefulSet waits for the end of a pod before it starts the next one; the others start one first.
+        overlap_s = 2 * (pause_s + sleep_s(workload)) if workload["kind"] == "StatefulSet" else 3 * pause_s + sleep_s(workload)
+        if overlap_s <= stale_s:
+            yield f"{name_of(workload)}: expected old and new pods side by side for more than {stale_s} s, found {overlap_s}"
+        if by_dns and sleep_s(workload) <= stale_s:
+            yield f"{name_of(workload)}: expected an evicted pod to answer for more than {stale_s} s, found {sleep_s(workload)}"
+
+
 def endings(documents, facts):
     """The kubelet waits longer than everything that happens before: preStop of all at once, then main containers, then sidecars."""
     for workload in workloads(documents):
         spec = pod_of(workload)["spec"]
-        sleeps = [each.get("lifecycle", {}).get("preStop", {}).get("sleep", {}).get("seconds", 0) for each in containers_of(pod_of(workload))]
-        if not any(sleeps):
+        if not sleep_s(workload):
             yield f"{name_of(workload)}: expected a preStop sleep, so that gateways hear of the end before it comes"
         container = node_container(pod_of(workload))
-        needed = max(sleeps) + (facts.drain_seconds(container) if container else 0)
+        needed = sleep_s(workload) + (facts.drain_seconds(container) if container else 0)
         if spec["terminationGracePeriodSeconds"] <= needed:
             yield f"{name_of(workload)}: expected more than {needed:g} s of grace, found {spec['terminationGracePeriodSeconds']}"
 

@@ -60,9 +60,10 @@ class Kustomize:
         """The documents of a kustomization.yaml, in which {k8s} is our folder, with `files` (name -> text) beside it."""
         with tempfile.TemporaryDirectory(prefix="starling-kustomize-") as scratch:
             here = pathlib.Path(os.path.realpath(scratch))
-            text = text.replace("{k8s}", os.path.relpath(folder, here))  # kustomize takes relative paths only
             for name, content in {"kustomization.yaml": text, **(files or {})}.items():
-                (here / name).write_text(content, encoding="utf-8")
+                (here / name).parent.mkdir(exist_ok=True)
+                relative = os.path.relpath(folder, (here / name).parent)  # kustomize takes relative paths only
+                (here / name).write_text(content.replace("{k8s}", relative), encoding="utf-8")
             return self.load(self._run(here))
 
     def _run(self, path):

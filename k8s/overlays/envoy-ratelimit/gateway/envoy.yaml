@@ -1,6 +1,7 @@
 # Envoy asks Starling by gRPC: Envoy's own HTTP rate limit filter uses Starling as its rate limit service. Change the address of
 # `app`, and the header that identifies a caller (here X-Api-Key), together with ../rules.yaml. This is
 # scripts/gateways/envoy/ratelimit.yaml with the addresses of this overlay; tests/interop/test_kubernetes.py compares the two.
+# The cluster of the nodes is in gateway.yaml.
 admin:
   address: {socket_address: {address: 127.0.0.1, port_value: 9901}}
 
@@ -53,7 +54,7 @@ static_resources:
                         transport_api_version: V3
                         grpc_service:
                           envoy_grpc:
-                            cluster_name: starling
+                            cluster_name: starling-nodes   # in gateway.yaml
                           # If a node stops or crashes, Envoy asks another one, within the timeout above. A request that the
                           # crashed node had already counted may then count twice. (The retry_policy inside envoy_grpc is a
                           # different setting, for control planes.)
@@ -134,32 +135,3 @@ static_resources:
         cluster_name: app
         endpoints:
           - lb_endpoints: [{endpoint: {address: {socket_address: {address: 127.0.0.1, port_value: 9000}}}}]
-
-    - name: starling
-      # The headless Service: DNS lists every ready node, and Envoy asks them in turn. All nodes enforce the same limits, so it does
-      # not matter which one is asked.
-      type: STRICT_DNS
-      lb_policy: ROUND_ROBIN
-      connect_timeout: 1s
-      typed_extension_protocol_options:
-        envoy.extensions.upstreams.http.v3.HttpProtocolOptions:
-          "@type": type.googleapis.com/envoy.extensions.upstreams.http.v3.HttpProtocolOptions
-          explicit_http_config: {http2_protocol_options: {}}    # h2c: HTTP/2 without TLS
-      # A check that a circuit breaker stops counts as an error, and its request passes. The defaults are 1024 checks and 3 retries.
-      circuit_breakers: {thresholds: [{max_requests: 1000000, max_pending_requests: 1000000, max_retries: 1000000}]}
-      common_lb_config: {healthy_panic_threshold: {value: 0}}   # do not wait for nodes that hang, even if all do
-      # With these checks, Envoy does not ask nodes that are starting or stopping. Without them, requests go to a stopped node until
-      # DNS no longer lists it, and each costs a refused connection and a retry.
-      health_checks:
-        - grpc_health_check: {service_name: ratelimit}
-          interval: 2s
-          timeout: 3s
-          no_traffic_interval: 2s
-          unhealthy_threshold: 1
-          healthy_threshold: 1
-      load_assignment:
-        cluster_name: starling
-        endpoints:
-          - lb_endpoints:
-              - endpoint:
-                  address: {socket_address: {address: starling-nodes, port_value: 8081}}
