@@ -1,5 +1,7 @@
 # Every value has a default: `helm install starling k8s/chart` starts three nodes that find each other.
 
+enabled: true               # for a parent chart with `condition: starling.enabled`
+
 replicas: 3                 # ignored with hpa.enabled
 
 image:
@@ -18,6 +20,7 @@ rules: ""
 #       match: {principal: "*"}
 #       limits: [{requests: 5, per: 1m}]
 rulesConfigMap: ""          # or the name of a ConfigMap of your own; every *.yaml in it is read
+validateRules: true         # a Job checks `rules` before each install and upgrade, and refuses wrong ones
 
 # Settings of the nodes as environment variables (docs/settings.md), for example STARLING_LOG_FORMAT: json
 env: {}
@@ -26,6 +29,24 @@ env: {}
 keysSecret: ""              # encrypts gossip with the key `keys` of this Secret
 adminTokenSecret: ""        # lets clients with the key `token` of this Secret change limits from other machines
 
+# A StatefulSet with a volume for each pod, so that budgets per day or month survive when all pods are gone (docs/saved-counts.md).
+savedCounts:
+  enabled: false
+  moving: false             # runs the Deployment and the StatefulSet, to switch a running release; k8s/README.md says how
+  size: 1Gi                 # this and the class cannot be changed later
+  storageClass: ""          # the cluster's default, if empty
+
+# TLS on the ports for gateways (docs/tls.md). Nodes load a renewed Secret while they run.
+tls:
+  secret: ""                # a Secret with tls.crt and tls.key; with one of the next two values also ca.crt
+  clientCertificates: false # gateways need a certificate that ca.crt has signed
+  admin: false              # TLS on port 9090 too; metrics are then also on 9091, without TLS. Not with clientCertificates
+
+spoe:
+  enabled: false            # TCP 8082, for HAProxy (docs/haproxy.md)
+report:
+  enabled: false            # UDP 4292, for the ends of calls from access logs (docs/budgets.md)
+
 # Set this if gateways find the nodes by DNS (the Service NAME-nodes). A pod that is to stop then answers for 40 s instead of 5 s.
 dnsClients: false
 
@@ -33,7 +54,7 @@ resources:
   requests: {cpu: 100m, memory: 256Mi}
   limits: {memory: 768Mi}   # no CPU limit, because throttling delays answers to gateways
 
-# Gossip among the nodes only; 8080 and 8081 for pods with the label starling-client: "true"; 9090 for one namespace.
+# Gossip among the nodes only; the ports for gateways for pods with the label starling-client: "true"; 9090 for one namespace.
 networkPolicy:
   enabled: false
   monitoringNamespace: monitoring
@@ -69,5 +90,6 @@ tolerations: []
 affinity: {}
 topologySpreadConstraints: []   # if empty, pods are spread over machines and zones
 priorityClassName: ""
-terminationGracePeriodSeconds: 0  # if 0: 30, or 40 with nginx. Raise it with STARLING_DRAIN_TIMEOUT
+terminationGracePeriodSeconds: 0  # if 0: 30, or 40 with nginx, or 65 with dnsClients. Raise it with STARLING_DRAIN_TIMEOUT
 fullnameOverride: ""            # instead of the release's name
+instanceOverride: ""            # the same for the label app.kubernetes.io/instance, if a parent has this chart twice. Cannot be changed later

@@ -4,24 +4,38 @@ are refused in words."""
 
 import copy
 import functools
+import http.client
 import json
 import pathlib
 import re
 import shutil
+import socket
+import ssl
 import subprocess
 import sys
 import tarfile
 import tempfile
 
+from kubernetes.api import Api
 from kubernetes.chart import Helm, differences, kubernetes_version
-from kubernetes.checks import complaints, pod_of
+from kubernetes.checks import complaints, fits, pod_of, restricted, workloads
 from kubernetes.facts import Facts
+from kubernetes.kubelet import Kubelet
 from kubernetes.manifests import Kustomize, components, of_kind
-from kubernetes.pods import environment_of, node_container
+from kubernetes.pods import configmap_volume, environment_of, node_container
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "integration"))
 
-from harness import ClusterCase, binary, free_of_settings, main, skip
+from harness import (
+    ClusterCase,
+    binary,
+    free_of_settings,
+    main,
+    request,
+    skip,
+    wait_until,
+)
+from harness.certificates import Authority
 
 tree = pathlib.Path(__file__).resolve().parents[2]
 chart = tree / "k8s/chart"
@@ -35,6 +49,7 @@ options = {
     "components/hpa": ("hpa.enabled=true",),
     "components/monitoring": ("monitoring.enabled=true",),
     "components/networkpolicy": ("networkPolicy.enabled=true",),
+    "components/own-selectors": (),  # the chart selects by the release
     "components/sealed": ("keysSecret=starling-keys",),
 }
 sidecar = ("sidecar.nginx.enabled=true", "networkPolicy.enabled=true", "fullnameOverride=gateway")
@@ -69,12 +84,18 @@ def manifests(resource, *more):
     return kustomize.build_text("\n".join(lines) + "\n")
 
 
-class Chart(ClusterCase):
+class ChartCase(ClusterCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.facts = Facts(binary(), free_of_settings())
+
     def values(self, text):
         path = self.directory / "values.yaml"
         path.write_text(text, encoding="utf-8")
         return "--values", path
 
+
+class Chart(ChartCase):
     def test_each_option_makes_what_kustomize_makes(self):
         self.assertEqual(sorted(options), components())
         for chosen in ((), *((each,) for each in options), tuple(options)):
@@ -84,6 +105,39 @@ class Chart(ClusterCase):
                     each["spec"]["selector"]["matchLabels"]["app.kubernetes.io/instance"] = "starling"
                 found = helm.template(*sets(value for each in chosen for value in options[each]))
                 self.assertEqual(differences(expected, found), [])
+
+    def test_saved_counts_are_those_of_the_overlay(self):
+        for chosen in ((), ("components/dns-clients", "components/hpa", "components/sealed")):
+            with self.subTest(components=chosen):
+                found = helm.template(*sets(("savedCounts.enabled=true", *(value for each in chosen for value in options[each]))))
+                expected = copy.deepcopy(manifests("overlays/saved-counts", *chosen))
+                for documents in (expected, found):
+                    node_container(pod_of(workloads(documents)[0]))["volumeMounts"].sort(key=lambda each: each["name"])
+                self.assertEqual(differences(expected, found), [])
+        self.assertEqual(complaints(helm.template(*sets(("savedCounts.enabled=true", *sidecar))), self.facts), [])
+        stateful, = workloads(helm.template(*sets(("savedCounts.enabled=true", "savedCounts.size=5Gi", "savedCounts.storageClass=fast")),
+                                            release="r" * 53))
+        claim = stateful["spec"]["volumeClaimTemplates"][0]["spec"]
+        self.assertEqual((claim["resources"]["requests"]["storage"], claim["storageClassName"]), ("5Gi", "fast"))
+        self.assertLessEqual(len(stateful["metadata"]["name"]), 52)  # or Kubernetes creates no pod
+
+    def test_a_tag_may_be_a_number(self):
+        for flags in (("--set", "image.tag=20261225"), self.values("image: {tag: 20261225}")):
+            self.assertEqual(node_container(pod_of(workloads(helm.template(*flags))[0]))["image"], "starling:20261225")
+
+    def test_it_is_a_subchart_once_twice_or_not_at_all(self):
+        parent = self.directory / "shop"
+        shutil.copytree(chart, parent / "charts/starling")
+        (parent / "Chart.yaml").write_text(json.dumps({"apiVersion": "v2", "name": "shop", "version": "1.0.0", "dependencies": [
+            {"name": "starling", "version": "*", "alias": name, "condition": f"{name}.enabled"} for name in ("starling", "inner")]}),
+            encoding="utf-8")
+        for first, second in ((True, False), (True, True), (False, False)):
+            given = {"global": {"team": "edge"}, "starling": {"enabled": first},
+                     "inner": {"enabled": second, "fullnameOverride": "inner", "instanceOverride": "inner"}}
+            documents = helm.template(*self.values(json.dumps(given)), chart=parent, release="shop")
+            self.assertEqual(len(workloads(documents)), first + second)
+            if documents:
+                self.assertEqual(complaints(documents, self.facts), [])
 
     def test_the_sidecar_is_that_of_the_overlay(self):
         text = json.dumps(manifests("overlays/sidecar-nginx"))
@@ -178,7 +232,7 @@ class Chart(ClusterCase):
             return pod_of(of_kind(helm.template(*flags), "Deployment")[0])
 
         rules = self.rules("rules:\n  - name: changed\n    match: {path: /x}\n    limits: [{requests: 1, per: 1h}]\n")
-        before, after = helm.template(), helm.template("--set-file", f"rules={rules}")
+        before, after = helm.template(), helm.template("--no-hooks", "--set-file", f"rules={rules}")
         self.assertEqual([each["kind"] for each in after if each not in before], ["ConfigMap"])
         self.assertIn({"rules.yaml": pathlib.Path(rules).read_text(encoding="utf-8")},
                       [each["data"] for each in of_kind(after, "ConfigMap")])
@@ -205,14 +259,15 @@ class Chart(ClusterCase):
     def test_its_notes_name_what_is_there(self):
         for values, words in (((), ("100 requests per 10 s", "false counts", "kind load", "?principal=")),
                               (("networkPolicy.enabled=true", "rulesConfigMap=x", "image.repository=r/s"), ()),
+                              (("savedCounts.enabled=true", "tls.secret=a"), ("exec statefulset/", "https://")),
                               (("sidecar.nginx.enabled=true",), ("-c starling", "X-Api-Key", "placeholder"))):
             with self.subTest(values=values):
                 text, documents = self.notes(*sets(values))
-                there = {(each["kind"], each["metadata"]["name"]) for each in documents}
-                named = re.findall(r"\b(deploy|deployment|service)/([\w-]+)", text)
+                there = {(each["kind"].lower(), each["metadata"]["name"]) for each in documents}
+                named = re.findall(r"\b(deployment|statefulset|service)/([\w-]+)", text)
                 self.assertEqual(len(named), 3)
                 for kind, name in named:
-                    self.assertIn(("Service" if kind == "service" else "Deployment", name), there)
+                    self.assertIn((kind, name), there)
                 for each in words:
                     self.assertIn(each, text)
                 self.assertEqual("false counts" in text, "networkPolicy.enabled=true" not in values)
@@ -227,6 +282,13 @@ class Chart(ClusterCase):
                 (("keysSecret=My Secret",), "at '/keysSecret'"),
                 (("rules.rules=x",), "at '/rules': got object, want string"),
                 (("rules=a: [",), "rules: expected the text of a rules file, found invalid YAML"),
+                (("enabled=false",), "`condition: starling.enabled`"),
+                (("savedCounts.size=1",), "at '/savedCounts/size'"),
+                (("tls.clientCertificates=true",), "tls.secret: expected the name of a Secret"),
+                (("tls.secret=a", "tls.admin=true", "tls.clientCertificates=true"), "the probes of Kubernetes have no certificate"),
+                (("spoe.enabled=true", "sidecar.nginx.enabled=true"), "expected spoe.enabled or sidecar.nginx.enabled, found both"),
+                (("spoe.enabled=true", "env.STARLING_SPOE_PORT=1"), "expected spoe.enabled or env.STARLING_SPOE_PORT, found both"),
+                (("dnsClients=true", "terminationGracePeriodSeconds=45"), "expected more than the preStop sleep of 40 s"),
                 (("rules=rules: []", "rulesConfigMap=mine"), "expected `rules` or `rulesConfigMap`, found both; remove one of them")):
             with self.subTest(values=values):
                 done = helm.run("template", "starling", "k8s/chart", *sets(values))
@@ -260,6 +322,146 @@ class Chart(ClusterCase):
                 self.assertNotIn("starling/generate.py", archive.getnames())
             flags = sets(("monitoring.enabled=true", "sidecar.nginx.enabled=true"))
             self.assertEqual(helm.template(*flags, chart=package), helm.template(*flags))
+
+
+class Upgrades(ChartCase):
+    @staticmethod
+    def running(kind, ready=3, replicas=3, release="starling", **metadata):
+        return {"apiVersion": "apps/v1", "kind": kind, "spec": {"replicas": replicas}, "status": {"readyReplicas": ready} if ready else {},
+                "metadata": {"name": "starling", "annotations": {"meta.helm.sh/release-name": release}, **metadata}}
+
+    def upgrade(self, running, *values):
+        """kind -> replicas of what an upgrade would apply to a cluster with the workloads `running`."""
+        with Api(running, self.directory) as api:
+            return {each["kind"]: each["spec"].get("replicas") for each in workloads(helm.template(*api.flags, *sets(values)))}
+
+    def test_values_of_0_2_0_make_the_same_without_the_newer_defaults(self):
+        """As with --reuse-values."""
+        older = shutil.copytree(chart, self.directory / "chart")
+        values, = kustomize.load((chart / "values.yaml").read_text(encoding="utf-8"))
+        released = ("replicas", "image", "rules", "rulesConfigMap", "env", "keysSecret", "adminTokenSecret", "resources", "networkPolicy",
+                    "monitoring", "hpa", "sidecar", "podLabels", "podAnnotations", "nodeSelector", "tolerations", "affinity",
+                    "topologySpreadConstraints", "priorityClassName", "terminationGracePeriodSeconds", "fullnameOverride")
+        (older / "values.yaml").write_text(json.dumps({name: values[name] for name in released}), encoding="utf-8")
+        for given in ((), sidecar, ("rules=rules: []", "hpa.enabled=true", "monitoring.enabled=true", "networkPolicy.enabled=true"),
+                      ("terminationGracePeriodSeconds=12", "env.STARLING_REPORT_PORT=4292", "env.STARLING_STATE_DIR=/x"),
+                      ("savedCounts.enabled=true", "tls.secret=a", "spoe.enabled=true"), ("savedCounts.moving=true",)):
+            with self.subTest(values=given):
+                self.assertEqual(helm.template(*sets(given), chart=older), helm.template(*sets(given)))
+
+    def test_a_hook_refuses_wrong_rules(self):
+        good = "rules: [{name: a, match: {path: /x}, limits: [{requests: 1, per: 1h}]}]"
+        for text, code in ((good, 0), (good.replace("limits", "limit"), 1)):
+            documents = helm.template(*self.values(extras), "--set", "networkPolicy.enabled=true", "--set-file", f"rules={self.rules(text)}")
+            hooks = [each for each in documents if "helm.sh/hook" in each["metadata"].get("annotations", {})]
+            self.assertEqual([(each["kind"], each["metadata"]["annotations"]["helm.sh/hook"]) for each in hooks],
+                             [("ConfigMap", "pre-install,pre-upgrade"), ("Job", "pre-install,pre-upgrade")])
+            rules, job = hooks
+            pod, nodes_pod = pod_of(job), pod_of(workloads(documents)[0])
+            container, = pod["spec"]["containers"]
+            self.assertEqual(pod["spec"]["volumes"][0]["configMap"]["name"], rules["metadata"]["name"])
+            folder = configmap_volume(self.directory / f"volume-{code}", rules["data"])
+            done = self.starling(*(str(folder) if each == container["volumeMounts"][0]["mountPath"] else each
+                                   for each in container["command"][1:]))
+            self.assertEqual(done.returncode, code, done.stderr)
+        self.assertEqual(list(restricted([{**job, "kind": "Deployment"}], self.facts)), [])
+        self.assertFalse(fits({"app.kubernetes.io/name": "starling"}, pod["metadata"]["labels"]))  # which every selector has
+        self.assertEqual(container["image"], nodes_pod["spec"]["containers"][0]["image"])
+        for name in ("imagePullSecrets", "nodeSelector", "tolerations", "affinity"):
+            self.assertEqual(pod["spec"][name], nodes_pod["spec"][name])
+        self.assertLess(job["spec"]["activeDeadlineSeconds"], 300)
+        self.assertEqual(of_kind(helm.template(*sets(("rules=rules: []", "validateRules=false"))), "Job"), [])
+
+    def test_an_autoscaler_begins_with_the_pods_that_run(self):
+        def applied(*fields):
+            return [{"manager": "helm", "operation": "Apply", "fieldsV1": {"f:spec": {each: {} for each in fields}}}]
+
+        for managed, replicas in (([{"manager": "helm", "operation": "Update"}], 5), (applied("f:replicas"), 5), (applied("f:template"), None)):
+            self.assertEqual(self.upgrade([self.running("Deployment", replicas=5, managedFields=managed)], "hpa.enabled=true"),
+                             {"Deployment": replicas})
+        self.assertEqual(self.upgrade([self.running("Deployment", replicas=5)], "hpa.enabled=true", "savedCounts.enabled=true",
+                                      "savedCounts.moving=true"), {"Deployment": 5, "StatefulSet": 5})
+
+    def test_no_workload_is_deleted_before_the_other_has_the_counts(self):
+        for old, new, value in (("Deployment", "StatefulSet", "savedCounts.enabled=true"),
+                                ("StatefulSet", "Deployment", "savedCounts.enabled=false")):
+            with self.subTest(old=old):
+                for running in ([self.running(old)], [self.running(old), self.running(new, ready=0)]):
+                    with self.assertRaisesRegex(AssertionError, "all counts would be lost"):
+                        self.upgrade(running, value)
+                self.assertEqual(self.upgrade([self.running(old)], value, "savedCounts.moving=true"), {old: 3, new: 3})
+                for running in ([self.running(old), self.running(new)], [self.running(old, ready=0)], [self.running(old, release="other")]):
+                    self.assertEqual(self.upgrade(running, value), {new: 3})
+
+    def test_a_move_leaves_the_running_pods_alone(self):
+        both = helm.template(*sets(("savedCounts.enabled=true", "savedCounts.moving=true")))
+        for alone in (helm.template(), helm.template("--set", "savedCounts.enabled=true")):
+            self.assertEqual([each for each in alone if each not in both], [])
+
+
+class Ports(Kubelet, ChartCase):
+    """A node with the environment and volumes of its pod, asked as the kubelet, Prometheus and gateways would."""
+
+    name = "starling.gateways.svc"
+
+    def start(self, *values):
+        self.documents = helm.template(*sets(("monitoring.enabled=true", "networkPolicy.enabled=true", *values)))
+        workload, = workloads(self.documents)
+        self.container = node_container(pod_of(workload))
+        self.ports = {each["name"]: each["containerPort"] for each in self.container["ports"]}
+        self.authority = Authority(self.directory)
+        folder = self.authority.issue("server", self.name)[0].parent
+        secrets = {"certificate": {each.name: each.read_text(encoding="utf-8") for each in folder.iterdir()}}
+        self.started, self.environment = self.pod(self.documents, workload, 1, secrets=secrets)
+        for probe in ("startupProbe", "readinessProbe", "livenessProbe"):
+            asked = self.container[probe]["httpGet"]
+            anybody = ssl._create_unverified_context() if asked.get("scheme") == "HTTPS" else None  # the kubelet checks no certificate
+            wait_until(probe, lambda asked=asked, anybody=anybody: self.get(asked["port"], asked["path"], anybody) == 200)
+        scraped, = of_kind(self.documents, "PodMonitor")[0]["spec"]["podMetricsEndpoints"]
+        self.assertEqual(self.get(scraped["port"], scraped["path"]), 200)
+        *_, self.from_gateways, from_monitoring = of_kind(self.documents, "NetworkPolicy")[0]["spec"]["ingress"]
+        self.assertIn({"protocol": "TCP", "port": self.ports[scraped["port"]]}, from_monitoring["ports"])
+
+    def get(self, port, path, context=None):
+        """The status, or None."""
+        try:
+            if context is None:
+                return request(self.started.address, self.ports[port], path).status
+            with self.connect(port, context) as connection:
+                connection.sendall(f"GET {path} HTTP/1.1\r\nHost: {self.name}\r\n\r\n".encode())
+                with http.client.HTTPResponse(connection) as answer:
+                    answer.begin()
+                    return answer.status
+        except (OSError, http.client.HTTPException):
+            return None
+
+    def connect(self, port, context):
+        return context.wrap_socket(socket.create_connection((self.started.address, self.ports[port]), 10), server_hostname=self.name)
+
+    def test_gateways_reach_the_spoe_and_report_ports(self):
+        self.start("spoe.enabled=true", "report.enabled=true")
+        for name, protocol in (("spoe", "TCP"), ("report", "UDP")):
+            self.started.wait_log(f"listening {name}-port {protocol.lower()}={self.started.address}:{self.ports[name]}")
+            self.assertIn({"protocol": protocol, "port": self.ports[name]}, self.from_gateways["ports"])
+            for service in of_kind(self.documents, "Service"):
+                ports = [(each["targetPort"], each.get("protocol", "TCP")) for each in service["spec"]["ports"]]
+                self.assertEqual((name, protocol) in ports, service["metadata"]["name"] != "starling-peers")
+
+    def test_gateways_need_a_certificate_and_probes_do_not(self):
+        self.start("tls.secret=certificate", "tls.clientCertificates=true", "spoe.enabled=true", "savedCounts.enabled=true")
+        known = self.authority.client(self.authority.issue("gateway"))
+        self.assertEqual([self.get("http", "/v1/check?principal=a", each) for each in (known, self.authority.client(), None)],
+                         [200, None, 400])
+        for port in ("grpc", "spoe"):
+            self.connect(port, known).close()
+        self.assertNotIn("h2c", json.dumps(of_kind(self.documents, "Service")))
+
+    def test_with_tls_on_the_admin_port_kubectl_exec_still_works(self):
+        self.start("tls.secret=certificate", "tls.admin=true")
+        self.assertEqual([self.get("admin", "/v1/status", each) for each in (self.authority.client(), None)], [200, 400])
+        server = self.environment["STARLING_SERVER"].replace("127.0.0.1", self.started.address)
+        done = self.starling("rules", environment={**self.environment, "STARLING_SERVER": server})
+        self.assertEqual(done.returncode, 0, done.stderr)
 
 
 if __name__ == "__main__":

@@ -5,7 +5,8 @@ kind: HorizontalPodAutoscaler
 metadata:
   {{- include "starling.metadata" (list $ "") | nindent 2 }}
 spec:
-  scaleTargetRef: {apiVersion: apps/v1, kind: Deployment, name: {{ include "starling.name" $ }}}
+  {{- $kind := include "starling.kind" $ }}
+  scaleTargetRef: {apiVersion: apps/v1, kind: {{ $kind }}, name: {{ include "starling.workload-name" (list $ $kind) }}}
   minReplicas: {{ .minReplicas }}
   maxReplicas: {{ .maxReplicas }}
   metrics:

@@ -11,7 +11,7 @@ spec:
     matchLabels:
       {{- include "starling.selector" $ | nindent 6 }}
   podMetricsEndpoints:
-    - port: admin
+    - port: {{ ($.Values.tls).admin | default false | ternary "metrics" "admin" }}
       path: /metrics
       interval: 15s
       relabelings:

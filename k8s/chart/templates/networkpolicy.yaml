@@ -29,12 +29,21 @@ spec:
       ports:
         - {protocol: TCP, port: 8080}
         - {protocol: TCP, port: 8081}
+        {{- if (.Values.spoe).enabled }}
+        - {protocol: TCP, port: 8082}
+        {{- end }}
+        {{- if (.Values.report).enabled }}
+        - {protocol: UDP, port: 4292}
+        {{- end }}
     {{- end }}
     - from:
         - namespaceSelector:
             matchLabels: {kubernetes.io/metadata.name: {{ .Values.networkPolicy.monitoringNamespace }}}
       ports:
         - {protocol: TCP, port: 9090}
+        {{- if (.Values.tls).admin }}
+        - {protocol: TCP, port: 9091}
+        {{- end }}
   {{- /* nginx must reach its backend, wherever that is. */}}
   {{- if not $nginx }}
   egress:

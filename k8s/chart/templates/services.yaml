@@ -10,8 +10,7 @@ spec:
     {{- if .Values.sidecar.nginx.enabled }}
     - {name: http, port: 80, targetPort: gateway, appProtocol: http}
     {{- else }}
-    - {name: http, port: 8080, targetPort: http, appProtocol: http}
-    - {name: grpc, port: 8081, targetPort: grpc, appProtocol: kubernetes.io/h2c}
+    {{- include "starling.service-ports" . | nindent 4 }}
 ---
 # For clients that keep a connection to each pod, such as an Envoy with STRICT_DNS.
 apiVersion: v1
@@ -23,8 +22,7 @@ spec:
   selector:
     {{- include "starling.selector" . | nindent 4 }}
   ports:
-    - {name: http, port: 8080, targetPort: http, appProtocol: http}
-    - {name: grpc, port: 8081, targetPort: grpc, appProtocol: kubernetes.io/h2c}
+    {{- include "starling.service-ports" . | nindent 4 }}
     {{- end }}
 ---
 # For the nodes, to find each other. Before Kubernetes 1.32, a Service does not find the port of a sidecar by name.

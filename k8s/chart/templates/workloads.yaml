@@ -1,18 +1,39 @@
-{{- $nginx := .Values.sidecar.nginx.enabled -}}
+{{- /* One workload, or both while savedCounts.moving is set. Their pods have the same labels, so they are one cluster. */}}
+{{- $kinds := (.Values.savedCounts).moving | default false | ternary (list "Deployment" "StatefulSet") (list (include "starling.kind" .)) }}
+{{- range $kind := $kinds }}
+{{- with dict "Kind" $kind "Values" $.Values "Release" $.Release "Chart" $.Chart "Files" $.Files }}
+{{- $nginx := .Values.sidecar.nginx.enabled }}
+{{- $stateful := eq $kind "StatefulSet" }}
+---
 apiVersion: apps/v1
-kind: Deployment
+kind: {{ $kind }}
 metadata:
-  {{- include "starling.metadata" (list . "") | nindent 2 }}
+  {{- $metadata := include "starling.metadata" (list . "") | fromYaml }}
+  {{- set $metadata "name" (include "starling.workload-name" (list . $kind)) | toYaml | nindent 2 }}
 spec:
-  {{- if not .Values.hpa.enabled }}
-  replicas: {{ .Values.replicas }}
+  {{- with include "starling.replicas" . }}
+  replicas: {{ . }}
   {{- end }}
   minReadySeconds: 15
   selector:
     matchLabels:
       {{- include "starling.selector" . | nindent 6 }}
+  {{- if $stateful }}
+  serviceName: {{ include "starling.name" . }}-peers
+  podManagementPolicy: Parallel
+  updateStrategy: {type: RollingUpdate}
+  volumeClaimTemplates:
+    - metadata: {name: counts}
+      spec:
+        accessModes: [ReadWriteOnce]
+        {{- with .Values.savedCounts.storageClass }}
+        storageClassName: {{ quote . }}
+        {{- end }}
+        resources: {requests: {storage: {{ .Values.savedCounts.size | default "1Gi" | quote }}}}
+  {{- else }}
   strategy:
     rollingUpdate: {maxSurge: 1, maxUnavailable: 0}
+  {{- end }}
   template:
     metadata:
       labels:
@@ -37,27 +58,11 @@ spec:
         runAsUser: 65532
         runAsGroup: 65532
         {{- end }}
-        {{- if or .Values.keysSecret .Values.adminTokenSecret }}
+        {{- if or .Values.keysSecret .Values.adminTokenSecret (.Values.tls).secret $stateful }}
         fsGroup: 65532
         {{- end }}
         seccompProfile: {type: RuntimeDefault}
-      {{- with .Values.image.pullSecrets }}
-      imagePullSecrets:
-        {{- range . }}
-        - name: {{ . }}
-        {{- end }}
-      {{- end }}
-      {{- with .Values.priorityClassName }}
-      priorityClassName: {{ . }}
-      {{- end }}
-      {{- with .Values.nodeSelector }}
-      nodeSelector:
-        {{- toYaml . | nindent 8 }}
-      {{- end }}
-      {{- with .Values.tolerations }}
-      tolerations:
-        {{- toYaml . | nindent 8 }}
-      {{- end }}
+      {{- with include "starling.placement" . }}{{ trim . | nindent 6 }}{{ end }}
       {{- with .Values.affinity }}
       affinity:
         {{- toYaml . | nindent 8 }}
@@ -103,3 +108,9 @@ spec:
         - name: keys
           secret: {secretName: {{ . }}, defaultMode: 0440}
         {{- end }}
+        {{- with (.Values.tls).secret }}
+        - name: tls
+          secret: {secretName: {{ . }}, defaultMode: 0440}
+        {{- end }}
+{{- end }}
+{{- end }}

@@ -1,0 +1,46 @@
+{{- /* Makes no object. Refuses values that would have no effect, or lose counts. */}}
+{{- $tls := .Values.tls | default dict }}
+{{- $nginx := .Values.sidecar.nginx.enabled }}
+
+{{- if eq (toString .Values.enabled) "false" }}
+{{- fail "enabled: expected true, found false; to leave this chart out, give it `condition: starling.enabled` in the parent's Chart.yaml" }}
+{{- end }}
+{{- if and (or $tls.admin $tls.clientCertificates) (not $tls.secret) }}
+{{- fail "tls.secret: expected the name of a Secret for tls.admin or tls.clientCertificates, found none" }}
+{{- end }}
+{{- if and $tls.admin $tls.clientCertificates }}
+{{- fail "expected tls.admin or tls.clientCertificates, found both; the probes of Kubernetes have no certificate, so remove one of them" }}
+{{- end }}
+{{- range $name, $set := dict "dnsClients" .Values.dnsClients "spoe.enabled" (.Values.spoe).enabled }}
+{{- if and $set $nginx }}
+{{- fail (printf "expected %s or sidecar.nginx.enabled, found both; no Service leads to a sidecar, so remove one of them" $name) }}
+{{- end }}
+{{- end }}
+{{- $grace := int .Values.terminationGracePeriodSeconds }}
+{{- if and .Values.dnsClients $grace (le $grace 50) }}
+{{- fail (printf "terminationGracePeriodSeconds: expected more than the preStop sleep of 40 s and 10 s to stop, found %d; raise it, or set it to 0" $grace) }}
+{{- end }}
+
+{{- /* Services, probes and volumes depend on these variables. */}}
+{{- range list
+    (list "STARLING_SPOE_PORT" "spoe.enabled" (.Values.spoe).enabled)
+    (list "STARLING_REPORT_PORT" "report.enabled" (.Values.report).enabled)
+    (list "STARLING_STATE_DIR" "savedCounts.enabled" (.Values.savedCounts).enabled)
+    (list "STARLING_TLS_PORTS" "tls.secret" $tls.secret)
+    (list "STARLING_METRICS_PORT" "tls.admin" $tls.admin) }}
+{{- if and (last .) (hasKey $.Values.env (first .)) }}
+{{- fail (printf "expected %s or env.%s, found both; remove the variable" (index . 1) (first .)) }}
+{{- end }}
+{{- end }}
+
+{{- /* Helm deletes the old workload without waiting for the new one. */}}
+{{- if not (.Values.savedCounts).moving }}
+{{- $kind := include "starling.kind" . }}
+{{- $other := eq $kind "Deployment" | ternary "StatefulSet" "Deployment" }}
+{{- $old := lookup "apps/v1" $other .Release.Namespace (include "starling.workload-name" (list . $other)) }}
+{{- $new := lookup "apps/v1" $kind .Release.Namespace (include "starling.workload-name" (list . $kind)) }}
+{{- $ours := eq (dig "metadata" "annotations" "meta.helm.sh/release-name" "" $old) .Release.Name }}
+{{- if and $ours (dig "status" "readyReplicas" 0 $old) (not (dig "status" "readyReplicas" 0 $new)) }}
+{{- fail (printf "savedCounts: expected ready pods of the %s before the %s is deleted, found none; all counts would be lost. Upgrade with savedCounts.moving=true and --wait, then with savedCounts.moving=false" $kind $other) }}
+{{- end }}
+{{- end }}
