@@ -1,0 +1,76 @@
+"""The kubelet's side of `kubectl logs` and `kubectl exec`, the latter without a terminal or stdin.
+
+The API server passes on kubectl's WebSocket (RFC 6455). The first byte of each message names its stream.
+"""
+
+import base64
+import hashlib
+import http.server
+import json
+import pathlib
+import ssl
+import struct
+import subprocess
+import threading
+import urllib.parse
+
+from .. import control_plane
+from . import container, pod
+
+port = 10250
+websocket_guid = "258EAFA5-E914-47DA-95CA-C5AB0DC85B11"
+stdout_stream, stderr_stream, result_stream = 1, 2, 3
+message_bytes_max = 32768
+
+
+def serve(folder: pathlib.Path, pods: dict[str, pod.Pod]) -> None:
+    class Handler(Streams):
+        def find(self, namespace: str, name: str, container_name: str) -> container.Container:
+            return pods[f"{namespace}/{name}"].container(container_name)
+
+    tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    tls.load_cert_chain(folder / "cert", folder / "key")
+    server = http.server.ThreadingHTTPServer((control_plane.address, port), Handler)
+    server.socket = tls.wrap_socket(server.socket, server_side=True)
+    threading.Thread(target=server.serve_forever, daemon=True).start()
+
+
+class Streams(http.server.BaseHTTPRequestHandler):
+    protocol_version = "HTTP/1.1"
+
+    def find(self, namespace: str, name: str, container_name: str) -> container.Container:
+        raise NotImplementedError
+
+    def do_GET(self) -> None:
+        url = urllib.parse.urlsplit(self.path)
+        verb, *names = url.path.split("/")[1:]
+        self.close_connection = True
+        if verb == "exec":
+            self._exec(self.find(*names), urllib.parse.parse_qs(url.query)["command"])
+        elif verb == "containerLogs":
+            self.send_response(200)
+            self.end_headers()
+            self.wfile.write(self.find(*names).log.read_bytes())
+        else:
+            self.send_error(501, "the stand-in kubelet has only exec and logs")
+
+    def _exec(self, inside: container.Container, words: list[str]) -> None:
+        proof = hashlib.sha1((self.headers["Sec-WebSocket-Key"] + websocket_guid).encode(), usedforsecurity=False)
+        self.send_response(101)
+        for name, value in {"Upgrade": "websocket", "Connection": "Upgrade", "Sec-WebSocket-Protocol": "v5.channel.k8s.io",
+                            "Sec-WebSocket-Accept": base64.b64encode(proof.digest()).decode()}.items():
+            self.send_header(name, value)
+        self.end_headers()
+        done = subprocess.run(inside.command(words), stdin=subprocess.DEVNULL, capture_output=True, check=False)
+        failure = {"status": "Failure", "reason": "NonZeroExitCode", "details": {"causes": [{"reason": "ExitCode", "message": str(done.returncode)}]}}
+        self._send(stdout_stream, done.stdout)
+        self._send(stderr_stream, done.stderr)
+        self._send(result_stream, json.dumps(failure if done.returncode else {"status": "Success"}).encode())
+        self.wfile.write(struct.pack("!BBH", 0x88, 2, 1000))  # close, normally
+        self.rfile.read(1)  # to close first could reset the connection before the client has read everything
+
+    def _send(self, stream: int, data: bytes) -> None:
+        for at in range(0, len(data), message_bytes_max):
+            message = bytes([stream]) + data[at:at + message_bytes_max]
+            length = bytes([len(message)]) if len(message) < 126 else struct.pack("!BH", 126, len(message))
+            self.wfile.write(b"\x82" + length + message)

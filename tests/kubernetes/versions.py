@@ -1,0 +1,61 @@
+"""The two versions that the scenarios install: that of this tree, and the release from which they upgrade."""
+
+import pathlib
+import re
+import shutil
+import subprocess
+
+from rig import images, programs
+
+tree = pathlib.Path(__file__).resolve().parents[2]
+release = "9b64ce2"
+released_image = f"starling:{release}"
+patient_timeout = "10s"
+
+
+def current_image() -> str:
+    """The name in the manifests, so that the commands of k8s/README.md work in the check's own cluster too."""
+    return "starling:" + re.findall(r"newTag: (\S+)", (tree / "k8s/base/kustomization.yaml").read_text(encoding="utf-8"))[0]
+
+
+def extract_release(to: pathlib.Path, *paths: str) -> None:
+    to.mkdir(parents=True)
+    archive = subprocess.run(["git", "-C", tree, "archive", release, *paths], capture_output=True, check=False)
+    if archive.returncode != 0:
+        to.rmdir()
+        raise programs.Missing(f"expected the git history back to {release}, found none; use a full clone")
+    subprocess.run(["tar", "-x", "-C", to], input=archive.stdout, check=True)
+
+
+def build_current() -> pathlib.Path:
+    programs.run(tree / "scripts/build", "--only-binary")
+    return tree / "build/src/app/starling"
+
+
+def build_release(folder: pathlib.Path) -> pathlib.Path:
+    source = folder / release
+    if not source.exists():
+        extract_release(source)
+    programs.run(source / "scripts/build", "--only-binary")
+    return source / "build/src/app/starling"
+
+
+def copy_manifests(to: pathlib.Path, as_released: bool) -> None:
+    """Copies, so that an edit does not change a run that is under way."""
+    extract_release(to / "released", "k8s")
+    shutil.copytree(to / "released/k8s" if as_released else tree / "k8s", to / "current/k8s")
+
+
+def make_gateways_patient(manifests: pathlib.Path) -> None:
+    """A gateway passes a request when its check takes too long. In the guest that would measure the emulator, not Starling."""
+    for path in manifests.glob("*/k8s/**/*"):
+        pattern = {"check.conf": r"(proxy_(?:connect|send|read)_timeout )\w+", "envoy.yaml": r"(?m)(^ +(?:connect_)?timeout: )[\d.]+s"}.get(path.name)
+        if pattern:
+            path.write_text(re.sub(pattern, rf"\g<1>{patient_timeout}", path.read_text(encoding="utf-8")), encoding="utf-8")
+
+
+def make_gateway_images(store: pathlib.Path, manifests: pathlib.Path, folder: pathlib.Path) -> None:
+    """Under the names that the manifests of both versions use."""
+    overlays = [path for name in ("sidecar-nginx", "envoy-ratelimit") for path in manifests.glob(f"*/k8s/overlays/{name}")]
+    names = {name for overlay in overlays for name in re.findall(r"image: (\S+)", programs.output("kubectl", "kustomize", overlay))}
+    images.gateways(store, names, folder)
