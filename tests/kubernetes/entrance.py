@@ -1,14 +1,17 @@
-"""The address at which the load reaches a Service.
+"""The way by which the load reaches a Service.
 
-In the check's own cluster that is the cluster IP, which exists only in its network namespace. The cluster IPs of a named cluster
+In the check's own cluster it asks the cluster IP, which exists only in its network namespace. The cluster IPs of a named cluster
 may mean something else on this machine. So there the load goes by `kubectl port-forward` to an nginx in a pod, which asks the
 Service. A port-forward to the Service itself would stay with one pod, and end with it.
 """
 
 import contextlib
+import dataclasses
+import http.client
 import json
 import re
 import subprocess
+import time
 from collections.abc import Iterator
 
 from cluster import Failure, Namespace, deadline_s
@@ -23,11 +26,46 @@ http {{
 """
 
 
+@dataclasses.dataclass(frozen=True)
+class Answer:
+    sent: float
+    took_s: float
+    status: str  # or the name of an error
+    remaining: str | None  # None if no node has decided
+
+    @property
+    def is_error(self) -> bool:
+        return self.status not in ("200", "429")
+
+
+class Entrance:
+    """Each request reaches the Service on a new connection, so that every pod is asked."""
+
+    def __init__(self, host: str, port: int, is_relay: bool) -> None:
+        self._host, self._port, self._is_relay = host, port, is_relay
+        self._connections: dict[str, http.client.HTTPConnection] = {}
+
+    def ask(self, caller: str) -> Answer:
+        connection = self._connections.setdefault(caller, http.client.HTTPConnection(self._host, self._port, timeout=15))
+        sent = time.time()
+        try:
+            # A node reads the query, and a gateway the header.
+            connection.request("GET", f"/v1/check?principal={caller}", headers={"X-Api-Key": caller})
+            answer = connection.getresponse()
+            answer.read()
+        except (OSError, http.client.HTTPException) as error:
+            connection.close()
+            return Answer(sent, time.time() - sent, type(error).__name__, None)
+        if not self._is_relay:  # the relay makes the new connections; forwarded ones are slow to open
+            connection.close()
+        return Answer(sent, time.time() - sent, str(answer.status), answer.getheader("X-RateLimit-Remaining"))
+
+
 @contextlib.contextmanager
-def entrance(site: Installation) -> Iterator[tuple[str, int]]:
+def entrance(site: Installation) -> Iterator[Entrance]:
     address = site.namespace.kubectl("get", "service", site.prefix + site.workload.service, "--output", "jsonpath={.spec.clusterIP}")
     if site.cluster.kind != "named":
-        yield address, site.workload.port
+        yield Entrance(address, site.workload.port, is_relay=False)
         return
     relay = f"relay-{site.workload.name}"
     _ensure_relay(site.namespace, relay, relay_settings.format(address=f"[{address}]" if ":" in address else address, port=site.workload.port))
@@ -39,7 +77,7 @@ def entrance(site: Installation) -> Iterator[tuple[str, int]]:
             found = re.search(r"127\.0\.0\.1:(\d+)", log.read_text(encoding="utf-8"))
             if not found or forward.poll() is not None:
                 raise Failure(f"expected a forwarded port, found: {log.read_text(encoding='utf-8')}")
-            yield "127.0.0.1", int(found[1])
+            yield Entrance("127.0.0.1", int(found[1]), is_relay=True)
         finally:
             forward.terminate()
 

@@ -4,37 +4,24 @@
     fresh    is far below its limit, and must never be denied
     near     is at 80 % of a limit with `when_isolated: share`, and must never be denied. Three of four nodes have a share of 75 %
 
-Each caller sends one request at a time, each on a new connection, so that every pod is asked.
+Each caller sends one request at a time.
 """
 
 import collections
 import contextlib
 import dataclasses
-import http.client
 import secrets
 import threading
 import time
 from collections.abc import Iterator
 
-from entrance import entrance
+from entrance import Answer, Entrance, entrance
 from installation import Installation, large_limit, small_limit
 
 requests_max = 10_000  # for each caller: the load ends by itself, and long before `near` is at its limit
 errors_share_max = 0.05
 afterwards_s = 40  # what an action has done may show only when a DNS cache of 30 s has expired and Envoy has asked again
 afterwards_requests_least = 20  # for each caller
-
-
-@dataclasses.dataclass(frozen=True)
-class Answer:
-    sent: float
-    took_s: float
-    status: str  # or the name of an error
-    remaining: str | None  # None if no node has decided
-
-    @property
-    def is_error(self) -> bool:
-        return self.status not in ("200", "429")
 
 
 @dataclasses.dataclass
@@ -47,27 +34,14 @@ class Tally:
     remarks: list[str] = dataclasses.field(default_factory=list)
 
 
-def ask(address: tuple[str, int], caller: str) -> Answer:
-    sent = time.time()
-    with contextlib.closing(http.client.HTTPConnection(*address, timeout=15)) as connection:
-        try:
-            # A node reads the query, and a gateway the header.
-            connection.request("GET", f"/v1/check?principal={caller}", headers={"X-Api-Key": caller})
-            answer = connection.getresponse()
-            answer.read()
-            return Answer(sent, time.time() - sent, str(answer.status), answer.getheader("X-RateLimit-Remaining"))
-        except (OSError, http.client.HTTPException) as error:
-            return Answer(sent, time.time() - sent, type(error).__name__, None)
-
-
 def describe(answers: list[Answer]) -> str:
     first, last = (time.strftime("%H:%M:%S", time.gmtime(answers[at].sent)) for at in (0, -1))
     return f"{len(answers)} from {first} to {last}"
 
 
 class Load:
-    def __init__(self, site: Installation, address: tuple[str, int]) -> None:
-        self._site, self._address = site, address
+    def __init__(self, site: Installation, way: Entrance) -> None:
+        self._site, self._way = site, way
         mark = secrets.token_hex(4)  # scenarios share an installation, but no caller
         self._callers = {"spent": f"small-{mark}", "fresh": f"large-{mark}", "near": f"shared-{mark}"}
         self._answers: dict[str, list[Answer]] = {role: [] for role in self._callers}
@@ -133,19 +107,19 @@ class Load:
 
     def _knows(self, role: str, left: int) -> bool:
         """Asks so often that each node is among those that answer, almost surely."""
-        answers = (ask(self._address, self._callers[role]) for _ in range(20))
+        answers = (self._way.ask(self._callers[role]) for _ in range(20))
         return all(each.remaining is not None and int(each.remaining) <= left for each in answers)
 
     def _send(self, role: str) -> None:
         while len(self._answers[role]) < requests_max and not self._stop.wait(self._pause_s):
-            self._answers[role].append(ask(self._address, self._callers[role]))
+            self._answers[role].append(self._way.ask(self._callers[role]))
 
 
 @contextlib.contextmanager
 def under_load(site: Installation, tally: Tally) -> Iterator[Load]:
     """Runs the load during the block and for a while after it, and adds the verdict to `tally`."""
-    with entrance(site) as address:
-        load = Load(site, address)
+    with entrance(site) as way:
+        load = Load(site, way)
         load.start()
         try:
             yield load

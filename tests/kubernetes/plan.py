@@ -40,6 +40,7 @@ scenarios = {
     "upgrade": Scenario(pod_scenarios.upgrade, (*kustomized, "saved-counts", "chart"), installs=True),
     "rollout": Scenario(pod_scenarios.rollout, (*kustomized, "saved-counts")),
     "eviction": Scenario(pod_scenarios.eviction, kustomized),
+    "drain": Scenario(pod_scenarios.drain, kustomized),
     "3-1-3": Scenario(pod_scenarios.scale_to_one, (*kustomized, "saved-counts")),
     "3-0-3": Scenario(pod_scenarios.scale_to_zero, ("saved-counts",)),
     "wrong-image": Scenario(pod_scenarios.wrong_image, kustomized),

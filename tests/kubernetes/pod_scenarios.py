@@ -8,7 +8,7 @@ import time
 from cluster import Failure
 from entrance import entrance
 from installation import Installation, small_limit
-from load import Load, Tally, ask, under_load
+from load import Load, Tally, under_load
 
 dns_cache_s = 30
 nodes_count = 3
@@ -22,11 +22,11 @@ def first_start(site: Installation, tally: Tally) -> None:
 
 def admits_one_limit(site: Installation, tally: Tally) -> None:
     caller = f"small-{secrets.token_hex(4)}"
-    with entrance(site) as address:  # first, so that nothing is between the report and the first request
+    with entrance(site) as way:  # first, so that nothing is between the report and the first request
         site.wait_for_rollout()
         answers = []
         for _ in range(small_limit * 12 // 5):
-            answers.append(ask(address, caller))
+            answers.append(way.ask(caller))
             time.sleep(0.05)  # the pace of the load
     site.is_installed = True
     admitted = sum(each.status == "200" for each in answers)
@@ -71,14 +71,29 @@ def eviction(site: Installation, tally: Tally) -> None:
         site.wait_for_pods(nodes_count)
 
 
+def drain(site: Installation, tally: Tally) -> None:
+    """All pods are evicted, as fast as the disruption budget allows. Unlike a rollout, this does not wait for minReadySeconds."""
+    site.ensure()
+    with under_load(site, tally):
+        pods = site.pods()
+        for pod in pods:
+            _request_eviction(site, pod["metadata"]["name"])
+        _wait_until_replaced(site, {pod["metadata"]["uid"] for pod in pods})
+
+
 def evict(site: Installation) -> str:
-    """Returns the pod's address when the pod is gone."""
+    """Evicts one pod, and returns its address when it is gone."""
     pod = random.choice(site.pods())
-    name = pod["metadata"]["name"]
-    request = json.dumps({"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": name}})
-    site.namespace.kubectl("create", "--raw", f"/api/v1/namespaces/{site.namespace.name}/pods/{name}/eviction", "-f", "-", text=request)
-    site.namespace.wait(f"the end of {name}", lambda: pod["metadata"]["uid"] not in _uids(site))
+    _request_eviction(site, pod["metadata"]["name"])
+    site.namespace.wait("the end of the evicted pod", lambda: pod["metadata"]["uid"] not in _uids(site))
     return str(pod["status"]["podIP"])
+
+
+def _request_eviction(site: Installation, name: str) -> None:
+    path = f"/api/v1/namespaces/{site.namespace.name}/pods/{name}/eviction"
+    request = json.dumps({"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": name}})
+    site.namespace.wait(f"the disruption budget's consent for {name}",
+                        lambda: site.namespace.attempt("kubectl", "create", "--raw", path, "-f", "-", text=request).returncode == 0, pause_s_max=2)
 
 
 def scale_to_one(site: Installation, tally: Tally) -> None:

@@ -31,7 +31,7 @@ sys.path.append(str(versions.tree / "scripts/lib"))
 import command_line
 
 own_clusters = ["native-30", "native-0", "guest-30", "guest-0"]
-default_jobs = {"native": 20, "guest": 5, "named": 5}
+default_jobs = {"native": 20, "guest": 2, "named": 5}
 
 
 def names_of(known: Iterable[str]) -> Callable[[str], list[str]]:
@@ -55,7 +55,7 @@ def parse_arguments() -> argparse.Namespace:
     add("--workloads", type=names_of(workloads), default=list(workloads), metavar="A,B", help="default: all")
     add("--clusters", type=names_of(own_clusters), default=own_clusters[:3], metavar="A,B", help=f"default: {','.join(own_clusters[:3])}")
     add("--rollouts", type=command_line.whole(1, 100), metavar="N", help="for each workload (default: 10 at native speed, else 1)")
-    add("--jobs", type=command_line.whole(1, 50), metavar="N", help="namespaces at once in each cluster (default: 20 at native speed, else 5)")
+    add("--jobs", type=command_line.whole(1, 50), metavar="N", help="namespaces at once in each cluster (default: 20 at native speed, 2 in the guest, else 5)")
     add("--kubeconfig", type=path, metavar="FILE", help="with --context: use this cluster, which must have the images")
     add("--context", metavar="NAME")
     add("--image", default=versions.current_image(), metavar="NAME:TAG", help="default: %(default)s")
@@ -91,7 +91,7 @@ def play(label: str, run: pathlib.Path, kubeconfig: pathlib.Path, context: str, 
     kind, folder = label.partition("-")[0], run / label
     manifests = shutil.copytree(run / "manifests", folder / "manifests")
     if kind == "guest":
-        versions.make_gateways_patient(manifests)
+        versions.fit_to_guest(manifests)
         print(f"{label}: nginx and Envoy wait {versions.patient_timeout} for a node here, because the machine is emulated", flush=True)
     cluster = Cluster(kind, kubeconfig, context, folder, current=Version(manifests / "current/k8s", options.image),
                       released=Version(manifests / "released/k8s", options.released_image))

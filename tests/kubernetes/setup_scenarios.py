@@ -1,5 +1,6 @@
 """What is applied has its effect, or fails; and two installations stay two."""
 
+import base64
 import dataclasses
 import json
 import re
@@ -56,10 +57,7 @@ def name_prefix(site: Installation, tally: Tally) -> None:
 
 def sealed(site: Installation, tally: Tally) -> None:
     """With the components `sealed` and `admin-token`, all nodes seal their gossip and have the token."""
-    site.namespace.kubectl("run", "keygen", "--image", site.cluster.current.image, "--restart=Never", "--override-type=strategic",
-                           "--overrides", json.dumps({"spec": _restricted("keygen")}), "--", "keygen")
-    site.namespace.kubectl("wait", "--for", "jsonpath={.status.phase}=Succeeded", "pod/keygen", "--timeout=600s")
-    keys = site.namespace.kubectl("logs", "keygen")
+    keys = base64.b64encode(secrets.token_bytes(32)).decode()  # as `starling keygen`
     site.namespace.kubectl("create", "secret", "generic", "starling-keys", "--from-file=keys=/dev/stdin", text=keys)
     site.namespace.kubectl("create", "secret", "generic", "starling-admin-token", "--from-file=token=/dev/stdin", text=secrets.token_hex(32))
     site.apply(site.cluster.current, components=("sealed", "admin-token"))
@@ -72,11 +70,6 @@ def sealed(site: Installation, tally: Tally) -> None:
             tally.faults.append(f"expected the id of a key in the status of {name}, found {line}")
         # From another pod, a node takes a change only with the token.
         site.starling("ignore", "add", "nobody", "--server", peer["status"]["podIP"], pod=name)
-
-
-def _restricted(container: str) -> dict[str, object]:
-    return {"securityContext": {"runAsNonRoot": True, "seccompProfile": {"type": "RuntimeDefault"}}, "automountServiceAccountToken": False,
-            "containers": [{"name": container, "securityContext": {"allowPrivilegeEscalation": False, "capabilities": {"drop": ["ALL"]}}}]}
 
 
 def wrong_rules(site: Installation, tally: Tally) -> None:

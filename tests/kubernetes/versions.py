@@ -11,6 +11,8 @@ tree = pathlib.Path(__file__).resolve().parents[2]
 release = "9b64ce2"
 released_image = f"starling:{release}"
 patient_timeout = "10s"
+envoy_timeout = r"(?m)(^ +(?:connect_)?timeout: )[\d.]+s"
+timeout_patterns = {"check.conf": r"(proxy_(?:connect|send|read)_timeout )\w+", "envoy.yaml": envoy_timeout, "gateway.yaml": envoy_timeout}
 
 
 def current_image() -> str:
@@ -46,12 +48,16 @@ def copy_manifests(to: pathlib.Path, as_released: bool) -> None:
     shutil.copytree(to / "released/k8s" if as_released else tree / "k8s", to / "current/k8s")
 
 
-def make_gateways_patient(manifests: pathlib.Path) -> None:
-    """A gateway passes a request when its check takes too long. In the guest that would measure the emulator, not Starling."""
-    for path in manifests.glob("*/k8s/**/*"):
-        pattern = {"check.conf": r"(proxy_(?:connect|send|read)_timeout )\w+", "envoy.yaml": r"(?m)(^ +(?:connect_)?timeout: )[\d.]+s"}.get(path.name)
-        if pattern:
-            path.write_text(re.sub(pattern, rf"\g<1>{patient_timeout}", path.read_text(encoding="utf-8")), encoding="utf-8")
+def fit_to_guest(manifests: pathlib.Path) -> None:
+    """A gateway passes a request when its check takes too long. In the guest that would measure the emulator, not Starling.
+
+    Pods also ask for less CPU, or only ten would fit on its one core.
+    """
+    for path in (*manifests.glob("*/k8s/**/*.yaml"), *manifests.glob("*/k8s/**/check.conf")):
+        text = path.read_text(encoding="utf-8").replace("cpu: 100m", "cpu: 20m")
+        if pattern := timeout_patterns.get(path.name):
+            text = re.sub(pattern, rf"\g<1>{patient_timeout}", text)
+        path.write_text(text, encoding="utf-8")
 
 
 def make_gateway_images(store: pathlib.Path, manifests: pathlib.Path, folder: pathlib.Path) -> None:

@@ -15,7 +15,8 @@ from . import control_plane, images, programs
 
 address = "10.200.0.2"
 pods = "10.244.0.0/24"
-packages = ["containerd", "runc", "containernetworking-plugins", "iptables", "nftables", "iproute2", "kmod", "mount", "util-linux",
+# crun starts a container with a fraction of runc's instructions.
+packages = ["containerd", "crun", "containernetworking-plugins", "iptables", "nftables", "iproute2", "kmod", "mount", "util-linux",
             "busybox-static", "dash"]
 kernel_arguments = "console=ttyS0 quiet panic=1 mitigations=off apparmor=0 audit=0 nowatchdog tsc=reliable no_timer_check init_on_alloc=0 norandmaps"
 
@@ -24,6 +25,7 @@ containerd_settings = """version = 2
 sandbox_image = "docker.io/library/pause:1"
 disable_apparmor = true
 cni = {bin_dir = "/usr/lib/cni", conf_dir = "/share/cni"}
+containerd.runtimes.runc = {runtime_type = "io.containerd.runc.v2", options = {BinaryName = "crun"}}
 """
 kubelet_settings = {
     "apiVersion": "kubelet.config.k8s.io/v1beta1", "kind": "KubeletConfiguration",
@@ -66,8 +68,9 @@ def start(plane: control_plane.ControlPlane, machine: pathlib.Path, store: pathl
     programs.run("tar", "-cf", plane.folder / "share.tar", "-C", share, ".")
     control_plane.ip("tuntap add tap0 mode tap", f"address add {control_plane.address}/24 dev tap0", "link set tap0 up",
                      f"route add {pods} via {address}", f"route add {control_plane.services} via {address}")
+    cores_count = max(1, min((os.cpu_count() or 1) // 2, 8))  # emulated cores that wait for each other waste the real ones
     plane.start("qemu", "qemu-system-x86_64", "-accel", "tcg,tb-size=1024", "-cpu", "qemu64,+sse4.2,+sse4.1,+ssse3,+popcnt,+rdrand",
-                "-smp", str(min(os.cpu_count() or 2, 8)), "-m", "8192", "-nodefaults", "-display", "none", "-no-reboot",
+                "-smp", str(cores_count), "-m", "8192", "-nodefaults", "-display", "none", "-no-reboot",
                 "-kernel", machine / "vmlinuz", "-initrd", machine / "initrd", "-append", kernel_arguments,
                 "-drive", f"file={machine}/disk,format=raw,if=virtio,snapshot=on", "-drive", "file=share.tar,format=raw,if=virtio,readonly=on",
                 "-netdev", "tap,id=net,ifname=tap0,script=no,downscript=no", "-device", "virtio-net-pci,netdev=net,romfile=",
