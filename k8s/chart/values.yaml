@@ -47,7 +47,8 @@ spoe:
 report:
   enabled: false            # UDP 4292, for the ends of calls from access logs (docs/budgets.md)
 
-# Set this if gateways find the nodes by DNS (the Service NAME-nodes). A pod that is to stop then answers for 40 s instead of 5 s.
+# Set this if gateways find the nodes by DNS (the Service NAME-nodes). A pod that is to stop then answers for 40 s instead of 5 s,
+# and a rollout pauses for 40 s after each pod.
 dnsClients: false
 
 resources:

@@ -14,7 +14,7 @@ spec:
   {{- with include "starling.replicas" . }}
   replicas: {{ . }}
   {{- end }}
-  minReadySeconds: 15
+  minReadySeconds: {{ .Values.dnsClients | default false | ternary 40 15 }}
   selector:
     matchLabels:
       {{- include "starling.selector" . | nindent 6 }}

@@ -195,6 +195,8 @@ def rollouts(documents, _):
         overlap_s = 2 * (pause_s + sleep_s(workload)) if workload["kind"] == "StatefulSet" else 3 * pause_s + sleep_s(workload)
         if overlap_s <= stale_s:
             yield f"{name_of(workload)}: expected old and new pods side by side for more than {stale_s} s, found {overlap_s}"
+        if by_dns and pause_s <= stale_s:
+            yield f"{name_of(workload)}: expected a first rollout to end after gateways know a pod, in {stale_s} s, found {pause_s}"
         if by_dns and sleep_s(workload) <= stale_s:
             yield f"{name_of(workload)}: expected an evicted pod to answer for more than {stale_s} s, found {sleep_s(workload)}"
 
