@@ -31,7 +31,7 @@ sys.path.append(str(versions.tree / "scripts/lib"))
 import command_line
 
 own_clusters = ["native-30", "native-0", "guest-30", "guest-0"]
-default_jobs = {"native": 20, "guest": 2, "named": 5}
+default_jobs = {"native": 12, "guest": 2, "named": 5}
 
 
 def names_of(known: Iterable[str]) -> Callable[[str], list[str]]:
@@ -55,7 +55,7 @@ def parse_arguments() -> argparse.Namespace:
     add("--workloads", type=names_of(workloads), default=list(workloads), metavar="A,B", help="default: all")
     add("--clusters", type=names_of(own_clusters), default=own_clusters[:3], metavar="A,B", help=f"default: {','.join(own_clusters[:3])}")
     add("--rollouts", type=command_line.whole(1, 100), metavar="N", help="for each workload (default: 10 at native speed, else 1)")
-    add("--jobs", type=command_line.whole(1, 50), metavar="N", help="namespaces at once in each cluster (default: 20 at native speed, 2 in the guest, else 5)")
+    add("--jobs", type=command_line.whole(1, 50), metavar="N", help="namespaces at once in each cluster (default: 12 at native speed, 2 in the guest, else 5)")
     add("--kubeconfig", type=path, metavar="FILE", help="with --context: use this cluster, which must have the images")
     add("--context", metavar="NAME")
     add("--image", default=versions.current_image(), metavar="NAME:TAG", help="default: %(default)s")

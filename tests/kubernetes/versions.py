@@ -11,7 +11,7 @@ tree = pathlib.Path(__file__).resolve().parents[2]
 release = "9b64ce2"
 released_image = f"starling:{release}"
 patient_timeout = "10s"
-envoy_timeout = r"(?m)(^ +(?:connect_)?timeout: )[\d.]+s"
+envoy_timeout = r"(?m)(^ +timeout: |max_interval: )[\d.]+s"  # not connect_timeout, which the retries must fit into
 timeout_patterns = {"check.conf": r"(proxy_(?:connect|send|read)_timeout )\w+", "envoy.yaml": envoy_timeout, "gateway.yaml": envoy_timeout}
 
 
