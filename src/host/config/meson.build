@@ -7,4 +7,5 @@ config_sources = files(
   'key_watcher.cpp',
   'node_name.cpp',
   'secret_file.cpp',
+  'setting_specs.cpp',
   'settings.cpp')
