@@ -59,6 +59,7 @@ class Ledger:
         self._maybe_corrected: set[Key] = set()  # a correction was refused at a bound, or was not saved
         self._costs: list[tuple[Terms, int]] = []
         self._has_exact_clock = has_exact_clock
+        self.limits_asked: dict[Owner, set[Limit]] = defaultdict(set)  # by the callers that share a counter
         self.call_windows: set[str] = set()  # as `per`; protocol/README.md has their lengths
         self.edit(rules)
 
@@ -96,6 +97,7 @@ class Ledger:
                    if (passed or terms.rule.count_denied == "all") and (terms.rule.name, limit.window.per) not in uncounted}
         for key, amount in counted.items():
             self._charge(key, amount, node)
+        self._note_limits(applied)
         calls = [Call(node, self.now, terms, exactly(terms.lease_ms), self.is_calm) for terms in applied if passed and terms.lease_ms]
         for each in calls:
             self.calls[each.terms.owner].open.append(each)
@@ -103,6 +105,7 @@ class Ledger:
             self.leases[call] = Lease(self.now, applied, counted, dict(self.accounts), calls)
 
     def report(self, node: int, applied: list[Terms], amounts: Amounts) -> None:
+        self._note_limits(applied)
         for terms in applied:
             amount = amounts.get(terms.rule.unit, amounts.get("hits"))
             if amount is None:
@@ -114,6 +117,11 @@ class Ledger:
                     self._charge(self.key(terms, limit), amount, node)
             if amount >= 0 and terms.rule.expected_cost and terms.limits:
                 self.note_cost(terms, amount, self.is_calm)
+
+    def _note_limits(self, applied: list[Terms]) -> None:
+        for terms in applied:
+            if "user=" not in terms.owner[1]:
+                self.limits_asked[terms.owner].update(terms.limits)
 
     def note_cost(self, terms: Terms, cost: int, surely_ends_call: bool) -> None:
         self._costs.append((terms, cost))

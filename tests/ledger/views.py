@@ -60,6 +60,10 @@ def _sums(ledger: Ledger) -> dict[tuple[str, str, str], dict[int, tuple[Span, Sp
             since = begin if limit.window.per in PERIODS else 2 * begin - end
             if not any(each.began >= since and each.terms.limits == terms.limits for each in ledger.calls[terms.owner].open):
                 used |= usage.booked + usage.slid_in()  # only older calls hold something
+            if terms.rule.overrides or any(user for name, user in ledger.policy.limits if name == terms.rule.first_name):
+                # "An override for another key": the limit, and so what slides in, is that "of an earlier request".
+                for earlier in ledger.limits_asked[terms.owner]:
+                    used |= usage._replace(limit=earlier.amount).used() if earlier.window == limit.window else used
             windows = sums.setdefault((terms.rule.name, terms.owner[1], limit.window.per), {})
             windows[begin] = (used | windows[begin][0] if begin in windows else used, usage.booked)
         if terms.at_once:
