@@ -101,6 +101,12 @@ inline wire::Heartbeat make_heartbeat(Input& input, const Scene& scene) {
   heartbeat.wants_answer = (form & 64U) != 0;
   heartbeat.peer_delay_us = input.number32();
   heartbeat.overrides = (form & 128U) != 0 ? input.number() : 0;
+  if (input.done()) return heartbeat;
+  heartbeat.installation = input.below(3);
+  heartbeat.welcome = static_cast<wire::Welcome>(input.below(3));
+  for (std::size_t left = input.below(wire::vacancies_per_heartbeat_max + 1); left > 0; --left)
+    heartbeat.vacancies.push_back({.at = {.address = Address::v4(10, 0, 0, input.byte()), .port = 4291},
+                                   .refuses = input.below(2) == 1});
   return heartbeat;
 }
 

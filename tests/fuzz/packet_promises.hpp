@@ -34,6 +34,7 @@ inline void check_bounds(const wire::Heartbeat& heartbeat) {
   REQUIRE_THAT(heartbeat.software.size() <= wire::software_bytes_max);
   REQUIRE_THAT(heartbeat.state <= wire::NodeState::left);
   REQUIRE_THAT(heartbeat.peers.size() <= wire::peers_per_heartbeat_max);
+  REQUIRE_THAT(heartbeat.vacancies.size() <= wire::vacancies_per_heartbeat_max);
   REQUIRE_THAT(heartbeat.holdings.size() <= wire::holdings_per_heartbeat_max);
   REQUIRE_THAT(heartbeat.interval_ms <= wire::heartbeat_interval_ms_max);
   REQUIRE_THAT(heartbeat.peer_delay_us <= wire::peer_delay_us_max);

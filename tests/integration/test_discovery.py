@@ -18,7 +18,7 @@ class Discovery(ClusterCase):
         return sorted(str(address).split(":")[0] for address in node.status()["neighborhood"]["addresses"])
 
     def test_a_name_that_does_not_exist_yet_is_normal(self):
-        nodes = [self.by_name(number) for number in (1, 2, 3)]
+        nodes = [self.by_name(number, join_timeout="2s") for number in (1, 2, 3)]
         for node in nodes:
             node.wait_live()
             error = wait_until("the failed look-up in the status", lambda: node.status()["neighborhood"]["error"])

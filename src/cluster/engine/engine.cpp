@@ -1,6 +1,7 @@
 #include "engine/engine.hpp"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "base/check.hpp"
@@ -46,7 +47,9 @@ Engine::Engine(EngineOptions options, RuleSet rules, Instant now)
                                       .heartbeat_interval = options_.heartbeat_interval,
                                       .flush_coalesce = options_.flush_coalesce,
                                       .window_s_smallest = limiter_.rules().window_s_smallest(),
-                                      .rules_digest = rules_digest(limiter_.rules(), hash_)},
+                                      .rules_digest = rules_digest(limiter_.rules(), hash_),
+                                      .installation = options_.installation,
+                                      .asks_dns = options_.unlisted_timeout > Duration::zero()},
                   random_),
       gossip_(Gossip::Options{.self = options_.origin,
                               .cluster_tag = hash_.cluster_tag(),
@@ -243,7 +246,7 @@ ClusterState Engine::cluster_state(Instant now, WallTime wall) const {
   return ClusterState{.now = now,
                       .wall = wall,
                       .nodes_count = membership_.nodes_count(),
-                      .known_count = membership_.known_count(),
+                      .known_count = membership_.sharing_count(),
                       .rank = membership_.rank(),
                       .isolated = membership_.isolated(),
                       .has_old_peer = live_origins_.has_old_peer,
@@ -401,6 +404,10 @@ void Engine::on_resolved(std::span<const Endpoint> candidates, Instant now, Effe
 
 void Engine::update_state(Instant now, WallTime wall, Effects& effects) {
   if (state_ == EngineState::joining) {
+    if (waits_for_dns_ && (membership_.nodes_count() > 1 || membership_.lists_self())) {
+      waits_for_dns_ = false;
+      join_deadline_ = now + options_.join_timeout;
+    }
     const bool complete =
         membership_.everybody_listed_is_here() && gossip_.joined() && overrides_.overrides().sync.joined();
     if (!complete && now < join_deadline_) return;
@@ -462,6 +469,7 @@ EngineCounts Engine::counts() const {
   counts.counters_max = counters_.counters_max();
   counts.nodes_count = membership_.nodes_count();
   counts.known_count = membership_.known_count();
+  counts.lists_self = membership_.lists_self();
   counts.isolated = membership_.isolated();
   counts.peer_delay = membership_.peer_delay();
   counts.overrides = override_table().counts(wall_);
@@ -510,6 +518,9 @@ std::vector<PeerView> Engine::peers(Instant now) const {
   const auto is_heard = [&](const Candidate& at) {
     return at.heard_sent_ns != 0 && now - at.heard_at < seconds(10);
   };
+  std::set<OriginId> listed;
+  for (const auto& [endpoint, candidate] : membership_.addresses().all())
+    if (candidate.in_dns) listed.insert(candidate.origin);
   std::vector<PeerView> views;
   for (const auto& [origin, peer] : membership_.peers()) {
     const Gossip::Lag lag = gossip_.lag(peer, now);
@@ -529,6 +540,7 @@ std::vector<PeerView> Engine::peers(Instant now) const {
                   .key = peer.key,
                   .rules_digest = peer.rules_digest,
                   .counts_as = gossip_.counts_as(origin),
+                  .is_listed = listed.contains(origin),
                   .node_state = static_cast<EngineState>(peer.node_state),
                   .loss_percent = peer.loss.percent()};
     if (const Candidate* at = membership_.addresses().find(peer.heartbeat)) {
@@ -551,7 +563,10 @@ std::vector<PeerView> Engine::peers(Instant now) const {
     view.sync.address = endpoint.address;
     view.state = "candidate";
     view.expected = candidate.in_dns || (candidate.suggested && now - candidate.last_vouched < seconds(10));
-    view.heard = is_heard(candidate);
+    view.is_foreign = candidate.foreigner.installation != 0;
+    view.expected = view.expected && !membership_.is_vacant(candidate);
+    view.refuses = candidate.absence.refuses();
+    view.heard = is_heard(candidate) && !view.is_foreign;
     view.heard_ms_ago = ms_since(candidate.heard_sent_ns == 0 ? candidate.last_vouched : candidate.heard_at);
     views.push_back(std::move(view));
   }

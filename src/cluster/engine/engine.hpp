@@ -71,6 +71,9 @@ struct EngineOptions {
   SyncMode sync_mode = SyncMode::adaptive;
   Duration flush_coalesce = std::chrono::microseconds(500);  ///< minimum time between two urgent flushes
   Duration join_timeout = std::chrono::seconds(2);  ///< then ready, even if counts of peers are missing
+  /// Instead of a shorter `join_timeout`, while no peer is live and DNS does not list this node.
+  Duration unlisted_timeout{};
+  Installation installation = {};
   std::uint32_t counters_max = 1'000'000;
   std::uint32_t components_max = 4'000'000;  ///< pairs of a counter and an origin with hits in it
   std::uint64_t egress_bytes_per_s = egress_bytes_per_s_default;  ///< above this, less important packets wait
@@ -84,7 +87,13 @@ class Engine {
   Engine(EngineOptions options, RuleSet rules, Instant now);
   /// Restarts `join_timeout`. Call it when the node can receive packets: on an overloaded machine, creating
   /// the tables alone may take longer than the timeout.
-  void begin_join(Instant now) { join_deadline_ = now + options_.join_timeout; }
+  void begin_join(Instant now) {
+    waits_for_dns_ = options_.has_neighborhood && options_.unlisted_timeout > options_.join_timeout;
+    join_deadline_ = now + (waits_for_dns_ ? options_.unlisted_timeout : options_.join_timeout);
+  }
+  /// True while the node joins, reaches no peer and is not listed. DNS may then answer from a cache that is
+  /// older than all nodes that run.
+  bool waits_for_dns() const { return waits_for_dns_ && state_ == EngineState::joining; }
 
   /// Handles a datagram that arrived on one of this node's two UDP ports.
   /// Errors: any ErrorCode. `EngineCounts::dropped` counts them by code.
@@ -120,6 +129,9 @@ class Engine {
   /// this node. `own`: those of them that belong to this machine, according to the kernel.
   void on_resolved(std::span<const Endpoint> candidates, Instant now, Effects& effects,
                    std::span<const Endpoint> own = {});
+
+  /// The machine at `to` has answered a heartbeat with "port unreachable".
+  void on_refused(const Endpoint& to, Instant now) { membership_.on_refused(to, now); }
 
   /// Counts stay: a rule with the same name, keys and windows continues with its counters.
   void replace_rules(RuleSet rules) { (void)replace_rules(PreparedRules(std::move(rules), hash_)); }
@@ -293,6 +305,7 @@ class Engine {
   EngineState state_ = EngineState::joining;
   EngineCounts counts_;  // only what the engine itself counts; `counts()` adds the rest
   Instant join_deadline_{};
+  bool waits_for_dns_ = false;
   Instant leave_deadline_ = never;
   ExpiryClock expiry_clock_;
   SpareWindows spare_windows_;

@@ -57,7 +57,10 @@ struct PeerView {
   std::optional<wire::KeyId> key;  ///< that sealed its last heartbeat; nullopt: it was not sealed
   std::uint64_t rules_digest = 0;  ///< compare it with that in EngineCounts; 0: not reported
   OriginId counts_as;              ///< the origin under which it counts in long windows, usually its own
-  bool expected = true;   ///< false: a candidate that DNS lists no longer, and that is about to be forgotten
+  bool expected = true;            ///< false: a candidate that DNS lists no longer, or that is vacant
+  bool is_listed = true;           ///< false: a peer of which DNS lists no address
+  bool is_foreign = false;         ///< a candidate at which a node of another installation runs
+  bool refuses = false;            ///< a candidate whose heartbeat port is closed
   bool replaced = false;  ///< it has ended, and a later run of a node is at its address
   EngineState node_state = EngineState::joining;  ///< as it reports
   std::uint32_t loss_percent = 0;                 ///< of its last heartbeats
@@ -148,6 +151,7 @@ struct EngineCounts {
   std::size_t counters_max = 0;
   std::uint32_t nodes_count = 1;  ///< live nodes, this one included
   std::uint32_t known_count = 1;  ///< nodes of the neighborhood, reachable or not
+  bool lists_self = false;        ///< DNS lists this node
   bool isolated = false;          ///< this node or its region is cut off
   Duration peer_delay{};          ///< D, as agreed in the neighborhood
   OverrideCounts overrides;       ///< runtime overrides

@@ -1,9 +1,12 @@
 #include "membership/address_book.hpp"
 
+#include <utility>
+
 namespace starling {
 
 std::size_t AddressBook::on_resolved(std::span<const Endpoint> listed, Instant now) {
-  for (auto& [endpoint, candidate] : candidates_) candidate.in_dns = false;
+  for (auto& [endpoint, candidate] : candidates_)
+    if (!std::exchange(candidate.in_dns, false)) candidate.listed_since = never;
   std::size_t fresh = 0;
   for (const Endpoint& endpoint : listed) {
     if (Candidate* known = find(endpoint))
@@ -23,7 +26,11 @@ std::size_t AddressBook::on_resolved(std::span<const Endpoint> listed, Instant n
     }
     candidate->in_dns = true;
     candidate->last_vouched = now;
+    if (candidate->listed_since != never) continue;
+    candidate->listed_since = now;
+    if (has_listed_) candidate->absence.on_listed(now);
   }
+  has_listed_ = has_listed_ || !listed.empty();
   return refused;
 }
 

@@ -18,6 +18,8 @@
 #include "base/endpoint.hpp"
 #include "base/ids.hpp"
 #include "base/time.hpp"
+#include "membership/absence.hpp"
+#include "membership/installation.hpp"
 #include "membership/sent_clocks.hpp"
 
 namespace starling {
@@ -36,9 +38,15 @@ struct Candidate {
   OriginId origin;
   OriginId tenant;       ///< the last peer that was sent heartbeats at this address; 0: none
   Instant last_vouched;  ///< when it was added, or DNS or a heartbeat last confirmed it
+  Instant listed_since = never;  ///< by DNS, without a break
+  Instant suggested_at;          ///< when a peer last reported it
   Instant next_heartbeat;
   Instant last_heartbeat;  ///< when we last sent one
   std::uint32_t unanswered_count = 0;
+
+  Absence absence;
+  Foreigner foreigner;
+  std::uint64_t holder = 0;  ///< the installation of the last peer here; 0: not known
 
   // The clock in the last heartbeat from here; our next heartbeat echoes it.
   std::uint64_t heard_sent_ns = 0;
@@ -104,6 +112,7 @@ class AddressBook {
   bool give_up_a_silent_one();
 
   Map candidates_;
+  bool has_listed_ = false;
   Endpoint hand_;  // where the next search begins
 };
 

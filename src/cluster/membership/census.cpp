@@ -10,34 +10,52 @@
 #include "membership/membership.hpp"
 
 namespace starling {
+namespace {
+
+/// `OriginId{}` stands for one node each time.
+std::uint32_t nodes_among(std::vector<OriginId>& origins) {
+  std::sort(origins.begin(), origins.end());
+  const auto known = std::upper_bound(origins.begin(), origins.end(), OriginId{});
+  return static_cast<std::uint32_t>(std::distance(origins.begin(), std::unique(known, origins.end())));
+}
+
+}  // namespace
+
+bool Membership::is_vacant(const Candidate& candidate) const {
+  if (candidate.absence.has_left() || candidate.foreigner.has_answered) return true;
+  // The successor of a node that has left is not missing during its handshake.
+  const Peer* peer = find(candidate.origin);
+  if (peer == nullptr) peer = find(candidate.tenant);
+  return peer != nullptr && peer->state == PeerState::left;
+}
 
 const Membership::Census& Membership::take_census() const {
   census_stale_ = false;
+  census_ = {};
   const auto is_live = [](const auto& item) { return item.second.live(); };
   census_.rank =
       static_cast<std::uint32_t>(std::count_if(peers_.begin(), peers_.lower_bound(options_.self), is_live));
 
-  std::uint32_t never_heard = 0;
-  std::vector<OriginId> fell_silent;
-  census_.somebody_is_listed = false;
+  std::vector<OriginId> missing;
+  std::vector<OriginId> silent;
+  std::vector<OriginId> may_run;
   for (const auto& [endpoint, candidate] : addresses_.all()) {
-    census_.somebody_is_listed = census_.somebody_is_listed || candidate.in_dns;
-    if (!candidate.in_dns || candidate.is_own()) continue;
+    if (!candidate.in_dns || candidate.foreigner.has_answered) continue;
+    census_.somebody_is_listed = true;
+    census_.lists_self = census_.lists_self || candidate.is_own();
     const Peer* peer = find(candidate.origin);
-    if (peer != nullptr && (peer->live() || peer->state == PeerState::left)) continue;
-    // The successor of a node that has left is not missing during its handshake.
-    const Peer* former = peer == nullptr ? find(candidate.tenant) : nullptr;
-    if (former != nullptr && former->state == PeerState::left) continue;
-    if (candidate.origin == OriginId{}) {
-      ++never_heard;
-    } else {
-      fell_silent.push_back(candidate.origin);
-    }
+    if (candidate.is_own() || (peer != nullptr && peer->live()) || is_vacant(candidate)) continue;
+    missing.push_back(candidate.origin);
+    const bool is_silent = !candidate.absence.refuses() && !candidate.absence.is_awaited();
+    if (is_silent) silent.push_back(candidate.origin);
+    if (is_silent || peer != nullptr || candidate.tenant != OriginId{}) may_run.push_back(candidate.origin);
   }
-  std::sort(fell_silent.begin(), fell_silent.end());
-  const auto end = std::unique(fell_silent.begin(), fell_silent.end());
-  census_.known_count =
-      nodes_count() + never_heard + static_cast<std::uint32_t>(std::distance(fell_silent.begin(), end));
+  // An answer without this node is older than it. If peers cannot tell what has become of the pods in it,
+  // because they are new or of 0.2.0, these have most likely left.
+  if (last_tick_ < cached_until_ && !census_.lists_self && live_count_ > 0) std::erase(silent, OriginId{});
+  census_.known_count = nodes_count() + nodes_among(missing);
+  census_.sharing_count = nodes_count() + nodes_among(silent);
+  census_.unstarted_count = nodes_among(missing) - nodes_among(may_run);
   return census_;
 }
 

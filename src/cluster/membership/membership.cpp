@@ -27,6 +27,10 @@ constexpr Duration silent_interval_max = seconds(5);
 /// rate for all of them together.
 constexpr std::size_t greetings_per_tick_max = 128;
 constexpr std::int64_t silent_greetings_per_s_max = 100;
+constexpr Duration hurried_interval = milliseconds(26);  // every second one may be answered
+constexpr std::uint32_t hurried_tries_max = 12;
+/// CoreDNS keeps an answer for 30 s.
+constexpr Duration cache_lasts = seconds(45);
 constexpr std::int64_t skew_gain_inverse = 8;
 constexpr Duration packet_wait_min = milliseconds(50);
 
@@ -53,6 +57,12 @@ Duration Membership::heartbeat_interval() const {
   return nodes_count() < small_cluster_nodes_max ? interval_small_cluster : interval_large_cluster;
 }
 
+/// Holdings travel in heartbeats, and lost packets are repeated with them. At one a second, a join would time
+/// out.
+bool Membership::is_joining_large() const {
+  return is_joining_ && !options_.heartbeat_interval && nodes_count() >= small_cluster_nodes_max;
+}
+
 Patience Membership::patience(const Peer& peer) const {
   return patience_at(peer.interval != Duration::zero() ? peer.interval : heartbeat_interval());
 }
@@ -61,11 +71,19 @@ void Membership::on_resolved(std::span<const Endpoint> listed, Instant now, Effe
                              std::span<const Endpoint> own) {
   const std::size_t refused = addresses_.on_resolved(listed, now);
   set_own(own);
+  if (options_.asks_dns && cached_until_ == Instant{} && !listed.empty()) cached_until_ = now + cache_lasts;
   if (refused != 0)
     effects.notify(
         Notice{.kind = Notice::Kind::peer_table_full, .detail = static_cast<std::int64_t>(refused)});
   census_stale_ = true;
   next_tick_ = std::min(next_tick_, now);
+}
+
+void Membership::on_refused(const Endpoint& to, Instant now) {
+  Candidate* candidate = addresses_.find(to);
+  if (candidate == nullptr) return;
+  census_stale_ = census_stale_ || !candidate->absence.refuses();
+  candidate->absence.on_refused(now);
 }
 
 Peer* Membership::find(OriginId origin) {
@@ -166,6 +184,10 @@ Result<Membership::Heard> Membership::on_heartbeat(const Endpoint& from, const w
       is_direct || (is_indirect && known != nullptr && known->live() && known->heartbeat == from);
 
   set_origin(*candidate, heartbeat.sender);
+  census_stale_ = candidate->absence.on_heard(now) || census_stale_;
+  // A foreigner is answered, so that it can decide about this node.
+  if (!lets_in(*candidate, heartbeat, is_direct, now))
+    return Heard{.reply_wanted = !is_for_us && may_reply(*candidate, heartbeat, now)};
   if (known != nullptr && is_for_us && speaks_from(heartbeat.sender, from.address))
     known->loss.on_heartbeat(heartbeat.number);
   if (proven) return on_answer(from, *candidate, heartbeat, now, wall, effects);
@@ -187,6 +209,57 @@ Result<Membership::Heard> Membership::on_heartbeat(const Endpoint& from, const w
   return heard;
 }
 
+bool Membership::lets_in(Candidate& from, const wire::Heartbeat& heartbeat, bool is_proven, Instant now) {
+  Foreigner& foreigner = from.foreigner;
+  const bool is_foreign =
+      options_.installation.is_foreign(heartbeat.installation) && find(heartbeat.sender) == nullptr;
+  if (const std::uint64_t installation = is_foreign ? heartbeat.installation : 0;
+      installation != foreigner.installation) {
+    census_stale_ = census_stale_ || foreigner.has_answered;
+    foreigner = {.installation = installation, .since = now};
+  }
+  if (!is_foreign) return true;
+  foreigner.welcome = is_proven ? heartbeat.welcome : wire::Welcome::none;
+  if (accepts_foreigner(from, now)) return true;
+  if (is_proven) {
+    census_stale_ = census_stale_ || !foreigner.has_answered;
+    foreigner.has_answered = true;
+    from.proven = from.suggested = false;  // it is greeted only while DNS or a peer names it
+  }
+  return false;
+}
+
+bool Membership::accepts_foreigner(const Candidate& at, Instant now) const {
+  return options_.installation.accepts(at, lists_self(), now) ||
+         std::any_of(peers_.begin(), peers_.end(), [&](const auto& item) {
+           return item.second.live() && item.second.installation == at.foreigner.installation;
+         });
+}
+
+wire::Welcome Membership::welcome_for(const Candidate& to, Instant now) const {
+  if (const Peer* peer = find(to.origin))
+    return options_.installation.is_foreign(peer->installation) ? wire::Welcome::accepted
+                                                                : wire::Welcome::none;
+  if (to.foreigner.installation == 0) return wire::Welcome::none;
+  if (accepts_foreigner(to, now)) return wire::Welcome::accepted;
+  return to.in_dns && lists_self() ? wire::Welcome::listed : wire::Welcome::none;
+}
+
+void Membership::on_vacancies(const wire::Heartbeat& heartbeat, Instant now) {
+  for (const wire::Vacancy& vacancy : heartbeat.vacancies) {
+    Candidate* candidate = addresses_.find(vacancy.at);
+    if (candidate == nullptr || candidate->is_own()) continue;
+    if (!vacancy.refuses && candidate->holder == 0) candidate->holder = heartbeat.installation;
+    if (candidate->origin != OriginId{}) continue;  // what this node has heard itself counts more
+    census_stale_ =
+        census_stale_ || !(vacancy.refuses ? candidate->absence.refuses() : candidate->absence.has_left());
+    if (vacancy.refuses)
+      candidate->absence.on_told_refusal(now);
+    else
+      candidate->absence.on_told_left();
+  }
+}
+
 Membership::Heard Membership::on_answer(const Endpoint& from, Candidate& candidate,
                                         const wire::Heartbeat& heartbeat, Instant now, WallTime wall,
                                         Effects& effects) {
@@ -195,8 +268,14 @@ Membership::Heard Membership::on_answer(const Endpoint& from, Candidate& candida
   candidate.proven = true;
   candidate.unanswered_count = 0;
   for (const Endpoint& endpoint : heartbeat.peers)
-    if (Candidate* suggested = learn_alive(addresses_, endpoint, now, census_stale_))
+    if (Candidate* suggested = learn_alive(addresses_, endpoint, now, census_stale_)) {
       suggested->suggested = true;
+      suggested->suggested_at = now;
+      census_stale_ = suggested->absence.on_heard(now) || census_stale_;
+    }
+  on_vacancies(heartbeat, now);
+  candidate.foreigner = {};
+  candidate.holder = heartbeat.installation != 0 ? heartbeat.installation : options_.installation.id;
   on_own_addresses_of(from, heartbeat);
   Peer* known = find(heartbeat.sender);
   Peer& peer = known != nullptr ? *known : admit(from, heartbeat, now, heard, effects);
@@ -252,6 +331,7 @@ Peer& Membership::admit(const Endpoint& from, const wire::Heartbeat& heartbeat, 
   peer.origin = heartbeat.sender;
   peer.heartbeat = from;
   peer.name = heartbeat.name;
+  peer.installation = heartbeat.installation;
   peer.first_alive = now;
   peer.state_since = now;
   ++live_count_;
@@ -333,10 +413,12 @@ void Membership::on_tick(Instant now, Effects& effects, Due& due) {
   update_peer_delay(now);
   find_region();
   ask_about_the_silent(now, due);
-  const Duration interval = heartbeat_interval();
+  const Duration interval = is_joining_large() ? interval_small_cluster : heartbeat_interval();
   greet(now, interval, due);
+  census_stale_ = census_stale_ || (last_tick_ < cached_until_ && cached_until_ <= now);
   last_tick_ = now;
-  next_tick_ = now + std::min(interval / ticks_per_interval, tick_max);
+  next_tick_ =
+      now + std::min(interval / ticks_per_interval, now < hurried_until_ ? hurried_interval : tick_max);
 }
 
 void Membership::greet(Instant now, Duration interval, Due& due) {
@@ -347,7 +429,8 @@ void Membership::greet(Instant now, Duration interval, Due& due) {
   for (std::size_t looked = 0; looked < all.size(); ++looked) {
     if (next == all.end()) next = all.begin();
     auto& [endpoint, candidate] = *next++;
-    if (candidate.next_heartbeat > now || !candidate.worth_asking()) continue;
+    if ((candidate.next_heartbeat > now && !is_hurried(candidate, now)) || !candidate.worth_asking())
+      continue;
     if (!candidate.proven && !candidate.is_self && ++greetings > greetings_per_tick_max) {
       if (greetings == greetings_per_tick_max + 1) first_left_out = endpoint;
       continue;  // first in the next tick
@@ -356,6 +439,13 @@ void Membership::greet(Instant now, Duration interval, Due& due) {
     due.heartbeats.push_back(endpoint);
   }
   greet_next_ = first_left_out;
+}
+
+bool Membership::is_hurried(const Candidate& candidate, Instant now) const {
+  if (now >= hurried_until_ || candidate.unanswered_count >= hurried_tries_max) return false;
+  const Peer* peer = find(candidate.origin);
+  return candidate.in_dns && !candidate.is_own() && (peer == nullptr || !peer->live()) &&
+         !is_vacant(candidate) && !candidate.absence.refuses();
 }
 
 Duration Membership::pause_after(const Endpoint& at, const Candidate& candidate, Duration interval) const {
@@ -413,9 +503,27 @@ void Membership::age_candidates(Instant now) {
     const Peer* peer = find(candidate.origin);
     return peer == nullptr || !peer->live();
   });
+  vacancies_.clear();
+  for (auto& [endpoint, candidate] : addresses_.all()) {
+    census_stale_ = candidate.absence.tend(now) || census_stale_;
+    if (candidate.foreigner.has_answered && accepts_foreigner(candidate, now)) {
+      candidate.foreigner.has_answered = false;  // from now on it is missed
+      candidate.next_heartbeat = now;
+      candidate.unanswered_count = 0;
+      census_stale_ = true;
+    }
+    const Peer* peer = find(candidate.origin);
+    if (candidate.is_own() || (peer != nullptr && peer->live())) continue;
+    const bool was_ours = candidate.foreigner.has_answered && candidate.holder == options_.installation.id;
+    if (was_ours || (peer != nullptr ? peer->state == PeerState::left : candidate.absence.has_left()))
+      vacancies_.push_back({.at = endpoint, .refuses = false});
+    else if (candidate.absence.refuses_this_node())
+      vacancies_.push_back({.at = endpoint, .refuses = true});
+  }
 }
 
 void Membership::introduce_self(wire::NodeState state, Instant now, WallTime wall, wire::Heartbeat& out) {
+  is_joining_ = state == wire::NodeState::joining;
   out = wire::Heartbeat{};
   out.sender = options_.self;
   out.name = options_.node_name;
@@ -424,6 +532,7 @@ void Membership::introduce_self(wire::NodeState state, Instant now, WallTime wal
   out.sync_port = options_.sync_port;
   out.wall = wall;
   out.rules = options_.rules_digest;
+  out.installation = options_.installation.id;
   // Each heartbeat has its own clock value, so that an echo shows to which address it was sent.
   last_clock_ns_ = std::max(last_clock_ns_ + 1, static_cast<std::uint64_t>(now.time_since_epoch().count()));
   out.sent_ns = last_clock_ns_;
@@ -465,13 +574,19 @@ void Membership::compose(const Endpoint& to, wire::NodeState state, Instant now,
   candidate->last_heartbeat = now;
   if (candidate->unanswered_count < 1000) ++candidate->unanswered_count;
   Peer* recipient = find(candidate->origin);
-  out.wants_answer =
-      recipient != nullptr && recipient->live() && now - recipient->last_heard > patience(*recipient).suspect;
+  out.wants_answer = recipient != nullptr && recipient->live()
+                         ? now - recipient->last_heard > patience(*recipient).suspect || is_joining_large()
+                         : is_hurried(*candidate, now);
+  out.welcome = welcome_for(*candidate, now);
   if (!candidate->proven) return;  // an answer must not be larger than three times its question
   list_own_addresses(to, out);
   out.region = region_;
   if (recipient != nullptr && recipient->heartbeat == to)
     out.number = recipient->number_sent = HeartbeatLoss::after(recipient->number_sent);
+  // Each recipient gets all vacancies in turn.
+  const std::size_t first = out.number * wire::vacancies_per_heartbeat_max;
+  while (out.vacancies.size() < std::min(vacancies_.size(), wire::vacancies_per_heartbeat_max))
+    out.vacancies.push_back(vacancies_[(first + out.vacancies.size()) % vacancies_.size()]);
 
   // A rotating sample of the live peers, so that every peer learns of every other within N / sample
   // heartbeats.

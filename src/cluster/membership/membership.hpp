@@ -26,6 +26,7 @@
 #include <optional>
 #include <span>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/effects.hpp"
@@ -58,6 +59,8 @@ class Membership {
     /// The shortest window of the rules. A clock skew of more than a tenth of it causes a warning.
     std::uint32_t window_s_smallest = 1;
     std::uint64_t rules_digest = 0;  ///< sent to peers; 0: no digest
+    Installation installation = {};
+    bool asks_dns = false;  ///< the neighborhood has names, whose addresses may come from a cache
   };
 
   Membership(Options options, Random& random) : options_(std::move(options)), random_(random) {}
@@ -66,6 +69,9 @@ class Membership {
   /// the kernel.
   void on_resolved(std::span<const Endpoint> listed, Instant now, Effects& effects,
                    std::span<const Endpoint> own = {});
+
+  /// The machine at `to` has answered a heartbeat with "port unreachable".
+  void on_refused(const Endpoint& to, Instant now);
 
   /// What a heartbeat changed, for the code that keeps a state for each peer.
   struct Heard {
@@ -116,6 +122,11 @@ class Membership {
   /// Updates the states of peers and addresses, and fills in what is due.
   void on_tick(Instant now, Effects& effects, Due& due);
   Instant next_deadline() const { return next_tick_; }
+  /// Requests wait for newly listed nodes until then. A handshake whose packets cross or are lost would
+  /// otherwise pause for a heartbeat interval.
+  void hurry_until(Instant end, Instant now) {
+    if (std::exchange(hurried_until_, end) != end) next_tick_ = std::min(next_tick_, now);
+  }
 
   /// Fills in the fields of membership in a heartbeat to `to`, and records it as sent.
   void compose(const Endpoint& to, wire::NodeState state, Instant now, WallTime wall, wire::Heartbeat& out);
@@ -135,9 +146,18 @@ class Membership {
   std::uint64_t live_changes() const { return live_changes_; }
   /// Live nodes, this one included.
   std::uint32_t nodes_count() const { return live_count_ + 1; }
-  /// Live nodes, and in addition those that DNS lists but that neither answer nor have sent a LEAVE message.
+  /// Live nodes, and in addition those that DNS lists but that neither answer nor are vacant.
   /// Addresses that are known to belong to one node count once; any other address counts as a node.
   std::uint32_t known_count() const { return census().known_count; }
+  /// Of the known nodes, those that may admit hits: not those whose port is closed, nor those that DNS has
+  /// listed a moment ago.
+  std::uint32_t sharing_count() const { return census().sharing_count; }
+  /// Of the known nodes, those without a share that have never been a peer.
+  std::uint32_t unstarted_count() const { return census().unstarted_count; }
+  /// True if an address that DNS lists is this node's.
+  bool lists_self() const { return census().lists_self; }
+  /// True if the node at this address has left, or belongs to another installation.
+  bool is_vacant(const Candidate& candidate) const;
   /// The position of this node among the live nodes in the order of their origins, from 0.
   std::uint32_t rank() const { return census().rank; }
   /// True if no peer is live but there should be one: DNS lists other nodes, or it lists no address at all
@@ -168,6 +188,11 @@ class Membership {
   /// Handles a heartbeat whose sender has proven that it is at `from` and receives our packets.
   Heard on_answer(const Endpoint& from, Candidate& candidate, const wire::Heartbeat& heartbeat, Instant now,
                   WallTime wall, Effects& effects);
+  /// Notes whether the sender is a foreigner (`installation.hpp`). True if it may become a peer.
+  bool lets_in(Candidate& from, const wire::Heartbeat& heartbeat, bool is_proven, Instant now);
+  bool accepts_foreigner(const Candidate& at, Instant now) const;
+  wire::Welcome welcome_for(const Candidate& to, Instant now) const;
+  void on_vacancies(const wire::Heartbeat& heartbeat, Instant now);
   void set_state(Peer& peer, PeerState state, Instant now, Effects& effects);
   void set_origin(Candidate& candidate, OriginId origin);
   void set_self(Candidate& candidate, bool is_self);
@@ -185,11 +210,13 @@ class Membership {
   static Instant written_at(const wire::Heartbeat& heartbeat);
   /// False if the heartbeat was delayed, perhaps on purpose, for so long that its sender may be dead by now.
   bool is_timely(const wire::Heartbeat& heartbeat, Instant now) const;
+  bool is_joining_large() const;
   Patience patience(const Peer& peer) const;
   void update_peer_delay(Instant now);
   void find_region();
   /// Fills in the addresses that are due for a heartbeat.
   void greet(Instant now, Duration interval, Due& due);
+  bool is_hurried(const Candidate& candidate, Instant now) const;
   Duration pause_after(const Endpoint& at, const Candidate& candidate, Duration interval) const;
   void forgive_own_pause(Instant now);
   void age_peers(Instant now, Effects& effects);
@@ -217,8 +244,11 @@ class Membership {
   /// large cluster forms, every heartbeat changes something, and there are hardly any reads.
   struct Census {
     std::uint32_t known_count = 1;
+    std::uint32_t sharing_count = 1;
+    std::uint32_t unstarted_count = 0;
     std::uint32_t rank = 0;
     bool somebody_is_listed = false;
+    bool lists_self = false;
   };
   const Census& census() const { return census_stale_ ? take_census() : census_; }
   const Census& take_census() const;
@@ -230,10 +260,14 @@ class Membership {
   Duration peer_delay_ = peer_delay_min;
   Instant next_tick_{};
   Instant last_tick_{};
+  Instant hurried_until_{};
+  Instant cached_until_{};  // DNS may give an answer from before this node's start
+  bool is_joining_ = false;
   // The first silent peer that the last tick left out, because it had reached the maximum number of
   // inquiries. The next tick begins there.
   OriginId inquire_next_;
   Endpoint greet_next_;     // the same for heartbeats to addresses that have never answered
+  std::vector<wire::Vacancy> vacancies_;  // as of the last tick
   OriginId exchange_next_;  // the first peer in the sample of the next heartbeat
 };
 

@@ -2,6 +2,7 @@ membership_sources = files(
   'address_book.cpp',
   'census.cpp',
   'inquiries.cpp',
+  'installation.cpp',
   'membership.cpp',
   'own_addresses.cpp',
   'peer.cpp',

@@ -57,15 +57,28 @@ Result<void> read_groups(const fb::Delta& table, Delta& out) {
   return {};
 }
 
+Endpoint endpoint_of(const fb::PeerAddress& from) {
+  Endpoint endpoint{.address = {}, .port = from.heartbeat_port()};
+  std::copy_n(from.address()->begin(), endpoint.address.bytes.size(), endpoint.address.bytes.begin());
+  return endpoint;
+}
+
 /// Addresses that no node can have are skipped.
 void read_endpoints(const flatbuffers::Vector<const fb::PeerAddress*>* from, std::vector<Endpoint>& out) {
   out.clear();
   if (from == nullptr) return;
-  for (const fb::PeerAddress* peer : *from) {
-    Endpoint endpoint{.address = {}, .port = peer->heartbeat_port()};
-    std::copy_n(peer->address()->begin(), 16, endpoint.address.bytes.begin());
-    if (endpoint.port != 0 && !endpoint.address.is_unspecified()) out.push_back(endpoint);
-  }
+  for (const fb::PeerAddress* each : *from)
+    if (const Endpoint endpoint = endpoint_of(*each);
+        endpoint.port != 0 && !endpoint.address.is_unspecified())
+      out.push_back(endpoint);
+}
+
+void read_vacancies(const fb::Heartbeat& table, std::vector<Vacancy>& out) {
+  out.clear();
+  if (table.vacancies() == nullptr) return;
+  for (const fb::Vacancy* each : *table.vacancies())
+    if (out.size() < vacancies_per_heartbeat_max)
+      out.push_back({.at = endpoint_of(each->address()), .refuses = each->refuses()});
 }
 
 }  // namespace
@@ -127,7 +140,7 @@ Result<const Pull*> Decoder::pull() {
 Result<const Heartbeat*> Decoder::heartbeat() {
   const auto* table = verified_root<fb::Heartbeat>();
   if (table == nullptr || !is_aligned(table->peers()) || !is_aligned(table->holdings()) ||
-      !is_aligned(table->own()) || !is_aligned(table->bequests()))
+      !is_aligned(table->own()) || !is_aligned(table->bequests()) || !is_aligned(table->vacancies()))
     return fail(ErrorCode::malformed);
   Heartbeat& out = heartbeat_;
   const std::string_view name = table->name() == nullptr ? "" : table->name()->string_view();
@@ -185,7 +198,10 @@ Result<const Heartbeat*> Decoder::heartbeat() {
   out.clues = table->clues();
   out.number = table->number();
   out.region = table->region();
-  if (out.peers.size() > out.peers_max()) out.peers.pop_back();
+  out.installation = table->installation();
+  out.welcome = table->welcome() > fb::Welcome::MAX ? Welcome::none : static_cast<Welcome>(table->welcome());
+  read_vacancies(*table, out.vacancies);
+  out.peers.resize(std::min(out.peers.size(), out.peers_max()));
   return &out;
 }
 
@@ -220,6 +236,9 @@ Result<const Vitals*> Decoder::vitals() {
   if (!may_speak_for(OriginId{table->sender()})) return tl::unexpected(bad(Field::sender));
   const std::string_view to_do = table->to_do() == nullptr ? "" : table->to_do()->string_view();
   if (to_do.size() > to_do_bytes_max || !printable(to_do)) return tl::unexpected(bad(Field::vitals_to_do));
+  const std::string_view naming = table->naming() == nullptr ? "" : table->naming()->string_view();
+  if (naming.size() > naming_bytes_max || !printable(naming))
+    return tl::unexpected(bad(Field::vitals_naming));
   vitals_ = Vitals{.sender = OriginId{table->sender()},
                    .recipient = OriginId{table->recipient()},
                    .wants_answer = table->wants_answer(),
@@ -231,7 +250,8 @@ Result<const Vitals*> Decoder::vitals() {
                                .counters = table->counters(),
                                .counters_max = table->counters_max(),
                                .memory_bytes = table->memory_bytes(),
-                               .to_do = std::string(to_do)}};
+                               .to_do = std::string(to_do),
+                               .naming = std::string(naming)}};
   return &vitals_;
 }
 

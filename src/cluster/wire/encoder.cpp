@@ -26,12 +26,15 @@ std::string_view cut(std::string_view text, std::size_t bytes_max) {
   return text.substr(0, bytes_max);
 }
 
+fb::PeerAddress peer_address(const Endpoint& endpoint) {
+  return {flatbuffers::span<const std::uint8_t, 16>(endpoint.address.bytes.data(), 16), endpoint.port};
+}
+
 std::vector<fb::PeerAddress> peer_addresses(const std::vector<Endpoint>& endpoints, std::size_t count_max) {
   std::vector<fb::PeerAddress> out;
   for (const Endpoint& endpoint : endpoints) {
     if (out.size() == count_max) break;
-    out.emplace_back(flatbuffers::span<const std::uint8_t, 16>(endpoint.address.bytes.data(), 16),
-                     endpoint.port);
+    out.push_back(peer_address(endpoint));
   }
   return out;
 }
@@ -152,6 +155,11 @@ std::span<const std::byte> Encoder::encode(const Heartbeat& heartbeat) {
     if (bequests.size() < bequests_per_heartbeat_max)
       bequests.emplace_back(each.origin.value, each.version.value, each.turn);
   const auto bequests_at = bequests.empty() ? 0 : builder_.CreateVectorOfStructs(bequests);
+  std::vector<fb::Vacancy> vacancies;
+  for (const Vacancy& each : heartbeat.vacancies)
+    if (vacancies.size() < vacancies_per_heartbeat_max)
+      vacancies.emplace_back(peer_address(each.at), each.refuses);
+  const auto vacancies_at = vacancies.empty() ? 0 : builder_.CreateVectorOfStructs(vacancies);
   builder_.Finish(fb::CreateHeartbeat(
       builder_, heartbeat.sender.value, heartbeat.recipient.value, name_at, software_at,
       static_cast<fb::NodeState>(heartbeat.state), heartbeat.sync_port, heartbeat.version.value,
@@ -159,7 +167,8 @@ std::span<const std::byte> Encoder::encode(const Heartbeat& heartbeat) {
       heartbeat.echo_held_us, peers_at, holdings_at, heartbeat.holdings_count, heartbeat.lists_holdings,
       heartbeat.interval_ms, heartbeat.wants_answer, heartbeat.peer_delay_us, heartbeat.overrides,
       heartbeat.rules, own_at, static_cast<fb::Heirship>(heartbeat.heirship), bequests_at,
-      heartbeat.counts_as.value, heartbeat.corrections, heartbeat.number, heartbeat.region, heartbeat.clues));
+      heartbeat.counts_as.value, heartbeat.corrections, heartbeat.number, heartbeat.region, heartbeat.clues,
+      heartbeat.installation, static_cast<fb::Welcome>(heartbeat.welcome), vacancies_at));
   return finish(Kind::heartbeat);
 }
 
@@ -181,10 +190,13 @@ std::span<const std::byte> Encoder::encode(const Vitals& vitals) {
   builder_.Clear();
   const NodeFigures& figures = vitals.figures;
   const std::string_view to_do = cut(figures.to_do, to_do_bytes_max);
-  builder_.Finish(fb::CreateVitals(
-      builder_, vitals.sender.value, vitals.recipient.value, vitals.wants_answer, figures.uptime_ms,
-      figures.requests, figures.denied, figures.decisions_per_s, figures.denied_per_s, figures.counters,
-      figures.counters_max, figures.memory_bytes, builder_.CreateString(to_do.data(), to_do.size())));
+  const auto to_do_at = builder_.CreateString(to_do.data(), to_do.size());
+  const std::string_view naming = cut(figures.naming, naming_bytes_max);
+  const auto naming_at = naming.empty() ? 0 : builder_.CreateString(naming.data(), naming.size());
+  builder_.Finish(fb::CreateVitals(builder_, vitals.sender.value, vitals.recipient.value, vitals.wants_answer,
+                                   figures.uptime_ms, figures.requests, figures.denied,
+                                   figures.decisions_per_s, figures.denied_per_s, figures.counters,
+                                   figures.counters_max, figures.memory_bytes, to_do_at, naming_at));
   return finish(Kind::vitals);
 }
 

@@ -37,6 +37,7 @@ enum class Field : std::uint32_t {
   names_principal = 34,
   vitals_to_do = 40,
   rules_page_range = 41,
+  vitals_naming = 42,
   claim_list = 50,
   claim_number = 51,
 };

@@ -28,6 +28,7 @@ inline constexpr std::size_t peers_per_heartbeat_max = 8;
 inline constexpr std::size_t holdings_per_heartbeat_max = 24;
 inline constexpr std::size_t own_addresses_max = 4;
 inline constexpr std::size_t bequests_per_heartbeat_max = 2;
+inline constexpr std::size_t vacancies_per_heartbeat_max = 2;
 inline constexpr std::uint32_t heartbeat_interval_ms_max = 60'000;
 inline constexpr std::uint32_t peer_delay_us_max = 64'000;
 inline constexpr std::size_t keys_per_query_max = 128;
@@ -36,6 +37,7 @@ inline constexpr std::size_t clues_per_page_max = 42;
 inline constexpr std::size_t rule_name_bytes_max = 256;
 inline constexpr std::size_t principal_bytes_max = 256;
 inline constexpr std::size_t to_do_bytes_max = 256;
+inline constexpr std::size_t naming_bytes_max = 256;
 inline constexpr std::size_t rules_page_bytes_max = 1024;
 inline constexpr std::size_t shared_rules_bytes_max = std::size_t{32} << 20;
 
@@ -162,6 +164,21 @@ enum class Heirship : std::uint8_t {
   wants,    ///< it joins, and wants to continue an origin
 };
 
+/// An address at which no node of the installation runs.
+struct Vacancy {
+  Endpoint at;
+  bool refuses = false;  ///< its heartbeat port is closed; false: its node has left
+
+  friend bool operator==(const Vacancy&, const Vacancy&) = default;
+};
+
+/// What the sender thinks of a recipient of another installation.
+enum class Welcome : std::uint8_t {
+  none,
+  listed,    ///< its DNS lists both nodes
+  accepted,  ///< it takes the recipient for a peer
+};
+
 struct Heartbeat {
   OriginId sender;
   OriginId recipient;
@@ -192,10 +209,15 @@ struct Heartbeat {
   std::uint16_t number = 0;       ///< counts the heartbeats to `recipient`; 0: not counted
   std::uint32_t region = 0;       ///< 0: the sender has no far peer
   std::uint64_t clues = 0;        ///< 1 + the end of the sender's clues; 0: it knows no secrets
+  std::uint64_t installation = 0;  ///< `Installation::id`; 0: the sender is in no pod
+  Welcome welcome = Welcome::none;
+  std::vector<Vacancy> vacancies;
 
-  /// The fullest heartbeat has no room for all peers beside `region` or `clues`.
+  /// The fullest heartbeat has no room for all peers beside the later fields.
   std::size_t peers_max() const {
-    return peers_per_heartbeat_max - (region != 0 ? 1 : 0) - (clues != 0 && !bequests.empty() ? 1 : 0);
+    const bool names_installation = installation != 0 || welcome != Welcome::none;
+    return peers_per_heartbeat_max - (region != 0 ? 1 : 0) - (clues != 0 && !bequests.empty() ? 1 : 0) -
+           (names_installation ? 1 : 0) - (vacancies.empty() ? 0 : 4);
   }
 
   friend bool operator==(const Heartbeat&, const Heartbeat&) = default;
@@ -332,6 +354,7 @@ struct NodeFigures {
   std::uint64_t counters_max = 0;
   std::uint64_t memory_bytes = 0;
   std::string to_do;  ///< codes of advice, with commas between them
+  std::string naming;  ///< the settings by which it names callers: NAME=VALUE with commas between them
 
   friend bool operator==(const NodeFigures&, const NodeFigures&) = default;
 };

@@ -353,6 +353,10 @@ constexpr std::array specs{
     SettingSpec{"join-timeout", "", "STARLING_JOIN_TIMEOUT", "DURATION", "2s",
                 "The node becomes ready after this time even if the counts of some peers are missing",
                 read_duration<&Settings::join_timeout, 0, 3'600'000>},
+    SettingSpec{"unlisted-timeout", "", "STARLING_UNLISTED_TIMEOUT", "DURATION", "25s",
+                "The same while the node reaches no peer and DNS does not list it. If only --join-timeout is "
+                "set, that applies",
+                read_duration<&Settings::unlisted_timeout, 0, 3'600'000>},
     SettingSpec{
         "drain-timeout", "", "STARLING_DRAIN_TIMEOUT", "DURATION", "10s",
         "Longest time after SIGTERM for open requests to finish and for peers to acknowledge the last counts",

@@ -163,7 +163,11 @@ tl::expected<LoadedSettings, SettingError> load_settings(const std::map<std::str
     return tl::unexpected(SettingError{faults.front(), false});
   LoadedSettings loaded;
   for (const SettingSpec& spec : setting_specs()) {
-    const Given value = given(spec, flags, environment, file, file_name);
+    Given value = given(spec, flags, environment, file, file_name);
+    if (spec.name == "unlisted-timeout" && value.source == SettingSource::fallback) {
+      const SettingView& join = *std::ranges::find(loaded.views, "join-timeout", &SettingView::name);
+      if (join.source != SettingSource::fallback) value.text = join.value;
+    }
     // An empty default means "none" and is not parsed.
     const bool none = value.source == SettingSource::fallback && value.text.empty();
     if (const auto wrong = none ? std::nullopt : spec.read(value.text, loaded.settings)) {

@@ -70,6 +70,7 @@ struct Settings {
   std::chrono::milliseconds sync_interval{};
   std::chrono::milliseconds strict_wait{};
   std::chrono::milliseconds join_timeout{};
+  std::chrono::milliseconds unlisted_timeout{};
   std::chrono::milliseconds drain_timeout{};
   std::string state_dir;  ///< empty: counts are not saved
   std::chrono::milliseconds state_interval{};

@@ -6,6 +6,7 @@
 /// exists (RFC 3696 section 2), and asking DNS for it would hide the mistake behind an NXDOMAIN.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -30,6 +31,10 @@ struct Neighbor {
 
   friend bool operator==(const Neighbor&, const Neighbor&) = default;
 };
+
+inline bool has_names(const std::vector<Neighbor>& neighbors) {
+  return std::any_of(neighbors.begin(), neighbors.end(), [](const Neighbor& each) { return !each.address; });
+}
 
 /// The parsed value, or an error: one line that says what was expected, what was found and what to do. The
 /// caller adds the name of the setting in front.

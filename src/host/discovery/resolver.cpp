@@ -23,7 +23,6 @@ using std::chrono::milliseconds;
 constexpr int udp_payload_bytes =
     1232;  // fits an IPv6 packet of 1280 bytes, which never fragments (DNS flag day 2020)
 constexpr double jitter_share = 0.2;
-constexpr const char* system_resolv_conf = "/etc/resolv.conf";
 
 /// A realloc that never moves a block that is large enough. c-ares 1.18 shortens a query with realloc when a
 /// server does not support EDNS. After a truncated answer, a TCP connection may still have to write the query
@@ -150,7 +149,7 @@ void Resolver::begin_round() {
   lookups_.clear();
   queries_.clear();
   const SearchList search = SearchList::of_system(
-      options_.resolv_conf.empty() ? std::string(system_resolv_conf) : options_.resolv_conf);
+      options_.resolv_conf.empty() ? std::string(SearchList::system_resolv_conf) : options_.resolv_conf);
   for (std::size_t i = 0; i < options_.neighbors.size(); ++i) {
     const Neighbor& neighbor = options_.neighbors[i];
     if (neighbor.address) {

@@ -15,6 +15,7 @@ namespace starling {
 
 class SearchList {
  public:
+  static constexpr const char* system_resolv_conf = "/etc/resolv.conf";
   static constexpr std::size_t domains_max = 32;
   static constexpr std::size_t ndots_max = 15;
 
@@ -30,6 +31,7 @@ class SearchList {
   /// Replaces the domains by those in `text`, separated by white space.
   void set_domains(std::string_view text);
 
+  const std::vector<std::string>& domains() const { return domains_; }
   /// The full names to query, in this order. Each ends with a dot, so that c-ares does not add search
   /// domains.
   std::vector<std::string> full_names(const std::string& name) const;

@@ -1,5 +1,6 @@
 #include "io/udp_socket.hpp"
 
+#include <linux/errqueue.h>
 #include <linux/sock_diag.h>
 #include <netinet/in.h>
 #include <sys/socket.h>
@@ -14,6 +15,9 @@
 
 namespace starling {
 namespace {
+
+constexpr std::size_t errors_per_call_max = 1024;
+constexpr int tries_after_errors_max = 4;
 
 /// A datagram in libuv's send queue. Owns its bytes and refers to no other object, so it may outlive the
 /// socket.
@@ -76,15 +80,50 @@ void UdpSocket::on_receive(uv_udp_t* handle, ssize_t bytes, const uv_buf_t* buff
                            unsigned flags) {
   auto* self = static_cast<UdpSocket*>(handle->data);
   if (self == nullptr) return;
-  if (bytes < 0) {
+  // The loop wakes for as long as an error is queued, and libuv then reports it or "nothing more to read".
+  const bool had_errors = from == nullptr && self->read_errors();
+  if (bytes < 0 && !had_errors) {
     ++self->counters_.receive_failed;  // e.g. an ICMP error for a datagram we sent; the socket stays usable
     return;
   }
-  if (from == nullptr) return;  // nothing more to read, or libuv returns the buffer
+  if (from == nullptr || bytes < 0) return;  // nothing more to read, or libuv returns the buffer
   if ((flags & UV_UDP_PARTIAL) != 0) ++self->counters_.truncated;
   self->receiver_.on_datagram(
       *self, endpoint_of(from),
       {reinterpret_cast<const std::byte*>(buffer->base), static_cast<std::size_t>(bytes)});
+}
+
+void UdpSocket::report_refusals() {
+  uv_os_fd_t descriptor = -1;
+  if (!is_open() || uv_fileno(reinterpret_cast<uv_handle_t*>(handle_.get()), &descriptor) != 0) return;
+  // An IPv6 socket needs the first option too, for its IPv4 peers. Without them refusals look like silence.
+  const int on = 1;
+  (void)setsockopt(descriptor, IPPROTO_IP, IP_RECVERR, &on, sizeof on);
+  (void)setsockopt(descriptor, IPPROTO_IPV6, IPV6_RECVERR, &on, sizeof on);
+  reports_refusals_ = true;
+}
+
+bool UdpSocket::read_errors() {
+  uv_os_fd_t descriptor = -1;
+  if (!reports_refusals_ || uv_fileno(reinterpret_cast<uv_handle_t*>(handle_.get()), &descriptor) != 0)
+    return false;
+  std::size_t count = 0;
+  for (; count < errors_per_call_max; ++count) {
+    sockaddr_storage to{};
+    alignas(cmsghdr) std::array<char, CMSG_SPACE(sizeof(sock_extended_err) + sizeof(sockaddr_in6))> control{};
+    msghdr message{};
+    message.msg_name = &to;
+    message.msg_namelen = sizeof to;
+    message.msg_control = control.data();
+    message.msg_controllen = control.size();
+    if (recvmsg(descriptor, &message, MSG_ERRQUEUE | MSG_DONTWAIT) < 0) break;
+    const cmsghdr* header = CMSG_FIRSTHDR(&message);
+    sock_extended_err error{};
+    if (header != nullptr) std::memcpy(&error, CMSG_DATA(header), sizeof error);
+    if (error.ee_errno == ECONNREFUSED)
+      receiver_.on_refused(endpoint_of(reinterpret_cast<const sockaddr*>(&to)));
+  }
+  return count > 0;
 }
 
 void UdpSocket::receive_waiting() {
@@ -136,7 +175,11 @@ void UdpSocket::send(const Endpoint& to, std::span<const std::byte> bytes) {
   const auto* where = reinterpret_cast<const sockaddr*>(&address);
   uv_buf_t buffer = uv_buf_init(const_cast<char*>(reinterpret_cast<const char*>(bytes.data())),
                                 static_cast<unsigned>(bytes.size()));
-  const int sent = uv_udp_try_send(handle_.get(), &buffer, 1, where);
+  int sent = uv_udp_try_send(handle_.get(), &buffer, 1, where);
+  // The kernel fails a send with the ICMP error of an earlier datagram, whatever address that went to.
+  for (int tries = 0; sent < 0 && sent != UV_EAGAIN && tries < tries_after_errors_max && read_errors();
+       ++tries)
+    sent = uv_udp_try_send(handle_.get(), &buffer, 1, where);
   if (sent >= 0) return;
   if (sent != UV_EAGAIN) {
     ++counters_.send_failed;

@@ -26,6 +26,9 @@ class UdpSocket {
   class Receiver {
    public:
     virtual void on_datagram(UdpSocket& socket, const Endpoint& from, std::span<const std::byte> bytes) = 0;
+    /// After `report_refusals`: the machine at `to` has answered with "port unreachable". This may
+    /// be called inside `send`.
+    virtual void on_refused(const Endpoint& /*to*/) {}
 
    protected:
     ~Receiver() = default;
@@ -45,6 +48,9 @@ class UdpSocket {
 
   /// Binds and starts to receive. Error: a libuv error number; `open` may then be called again.
   tl::expected<void, int> open(const Endpoint& endpoint);
+
+  /// Asks the kernel for the ICMP errors that answer datagrams of this socket. Call it after `open`.
+  void report_refusals();
 
   void send(const Endpoint& to, std::span<const std::byte> bytes);
 
@@ -72,6 +78,8 @@ class UdpSocket {
 
   static void on_receive(uv_udp_t* handle, ssize_t bytes, const uv_buf_t* buffer, const sockaddr* from,
                          unsigned flags);
+  /// Empties the kernel's queue of errors. Returns false if it was empty.
+  bool read_errors();
 
   Loop& loop_;
   Receiver& receiver_;
@@ -80,6 +88,7 @@ class UdpSocket {
   Endpoint local_;
   SocketFamily family_ = SocketFamily::by_address;
   int receive_buffer_bytes_ = 0;
+  bool reports_refusals_ = false;
   Counters counters_;
 };
 

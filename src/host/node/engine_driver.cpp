@@ -77,6 +77,8 @@ tl::expected<void, std::string> EngineDriver::start() {
   if (auto opened = open(sync_socket_, settings.sync_port, "sync-port"); !opened) return opened;
   if (auto opened = open(heartbeat_socket_, settings.heartbeat_port, "heartbeat-port"); !opened)
     return opened;
+  heartbeat_socket_.report_refusals();
+  const auto home = pod_home(settings.neighbors, SearchList::of_system(SearchList::system_resolv_conf));
   const Instant started = Loop::now();
   // The tables are allocated at their full size, so that they never grow under load. More counters than the
   // machine has memory for fail here.
@@ -85,7 +87,8 @@ tl::expected<void, std::string> EngineDriver::start() {
                                                      .seed = random_u64(),
                                                      .node_name = name_,
                                                      .sync_port = sync_socket_.local_endpoint().port,
-                                                     .has_neighborhood = !settings.neighbors.empty()});
+                                                     .has_neighborhood = !settings.neighbors.empty(),
+                                                     .home = home});
     engine.keys = options_.keys;
     engine_ = std::make_unique<Engine>(std::move(engine), options_.rules, started);
   } catch (const std::bad_alloc&) {
@@ -124,7 +127,10 @@ tl::expected<void, std::string> EngineDriver::start() {
               {"from", options_.rules_from}},
              "node");
   monitor_.start(*engine_, started, *this);
-  watch_timer_.emplace(loop_, std::chrono::seconds(1), [this] { monitor_.watch(saved(), *this); });
+  watch_timer_.emplace(loop_, std::chrono::seconds(1), [this] {
+    monitor_.watch(saved(), *this);
+    if (engine_->waits_for_dns()) resolve_now();
+  });
   const bool beyond_loopback = !settings.bind || !settings.bind->is_loopback();
   if (!options_.keys.keys.empty())
     log_->info({{"keys", to_text(options_.keys)}, {"from", settings.key_file}}, "gossip keys");

@@ -177,6 +177,7 @@ class EngineDriver final : private Effects,
   void notify(const Notice& notice) override { monitor_.notify(notice); }
   // Inputs
   void on_datagram(UdpSocket& socket, const Endpoint& from, std::span<const std::byte> bytes) override;
+  void on_refused(const Endpoint& to) override { engine_->on_refused(to, Loop::now()); }
   void on_timer() override;
   void on_resolution(const Resolution& resolution) override;
 

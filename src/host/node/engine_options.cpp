@@ -19,6 +19,12 @@ EngineOptions engine_options(const Settings& settings, EngineIdentity identity) 
   options.egress_bytes_per_s = std::uint64_t{settings.egress_mib_per_s} * 1024 * 1024;
   options.strict_wait = settings.strict_wait;
   options.join_timeout = settings.join_timeout;
+  if (has_names(settings.neighbors)) options.unlisted_timeout = settings.unlisted_timeout;
+  if (const auto& home = identity.home) {
+    const KeyedHash hash(settings.cluster);
+    options.installation = {.id = hash(0, 0, home->name_space) << 32 | hash(0, 0, home->service) >> 32 | 1,
+                            .lists_others = home->lists_others};
+  }
   options.counters_max = settings.max_counters;
   constexpr std::uint64_t components_per_counter = 4;
   options.components_max = static_cast<std::uint32_t>(

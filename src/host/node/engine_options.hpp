@@ -5,6 +5,7 @@
 #include <string>
 
 #include "config/settings.hpp"
+#include "discovery/pod_home.hpp"
 #include "engine/engine.hpp"
 
 namespace starling {
@@ -16,6 +17,7 @@ struct EngineIdentity {
   std::string node_name;
   std::uint16_t sync_port = 0;  ///< the actual port of the socket
   bool has_neighborhood = false;
+  std::optional<PodHome> home = {};
 };
 
 EngineOptions engine_options(const Settings& settings, EngineIdentity identity);

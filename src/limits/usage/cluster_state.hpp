@@ -24,7 +24,7 @@ struct ClusterState {
   Instant now{};
   WallTime wall{};
   std::uint32_t nodes_count = 1;  ///< live nodes, this one included (N)
-  std::uint32_t known_count = 1;  ///< nodes of the neighborhood, reachable or not; at least `nodes_count`
+  std::uint32_t known_count = 1;  ///< nodes that may admit hits, reachable or not; at least `nodes_count`
   std::uint32_t rank = 0;         ///< of this node among the live ones by origin id; below `nodes_count`
   bool isolated = false;          ///< DNS lists other nodes and none of them is alive
   bool has_old_peer = false;      ///< a live peer reads only leases of format 1

@@ -8,6 +8,7 @@ unit_sources = files(
   'full_table_test.cpp',
   'keys_test.cpp',
   'overrides_test.cpp',
+  'pods_test.cpp',
   'refunds_test.cpp',
   'repair_test.cpp',
   'restart_test.cpp',

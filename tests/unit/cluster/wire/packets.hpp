@@ -177,6 +177,11 @@ inline Heartbeat draw_heartbeat(Random& random) {
   heartbeat.overrides = draw_u64(random);
   heartbeat.rules = draw_u64(random);
   heartbeat.own = draw_endpoints(random, own_addresses_max);
+  if (heartbeat.peers.size() > 2) return heartbeat;  // no room for more
+  heartbeat.installation = draw_u64(random);
+  heartbeat.welcome = static_cast<Welcome>(random.below(3));
+  for (const Endpoint& at : draw_endpoints(random, vacancies_per_heartbeat_max))
+    heartbeat.vacancies.push_back({.at = at, .refuses = random.chance(0.5)});
   return heartbeat;
 }
 

@@ -271,6 +271,11 @@ TEST_SUITE("wire.round_trip") {
     CHECK(encoder.encode(written).size() <= bytes.size());
     written.region = 0;
     CHECK(encoder.encode(written).size() <= bytes.size());
+    written.installation = hits_max;
+    written.welcome = Welcome::accepted;
+    CHECK(encoder.encode(written).size() <= bytes.size());
+    written.vacancies.assign(1000, Vacancy{.at = written.peers[0], .refuses = true});
+    CHECK(encoder.encode(written).size() <= bytes.size());
     written.bequests.clear();
     CHECK(encoder.encode(written).size() <= bytes.size());
   }
