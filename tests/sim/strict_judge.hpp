@@ -96,8 +96,8 @@ class StrictJudge {
     if (decision.allowed)
       ++passed_count_;
     else if (!may_deny)
-      fail(node, fmt::format("denied below the limit, for the reason {}",
-                             static_cast<int>(decision.tightest->denial)));
+      fail(node, fmt::format("denied below the limit after {} ms, for the reason {}",
+                             (simulation_.wall(node) - asked_at).count(), name(decision.tightest->denial)));
   }
 
   void end_later(const CounterId& id, OriginId origin, const std::string& lease) {

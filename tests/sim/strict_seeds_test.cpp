@@ -165,6 +165,14 @@ TEST_SUITE("sim.strict") {
     for (const std::uint64_t seed : {300'018, 300'696}) CHECK(StrictRun(seed).run() == "");
   }
 
+  TEST_CASE("a handshake whose packets cross or are lost denies nothing") {
+    for (const std::uint64_t seed : {920'263, 920'605, 924'889}) CHECK(StrictRun(seed).run() == "");
+  }
+
+  TEST_CASE("a large cluster denies nothing while many nodes join, or in a burst at two nodes") {
+    for (const std::uint64_t seed : {922'200, 923'200, 924'000}) CHECK(StrictRun(seed).run() == "");
+  }
+
   TEST_CASE("drawn runs keep the promises of strict admission") {
     const char* const wanted = std::getenv("STRICT_SEEDS");  // NOLINT(concurrency-mt-unsafe): one thread
     const std::string seeds = wanted == nullptr ? "1:399" : wanted;

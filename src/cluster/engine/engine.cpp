@@ -325,6 +325,7 @@ void Engine::on_tick(Instant now, WallTime wall, Effects& effects) {
   wall_ = wall;
   due_.heartbeats.clear();
   due_.inquiries.clear();
+  membership_.hurry_until(strict_.awaited_until(), now);
   membership_.on_tick(now, effects, due_);
   for (const Endpoint& endpoint : due_.heartbeats)
     send_heartbeat(endpoint, wire::datagram_bytes_max, now, wall, effects);

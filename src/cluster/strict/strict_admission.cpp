@@ -29,7 +29,7 @@ StrictAdmission::StrictAdmission(Duration wait_max, Limiter& limiter, const Coun
 
 void StrictAdmission::on_ready() {
   is_ready_ = true;
-  has_met_all_ = voters_.missing_count() == 0 && gossip_.joined();
+  has_met_all_ = voters_.are_all_here() && gossip_.joined();
 }
 
 void StrictAdmission::refresh(Instant now) {
@@ -209,6 +209,13 @@ bool StrictAdmission::withdraw(std::uint64_t number) {
   return true;
 }
 
+/// Requests that wait meanwhile share the next claim. Otherwise a burst in a large cluster fills the egress
+/// with questions, and the counts that would end them wait.
+bool StrictAdmission::may_claim() const {
+  constexpr std::size_t questions_max = 1024;
+  return is_ready_ && claims_.size() < claims_max && claims_.size() * voters_.all().size() < questions_max;
+}
+
 void StrictAdmission::claim(const ClusterState& around, Effects& effects) {
   Wants wanted;
   std::vector<std::uint64_t> numbers;
@@ -305,7 +312,7 @@ void StrictAdmission::on_tick(const ClusterState& around, Effects& effects) {
   for (const std::uint64_t time : claims_.on_tick(around, effects)) on_answers(time, around, effects);
   while (!waiting_.empty() && waiting_.begin()->second.since + wait_max_ <= around.now)
     try_again(waiting_.begin()->first, Occasion::last, around);
-  if (is_ready_ && claims_.size() < claims_max) claim(around, effects);
+  if (may_claim()) claim(around, effects);
   if (next_sweep_ > around.now) return;
   next_sweep_ = around.now + std::chrono::seconds(1);
   follow_peers();
@@ -315,7 +322,7 @@ void StrictAdmission::on_tick(const ClusterState& around, Effects& effects) {
 
 Instant StrictAdmission::next_deadline() const {
   if (!is_in_use_) return never;
-  if (is_ready_ && claims_.size() < claims_max && (!unclaimed_.empty() || !refills_.empty())) return {};
+  if (may_claim() && (!unclaimed_.empty() || !refills_.empty())) return {};
   return std::min(claims_.next_deadline(),
                   waiting_.empty() ? never : waiting_.begin()->second.since + wait_max_);
 }

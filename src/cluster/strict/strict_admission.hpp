@@ -58,6 +58,8 @@ class StrictAdmission {
   Instant next_deadline() const;
   /// Send these a heartbeat after `on_tick`.
   std::set<OriginId> take_ungreeted() { return voters_.take_ungreeted(); }
+  /// For `Membership::hurry_until`.
+  Instant awaited_until() const { return voters_.awaited_until(); }
   bool has_waiting() const { return !waiting_.empty(); }
   StrictCounts counts() const;
 
@@ -82,6 +84,7 @@ class StrictAdmission {
   /// Drops all claims and what they have granted.
   void begin_anew();
   void follow_peers();
+  bool may_claim() const;
   /// Sets the vetoes for the request that the limiter has found, and `needs_`. `is_last`: it cannot wait any
   /// more.
   Verdict examine(bool is_last, const ClusterState& around);

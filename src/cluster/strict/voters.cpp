@@ -21,8 +21,11 @@ bool Voters::refresh() {
 }
 
 void Voters::follow_missing(Instant now) {
-  if (std::exchange(missing_before_, missing_count()) < missing_count() && silent_count_ == 0)
-    awaited_until_ = now + patience_;
+  // One node may have answered since the last call, and another one is listed.
+  const bool knows_more = std::exchange(known_before_, membership_.known_count()) < membership_.known_count();
+  const std::uint32_t absent = membership_.known_count() - membership_.nodes_count();
+  const bool misses_more = std::exchange(absent_before_, absent) < absent;
+  if ((knows_more || misses_more) && absent > 0 && silent_count_ == 0) awaited_until_ = now + patience_;
 }
 
 void Voters::on_asked(std::size_t index, Instant now) {

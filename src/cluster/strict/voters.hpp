@@ -50,12 +50,16 @@ class Voters {
   std::uint32_t silent_count() const { return silent_count_; }
   /// Nodes that may admit hits and do not answer: silent ones, and those that DNS lists in vain.
   std::uint32_t missing_count() const {
-    return silent_count_ + membership_.known_count() - membership_.nodes_count();
+    return silent_count_ + membership_.known_count() - membership_.nodes_count() -
+           membership_.unstarted_count();
   }
+  /// Unstarted nodes are not missing, because they admit nothing under `deny` before this is true for them.
+  bool are_all_here() const { return missing_count() == 0 && membership_.unstarted_count() == 0; }
   /// Call after `refresh`.
   void follow_missing(Instant now);
   /// True if the missing nodes may still be in their handshake.
   bool is_awaiting(Instant now) const { return silent_count_ == 0 && now < awaited_until_; }
+  Instant awaited_until() const { return awaited_until_; }
   /// Live peers whose version knows no claims.
   bool has_old() const { return all_.size() + 1 < membership_.nodes_count(); }
 
@@ -66,7 +70,8 @@ class Voters {
   std::set<OriginId> ungreeted_;
   std::optional<std::uint64_t> changes_;  // of the membership
   std::uint32_t silent_count_ = 0;
-  std::uint32_t missing_before_ = 0;
+  std::uint32_t absent_before_ = 0;
+  std::uint32_t known_before_ = 0;
   Instant awaited_until_{};
 };
 
