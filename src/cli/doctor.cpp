@@ -20,6 +20,12 @@ std::string name_and_address(const Json& node) {
   return name.empty() ? text_of(node, "address") : fmt::format("{} ({})", name, text_of(node, "address"));
 }
 
+/// "All addresses" is nothing that a gateway can connect to.
+std::string as_target(const std::string& listener) {
+  if (!listener.starts_with("[::]:") && !listener.starts_with("0.0.0.0:")) return listener;
+  return fmt::format("port {} of this node", listener.substr(listener.rfind(':') + 1));
+}
+
 class Doctor {
  public:
   Doctor(const Json& status, const Json& nodes) : status_(status), nodes_(member_of(nodes, "nodes")) {
@@ -55,8 +61,10 @@ class Doctor {
 
 bool Doctor::fails(std::string_view name, std::initializer_list<std::string_view> codes) {
   // Notes for a node that runs, but steps for one that is being set up.
-  const std::set<std::string_view> unfinished{"rules_changing", "mixed_versions", "built_in_rule",
-                                              "only_learning"};
+  const std::set<std::string_view> unfinished{"rules_changing",     "mixed_versions",
+                                              "built_in_rule",      "only_learning",
+                                              "peers_unlisted",     "callers_named_differently",
+                                              "unlimited_override", "counts_in_memory"};
   for (const Json& item : member_of(status_, "advice_items")) {
     const std::string code = text_of(item, "code");
     if (text_of(item, "kind") == "note" && !unfinished.contains(code)) continue;
@@ -74,7 +82,8 @@ void Doctor::compare(std::string_view name, std::initializer_list<std::string_vi
 }
 
 void Doctor::check_names() {
-  if (fails("dns", {"dns_not_found", "dns_no_addresses", "dns_timed_out", "dns_refused", "dns_failed"}))
+  if (fails("dns", {"dns_not_found", "dns_no_addresses", "dns_timed_out", "dns_refused", "dns_failed",
+                    "peers_unlisted"}))
     return;
   const Json& neighborhood = member_of(status_, "neighborhood");
   const std::string host = text_of(neighborhood, "host", "");
@@ -137,7 +146,7 @@ void Doctor::check_gateway() {
           fmt::format("No gateway has asked since this node started. Send a request through the gateway. If "
                       "this stays, "
                       "point the gateway at {} (HTTP) or {} (gRPC), and read its error log.",
-                      text_of(listeners, "http"), text_of(listeners, "grpc")),
+                      as_target(text_of(listeners, "http")), as_target(text_of(listeners, "grpc"))),
           "no_gateway");
     else
       add("gateway", "ok", fmt::format("asks {}, but not this node", asked.text()));
@@ -196,7 +205,8 @@ Json Doctor::checks() && {
   check_gateway();
   check_other_nodes();
   compare("versions", {"mixed_versions"}, "all " + text_of(member_of(status_, "node"), "version"));
-  if (!fails("enforcing", {"built_in_rule", "only_learning"}))
+  if (!fails("enforcing", {"built_in_rule", "only_learning", "unlimited_override",
+                           "callers_named_differently", "counts_in_memory"}))
     add("enforcing", "ok", "requests above a limit are denied");
   return std::move(checks_);
 }

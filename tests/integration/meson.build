@@ -34,6 +34,7 @@ foreach theme : [
   'edits',
   'keys',
   'network',
+  'pods',
   'regions',
   'overrides',
   'cli',

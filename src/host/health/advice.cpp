@@ -17,6 +17,7 @@
 #include "health/peer_advice.hpp"
 #include "health/reach_advice.hpp"
 #include "health/rule_advice.hpp"
+#include "health/setup_advice.hpp"
 
 namespace starling {
 namespace {
@@ -264,6 +265,7 @@ std::vector<Advice> Adviser::all() && {
   advise_on_admission(status_, out_);
   on_overrides();
   on_saving();
+  advise_on_setup(status_, out_);
   on_log();
   on_notes();
   return std::move(out_).sorted();

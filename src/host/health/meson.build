@@ -3,6 +3,7 @@ health_sources = files(
   'advice.cpp',
   'advice_list.cpp',
   'advice_log.cpp',
+  'caller_naming.cpp',
   'denial_log.cpp',
   'differing_rules.cpp',
   'edit_watch.cpp',
@@ -22,6 +23,7 @@ health_sources = files(
   'request_sample.cpp',
   'rule_advice.cpp',
   'rule_keys.cpp',
+  'setup_advice.cpp',
   'standstill.cpp',
   'status.cpp',
   'unmatched_requests.cpp')

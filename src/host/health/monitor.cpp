@@ -6,9 +6,11 @@
 #include <cmath>
 
 #include "health/admission_advice.hpp"
+#include "health/caller_naming.hpp"
 #include "health/incident_texts.hpp"
 #include "health/override_texts.hpp"
 #include "health/rule_advice.hpp"
+#include "health/setup_advice.hpp"
 
 namespace starling {
 namespace {
@@ -39,9 +41,7 @@ void Monitor::start(Engine& engine, Instant started, Effects& effects) {
   started_ = started;
   if (settings_.log_denials && log_->should_log(LogLevel::info))
     denial_log_ = std::make_unique<DenialLog>(log_, settings_.secret_keys);
-  compare_keys();
-  edits_.on_rules(engine_->shared_rules());
-  facts_.admission = admission_facts(engine_->rules(), settings_.strict_wait);
+  look_at_rules();
   watched_at_ = Loop::now();
   standstill_ = Standstill(clocks());
   update_figures(engine_->counts(), watched_at_);
@@ -108,7 +108,8 @@ void Monitor::update_figures(const EngineCounts& counts, Instant now) {
                     .counters = counts.counters_used,
                     .counters_max = counts.counters_max,
                     .memory_bytes = memory_bytes,
-                    .to_do = codes_to_do(advice_)};
+                    .to_do = codes_to_do(advice_),
+                    .naming = naming_of(settings_)};
 }
 
 void Monitor::watch(const SavedCounts& saved, Effects& effects) {
@@ -122,6 +123,12 @@ void Monitor::watch(const SavedCounts& saved, Effects& effects) {
   refused_.tend(now);
   const NodeStatus current = status(saved);
   differing_rules_.look(current.peers, counts.rules_digest, now);
+  if (has_names(settings_.neighbors)) unlisted_.look(current.peers, now);
+  if (current.waits_for_dns && now - started_ >= settings_.join_timeout &&
+      !std::exchange(has_told_wait_for_dns_, true))
+    log_->info(
+        {{"host", settings_.neighborhood_host}},
+        "not ready: no peer answers, and DNS does not list this node; waiting up to --unlisted-timeout");
   advice_ = advice_of(current);
   update_figures(counts, now);
   engine_->vitals().tend(facts_.figures, now, effects);
@@ -173,6 +180,9 @@ NodeStatus Monitor::status(const SavedCounts& saved) const {
   status.listed_as = engine_->listed_as();
   status.wall = Loop::wall();
   status.edits = edits_.texts(status.wall);
+  status.lifted = lifted_rules(engine_->override_table(), status.wall);
+  status.unlisted = unlisted_.lasting(now);
+  status.waits_for_dns = engine_->waits_for_dns();
   status.is_waking = standstill_.is_waking(now);
   status.figures.requests = sample_.requests();
   status.last_request = sample_.last(now);
@@ -228,9 +238,7 @@ void Monitor::on_datagram(const Result<void>& outcome, const Endpoint& from, Por
 
 bool Monitor::on_resolution(const Resolution& resolution, Instant now) {
   if (!resolution.early) {
-    const auto is_name = [](const Neighbor& neighbor) { return !neighbor.address; };
-    if (std::any_of(settings_.neighbors.begin(), settings_.neighbors.end(), is_name))
-      ++(resolution.found_all() ? dns_ok_ : dns_failed_);
+    if (has_names(settings_.neighbors)) ++(resolution.found_all() ? dns_ok_ : dns_failed_);
     log_resolution(resolution);
     facts_.neighborhood.errors = resolution.errors;
     facts_.neighborhood.faults = resolution.faults;
@@ -331,6 +339,13 @@ void Monitor::report(Incident incident, std::uint64_t count, std::string_view de
   log_due(incidents_, incident, *log_, now);
 }
 
+void Monitor::look_at_rules() {
+  compare_keys();
+  edits_.on_rules(engine_->shared_rules());
+  facts_.admission = admission_facts(engine_->rules(), settings_.strict_wait);
+  facts_.long_rule = rule_with_long_window(engine_->rules());
+}
+
 void Monitor::compare_keys() {
   unmatched_.on_rules(engine_->shared_rules());
   missing_keys_.on_rules(engine_->rules(), settings_.attributes);
@@ -354,9 +369,7 @@ void Monitor::reload_failed(std::string error, bool vanished) {
 }
 
 void Monitor::on_rules(std::string from) {
-  compare_keys();
-  edits_.on_rules(engine_->shared_rules());
-  facts_.admission = admission_facts(engine_->rules(), settings_.strict_wait);
+  look_at_rules();
   facts_.rules_from = std::move(from);
   ++facts_.reloads.ok;
   last_reload_ = Loop::now();

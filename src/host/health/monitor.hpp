@@ -14,6 +14,7 @@
 #include "health/overshoot_watch.hpp"
 #include "health/peer_log.hpp"
 #include "health/standstill.hpp"
+#include "health/unlisted_peers.hpp"
 
 namespace starling {
 
@@ -79,7 +80,9 @@ class Monitor {
   void observe_totals(const EngineCounts& counts, Instant now);
   void update_figures(const EngineCounts& counts, Instant now);
   Standstill::Clocks clocks() const;
-  /// Call this when new rules are in force: restarts the checks for rules that no request can match.
+  /// Call this when new rules are in force.
+  void look_at_rules();
+  /// Restarts the checks for rules that no request can match.
   void compare_keys();
 
   Loop& loop_;
@@ -109,6 +112,8 @@ class Monitor {
   UnmatchedRequests unmatched_;
   MissingKeys missing_keys_;
   DifferingRules differing_rules_;
+  UnlistedPeers unlisted_;
+  bool has_told_wait_for_dns_ = false;
   EditWatch edits_{loop_, log_};
   std::function<void()> look_;
   Instant watched_at_{};

@@ -44,6 +44,7 @@ class ReachAdviser {
   SomeOf unheard_;  // only others receive theirs
   SomeOf silent_;   // they have never answered
   SomeOf dead_;
+  SomeOf foreign_;  // of another installation
   SomeOf missing_;  // silent or dead
   bool isolation_is_told_ = false;
 };
@@ -53,7 +54,8 @@ ReachAdviser::ReachAdviser(const NodeStatus& status, AdviceList& out) : status_(
   for (const RefusedSender& sender : status.refused) refused_at[sender.from] = nullptr;
   for (const PeerView& peer : status.peers) {
     if (peer.replaced) continue;
-    const auto text = [&] { return named(peer); };
+    const auto text = [&] { return named(peer) + (peer.refuses ? " (port closed)" : ""); };
+    if (peer.is_foreign) foreign_.add(text);
     if (const auto found = refused_at.find(peer.heartbeat.address); found != refused_at.end()) {
       found->second = &peer;
     } else if (peer.heard && peer.state != "left") {
@@ -255,6 +257,12 @@ void ReachAdviser::on_silence() {
                           ? " If they are open, the first entry of this node's key file is missing there."
                           : ""),
           true);
+  if (!foreign_.empty())
+    out_.note("other_installation",
+              "Pods of another namespace or Service are not taken for peers: {}. This is normal for a minute "
+              "after an address has changed hands. If they belong to this cluster, add their Service to "
+              "--neighborhood-host.",
+              foreign_.text());
   if (!unheard_.empty())
     out_.add(
         "peer_unheard",
@@ -280,7 +288,8 @@ void ReachAdviser::on_silence() {
              "{} address(es) never answered a heartbeat: {}. If no node should run there, correct what "
              "--neighborhood-host "
              "lists. Otherwise check that it runs, that UDP {} and {} "
-             "are open in both directions, and that --cluster and the keys (--key-file) are the same.",
+             "are open in both directions, and that --heartbeat-port, --cluster and the keys (--key-file) "
+             "are the same.",
              silent_.count(), silent_.text(), heartbeat, sync);
   if (!dead_.empty())
     out_.add(

@@ -28,6 +28,9 @@ std::string not_ready_reason(const NodeStatus& status) {
   if (status.xds.is_awaited) return fmt::format("joining: waiting for rules from {}", status.xds.server);
   if (!status.neighborhood.resolved_ms_ago)
     return fmt::format("joining: {} is not resolved yet", status.neighborhood.host);
+  if (status.waits_for_dns)
+    return fmt::format("joining: no peer answers, and {} does not list this node yet",
+                       status.neighborhood.host);
   const std::size_t alive = count_state(status, "alive");
   return fmt::format("joining: waiting for the counts of {} peer(s), {} address(es) have not answered yet",
                      alive, count_state(status, "candidate"));

@@ -95,6 +95,14 @@ struct NodeStatus {
   std::string software;                                               ///< version of this node
   std::optional<std::string> older_peer;  ///< the name of a live peer of version 0.2.0 or before
   std::vector<std::string> edits;         ///< of rules, that have restarted counts or changed their unit
+  struct Lifted {
+    std::string rule;
+    bool is_for_all = false;
+  };
+  std::vector<Lifted> lifted;      ///< by runtime overrides
+  std::vector<OriginId> unlisted;  ///< live peers that DNS has not listed for minutes; sorted
+  std::string long_rule;           ///< one with a window of more than a day
+  bool waits_for_dns = false;      ///< it joins, reaches no peer and is not listed
   AdmissionFacts admission;
   SavedCounts saved;
   TlsStatus tls;

@@ -9,6 +9,7 @@ unit_sources = files(
   'peer_log_test.cpp',
   'refused_senders_test.cpp',
   'rule_advice_test.cpp',
+  'setup_advice_test.cpp',
   'standstill_test.cpp',
   'status_test.cpp',
   'unmatched_requests_test.cpp',
