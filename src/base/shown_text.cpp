@@ -5,14 +5,16 @@
 namespace starling {
 
 std::string shown(std::string_view text) {
-  std::size_t end = 0;
-  while (end < text.size()) {
-    const std::size_t next = end + first_character(text.substr(end)).bytes;
-    if (next > shown_bytes_max) break;
-    end = next;
-  }
+  // An escape is up to six times as long as its byte.
+  constexpr std::size_t escaped_bytes_max = 2 * shown_bytes_max;
   std::string out;
-  append_visible(out, text.substr(0, end));
+  std::size_t end = 0;
+  while (end < text.size() && out.size() < escaped_bytes_max) {
+    const std::size_t bytes = first_character(text.substr(end)).bytes;
+    if (end + bytes > shown_bytes_max) break;
+    append_visible(out, text.substr(end, bytes));
+    end += bytes;
+  }
   if (end < text.size()) out += "...";
   return out;
 }

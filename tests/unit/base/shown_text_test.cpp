@@ -22,6 +22,7 @@ TEST_SUITE("base.shown_text") {
     CHECK(shown(std::string(shown_bytes_max, 'x')) == std::string(shown_bytes_max, 'x'));
     CHECK(shown(std::string(shown_bytes_max + 1, 'x')) == std::string(shown_bytes_max, 'x') + "...");
     CHECK(in_quotes(std::string(1'000'000, 'x')).size() == shown_bytes_max + 5);
+    CHECK(shown(std::string(shown_bytes_max, '\xff')).size() == 2 * shown_bytes_max + 3);
     std::string wide;
     while (wide.size() <= shown_bytes_max) wide += "山";
     CHECK(shown(wide) == wide.substr(0, shown_bytes_max / 3 * 3) + "...");  // not within a character
