@@ -11,7 +11,7 @@
 namespace starling {
 namespace {
 
-constexpr std::string_view fact_words = "client_ip, method, host, path or scheme";
+constexpr std::string_view fact_words = "client_ip, method, host, path, scheme or bearer";
 
 /// Parameters of the check API, which cannot be attributes.
 constexpr std::array<std::string_view, 4> reserved_keys{"domain", "hits", "deny_status", "explain"};
@@ -57,9 +57,13 @@ std::optional<RequestFact> fact_of(std::string_view word) {
   return found == request_facts.end() ? std::nullopt : std::optional(*found);
 }
 
+AttributeSource source_of(RequestFact fact) {
+  return {.fact = fact, .header = {}, .is_secret = fact == RequestFact::bearer};
+}
+
 tl::expected<AttributeSource, std::string> parse_source(std::string_view key, std::string_view word) {
   if (word.starts_with('@')) {
-    if (const auto fact = fact_of(word.substr(1))) return AttributeSource{.fact = fact, .header = {}};
+    if (const auto fact = fact_of(word.substr(1))) return source_of(*fact);
     return tl::unexpected(fmt::format("expected @ followed by {} as a source of {}, found {}", fact_words,
                                       shown(key), in_quotes(word)));
   }
@@ -82,7 +86,7 @@ tl::expected<Attribute, std::string> parse_attribute(std::string_view text) {
   if (equals == std::string_view::npos) {
     const std::string_view word = text.starts_with('@') ? text.substr(1) : text;
     if (const auto fact = fact_of(word))
-      return Attribute{.key = std::string(word), .sources = {{.fact = fact, .header = {}}}};
+      return Attribute{.key = std::string(word), .sources = {source_of(*fact)}};
     return tl::unexpected(fmt::format(
         "expected none, or a comma-separated list of KEY=SOURCE (such as principal=X-Api-Key), {}, found {}",
         fact_words, in_quotes(text)));
@@ -123,6 +127,8 @@ std::string_view name(RequestFact fact) {
       return "path";
     case RequestFact::scheme:
       return "scheme";
+    case RequestFact::bearer:
+      return "bearer";
   }
   return "unknown";
 }

@@ -27,11 +27,12 @@ inline constexpr std::size_t attribute_sources_max = 8;  ///< of one attribute
 inline constexpr std::size_t attribute_name_bytes_max = 64;
 inline constexpr std::uint8_t trusted_hops_max = 32;
 
-/// Facts that the node determines itself, without a header name in the setting.
-enum class RequestFact : std::uint8_t { client_ip, method, host, path, scheme };
+/// Facts that the node determines itself, without a header name in the setting. `bearer` is the token of
+/// `Authorization: Bearer`, and a secret.
+enum class RequestFact : std::uint8_t { client_ip, method, host, path, scheme, bearer };
 
 inline constexpr std::array request_facts{RequestFact::client_ip, RequestFact::method, RequestFact::host,
-                                          RequestFact::path, RequestFact::scheme};
+                                          RequestFact::path,      RequestFact::scheme, RequestFact::bearer};
 
 /// The name as written after the '@'.
 std::string_view name(RequestFact fact);

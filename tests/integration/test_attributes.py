@@ -176,7 +176,7 @@ class Attributes(ClusterCase):
     def test_a_setting_that_makes_no_sense_is_told_at_the_start(self):
         for arguments, word in ((["--attributes", "X-Api-Key"], 'found "X-Api-Key"'),
                                 (["--attributes", "client_ip=X-Forwarded-For"], "--trusted-hops"),
-                                (["--attributes", "a=@ip"], "@ followed by client_ip, method, host, path or scheme"),
+                                (["--attributes", "a=@ip"], "@ followed by client_ip, method, host, path, scheme or bearer"),
                                 (["--attributes", "path,path"], "path twice"),
                                 (["--attributes", "hits=X-Hits"], "hits"),
                                 (["--trusted-hops", "33"], "from 0 to 32"),

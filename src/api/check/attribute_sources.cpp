@@ -57,6 +57,8 @@ OriginalRequest::Found AttributeSources::value_of(const AttributeSource& source,
       return original_.path(question);
     case RequestFact::scheme:
       return original_.scheme(question);
+    case RequestFact::bearer:
+      return bearer_token(question.request.headers, !map_.shows_secrets());
   }
   return std::string_view();
 }

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 
 #include "base/fingerprint.hpp"
 #include "base/shown_text.hpp"
@@ -50,6 +51,17 @@ tl::expected<std::string_view, std::string> only_value(std::span<const http::Hea
     found = &header;
   }
   return found == nullptr ? std::string_view() : found->value;
+}
+
+tl::expected<std::string_view, std::string> bearer_token(std::span<const http::Header> headers,
+                                                         bool is_hidden) {
+  constexpr std::array<std::string_view, 1> names{"authorization"};
+  auto value = only_value(headers, names, is_hidden);
+  if (!value) return value;
+  // Servers accept any case and several spaces, so these must not make another caller of one key.
+  const std::size_t end = std::min(value->find_first_of(" \t"), value->size());
+  return http::equals_ignoring_case(value->substr(0, end), "bearer") ? trimmed(value->substr(end))
+                                                                     : std::string_view();
 }
 
 std::string contradiction(const http::Header& one, const http::Header& other) {

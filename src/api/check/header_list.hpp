@@ -29,6 +29,10 @@ tl::expected<std::string_view, std::string> only_value(std::span<const http::Hea
                                                        std::span<const std::string_view> names,
                                                        bool are_hidden = false);
 
+/// The token of `Authorization: Bearer` (RFC 6750); empty with another scheme. Errors as for `only_value`.
+tl::expected<std::string_view, std::string> bearer_token(std::span<const http::Header> headers,
+                                                         bool is_hidden);
+
 /// The error message for two headers that contradict each other.
 std::string contradiction(const http::Header& one, const http::Header& other);
 

@@ -382,7 +382,7 @@ constexpr std::array specs{
                 read_headers},
     SettingSpec{"attributes", "", "STARLING_ATTRIBUTES", "KEY=SOURCE|SOURCE,...", "none",
                 "Keys that rules can match in addition to those in the query of a check. Sources are headers "
-                "of the request, or @client_ip, @method, @host, @path, @scheme",
+                "of the request, or @client_ip, @method, @host, @path, @scheme, @bearer",
                 read_attributes},
     SettingSpec{"trusted-hops", "", "STARLING_TRUSTED_HOPS", "N", "0",
                 "Number of proxies before this node that add to X-Forwarded-For: @client_ip is the Nth value "

@@ -56,6 +56,12 @@ TEST_SUITE("base.attribute_map") {
     for (const RequestFact fact : request_facts) CHECK(map_of(name(fact)).attributes().size() == 1);
   }
 
+  TEST_CASE("the bearer token is a secret") {
+    CHECK(map_of("principal=@bearer").attributes()[0].sources[0].is_secret);
+    CHECK(map_of("bearer").attributes()[0].sources[0].is_secret);
+    CHECK_FALSE(map_of("path").attributes()[0].sources[0].is_secret);
+  }
+
   TEST_CASE("none is nothing") {
     CHECK(map_of("none").empty());
     CHECK(map_of(" none ") == AttributeMap());
@@ -65,12 +71,12 @@ TEST_SUITE("base.attribute_map") {
   TEST_CASE("anything else is an error that says what was expected") {
     CHECK(error_of("X-Api-Key") ==
           "expected none, or a comma-separated list of KEY=SOURCE (such as principal=X-Api-Key), client_ip, "
-          "method, host, path or scheme, found \"X-Api-Key\"");
+          "method, host, path, scheme or bearer, found \"X-Api-Key\"");
     CHECK(error_of("").ends_with("found \"\""));
     CHECK(error_of("path,").ends_with("found \"\""));
     CHECK(error_of("none,path").ends_with("found \"none\""));
     CHECK(error_of("a=@clientip") ==
-          "expected @ followed by client_ip, method, host, path or scheme as a source of a, found "
+          "expected @ followed by client_ip, method, host, path, scheme or bearer as a source of a, found "
           "\"@clientip\"");
     CHECK(error_of("a=").ends_with("as a source of a, found \"\""));
     CHECK(error_of("a=b|").ends_with("as a source of a, found \"\""));
