@@ -43,7 +43,8 @@ static bool read_header(StarlingText line, StarlingAnswer* answer, uint64_t* bod
   } else if (EQUALS(name, "Starling-Lease")) {
     answer->lease = value;
   } else if (BEGINS_WITH(name, "RateLimit") || BEGINS_WITH(name, "X-RateLimit-") ||
-             BEGINS_WITH(name, "Starling-") || EQUALS(name, "Retry-After")) {
+             BEGINS_WITH(name, "Starling-") || EQUALS(name, "Retry-After") ||
+             EQUALS(name, "X-Should-Retry")) {
     if (answer->headers_count == starling_answer_headers_max) return false;
     answer->headers[answer->headers_count++] = (StarlingHeader){name, value};
   }

@@ -152,7 +152,8 @@ class Directives(ModuleCase):
         self.lines += "location /own { error_page 429 /page; proxy_pass http://backend; }"
         self.gateway(self.beside(1, headers="openai"))
         self.assertEqual(self.get().headers["X-RateLimit-Remaining-Requests"], "0")
-        self.assertEqual(self.get().json()["error"]["code"], "rate_limit_exceeded")
+        self.assertEqual(self.get().json()["error"]["code"], "insufficient_quota")
+        self.assertEqual(self.get().headers["X-Should-Retry"], "false")
         self.assertEqual(self.get(Accept="application/problem+json").json()["violated-policies"], ["each"])
         own = self.get("/own")
         self.assertEqual((own.status, own.json()["target"], "Retry-After" in own.headers), (429, "/page", True))

@@ -11,6 +11,7 @@
 #include <nlohmann/json.hpp>
 #include <optional>
 
+#include "base/base64.hpp"
 #include "base/json_text.hpp"
 #include "base/shown_text.hpp"
 #include "frontend/rls_unit.hpp"
@@ -335,6 +336,17 @@ void append_limit(std::string& out, const RlsStatus& status) {
   out += '}';
 }
 
+/// Protobuf's JSON has bytes in the standard form of base64, with padding.
+void append_raw_body(std::string& out, std::string_view body) {
+  std::string text;
+  write_base64(std::as_bytes(std::span(body)), text);
+  std::ranges::replace(text, '-', '+');
+  std::ranges::replace(text, '_', '/');
+  text.resize((text.size() + 3) / 4 * 4, '=');
+  out += R"(,"rawBody":)";
+  append_json_string(out, text);
+}
+
 void append_status(std::string& out, const RlsStatus& status) {
   out += R"({"code":)";
   append_json_string(out, name(status.code));
@@ -383,6 +395,7 @@ void append_rls_json(std::string& out, const RlsAnswer& answer) {
     append_json_string(out, header.value);
     out += '}';
   });
+  if (!answer.body().empty()) append_raw_body(out, answer.body());
   if (!answer.lease().empty()) {
     out += R"(,"dynamicMetadata":{)";
     append_json_string(out, lease_name);

@@ -1,6 +1,8 @@
 frontend_lib = static_library('starling_frontend',
   'call_report.cpp',
+  'denial_reason.cpp',
   'http_date.cpp',
+  'openai_error.cpp',
   'policy_names.cpp',
   'ranked_limits.cpp',
   'rate_limit_headers.cpp',

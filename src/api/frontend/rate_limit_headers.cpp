@@ -8,6 +8,7 @@
 #include <string_view>
 
 #include "frontend/http_date.hpp"
+#include "frontend/openai_error.hpp"
 #include "frontend/rls_unit.hpp"
 
 namespace starling {
@@ -27,6 +28,7 @@ constexpr HeaderName reset("RateLimit-Reset");
 constexpr HeaderName learning("Starling-Learning");
 constexpr HeaderName retry_after("Retry-After");
 constexpr HeaderName begins_anew("Starling-Begins-Anew");
+constexpr HeaderName should_retry("X-Should-Retry");
 }  // namespace header
 
 constexpr std::string_view line_end = "\r\n";
@@ -182,7 +184,10 @@ void append_go_duration(TextBuffer& out, std::uint64_t ms) {
   out += 's';
 }
 
-void add_openai(std::span<const LimitStatus* const> limits, HeaderSink& headers) {
+/// Not inlined, because it would take registers from the usual families.
+[[gnu::noinline]] void add_openai(const Decision& decision, std::span<const LimitStatus* const> limits,
+                                  HeaderSink& headers) {
+  if (!decision.allowed && is_quota_spent(decision)) headers.add(header::should_retry, "false");
   for (const OpenAiHeaders& names : openai_headers) {
     const auto found = std::find_if(limits.begin(), limits.end(), [&](const LimitStatus* limit) {
       return limit->unit == names.unit && has_window(limit->kind());
@@ -288,7 +293,7 @@ void RateLimitHeaders::add(const Decision& decision, const RankedLimits& ranked,
     if (families_.has(HeaderFamily::spinnaker))
       add_spinnaker(*tightest, decision.learned || !tightest->enforced, decided_at, headers);
     if (families_.has(HeaderFamily::kong)) add_kong(ranked.all(), headers);
-    if (families_.has(HeaderFamily::openai)) add_openai(ranked.all(), headers);
+    if (families_.has(HeaderFamily::openai)) add_openai(decision, ranked.all(), headers);
   }
   if (decision.learned) headers.add(header::learning, "true");
   if (decision.allowed) return;

@@ -7,7 +7,8 @@
 /// - x-ratelimit: the tightest limit, reset in seconds
 /// - spinnaker: the tightest limit, reset as an HTTP-date, and whether it is in learning mode (Gate's filter)
 /// - kong: the tightest limit, and one pair of headers per calendar-like window (Kong's rate-limiting plugin)
-/// - openai: the tightest limit of requests and that of tokens, reset as a Go duration (OpenAI's API)
+/// - openai: the tightest limit of requests and that of tokens, reset as a Go duration (OpenAI's API);
+///   `X-Should-Retry` as `openai_error.hpp` says
 ///
 /// No reset is reported too early: seconds and dates are rounded up. Two headers do not depend on the
 /// families: `Retry-After` is on every denial, unless no retry can pass; `Starling-Learning: true` is on

@@ -4,10 +4,13 @@
 #include <limits>
 
 #include "base/percent_encoding.hpp"
+#include "frontend/openai_error.hpp"
 #include "frontend/ranked_limits.hpp"
 
 namespace starling {
 namespace {
+
+constexpr HeaderName body_type("Content-Type");
 
 constexpr std::uint32_t all = std::numeric_limits<std::uint32_t>::max();
 
@@ -103,6 +106,11 @@ void RlsAnswer::assign(const Decision& decision, std::size_t descriptors_count, 
   }
   names_.assign(decision.limits);
   writer_.add(decision, ranked, names_, decided_at, *this);
+  body_.clear();
+  if (!decision.allowed && writer_.families().has(HeaderFamily::openai)) [[unlikely]] {
+    append_openai_error(body_, decision, ranked.tightest());
+    add(body_type, "application/json");
+  }
 
   // `bytes_` does not grow from here on, so views of it stay valid.
   for (std::size_t i = 0; i < statuses_count_; ++i) statuses_[i].name = at(status_names_[i]);

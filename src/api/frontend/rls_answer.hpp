@@ -66,6 +66,8 @@ class RlsAnswer final : private HeaderSink {
   std::span<const RlsHeader> headers() const { return headers_; }
   /// For the dynamic metadata, under `lease_name`; empty: there is none.
   std::string_view lease() const { return lease_; }
+  /// Of a denial, for Envoy to send to the client; empty: Envoy chooses it.
+  std::string_view body() const { return body_; }
   /// 0: no wait is needed, or no retry can pass.
   std::uint64_t retry_after_s() const { return retry_after_s_; }
 
@@ -91,6 +93,7 @@ class RlsAnswer final : private HeaderSink {
   std::vector<RlsHeader> headers_;
   std::vector<Place> header_places_;  ///< of their values
   std::string lease_;
+  std::string body_;
   std::string quotable_;  ///< the last rule name that needed no encoding
   TextBuffer bytes_;      ///< names of limits and values; moves while it grows, so `Place` has offsets
 };

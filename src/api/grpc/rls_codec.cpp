@@ -37,6 +37,7 @@ enum : protozero::pbf_tag_type {
   overall_code = 1,
   statuses = 2,
   response_headers_to_add = 3,
+  raw_body = 5,
   dynamic_metadata = 6,
 };
 }
@@ -288,6 +289,7 @@ void encode(const RlsAnswer& answer, std::string& out) {
   std::size_t bytes = number_bytes(code_of(answer.overall()));
   for (const RlsStatus& status : answer.statuses()) bytes += field_bytes(status_bytes(status));
   for (const RlsHeader& header : answer.headers()) bytes += field_bytes(header_bytes(header));
+  if (!answer.body().empty()) bytes += field_bytes(answer.body().size());
   if (!answer.lease().empty()) bytes += field_bytes(field_bytes(lease_entry_bytes(answer.lease())));
 
   const std::size_t begin = out.size();
@@ -303,6 +305,7 @@ void encode(const RlsAnswer& answer, std::string& out) {
     message.text(header_field::key, header.name);
     message.text(header_field::value, header.value);
   }
+  if (!answer.body().empty()) message.text(response_field::raw_body, answer.body());
   if (!answer.lease().empty()) write_lease(message, answer.lease());
   STARLING_CHECK(message.end() == out.data() + out.size());
 }

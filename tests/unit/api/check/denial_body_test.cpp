@@ -100,9 +100,13 @@ TEST_SUITE("check.denial_body") {
     Denied denied;
     denied.limits[3].unit = LimitUnit::tokens;
     const json error = json::parse(denied.write({.as_openai = true})).at("error");
-    CHECK(error.at("code") == "rate_limit_exceeded");
-    CHECK(error.at("type") == "tokens");
+    CHECK(error.at("code") == "insufficient_quota");
+    CHECK(error.at("type") == "insufficient_quota");
     CHECK(error.at("message") == "rate limit exceeded: 7 tokens per 3600 s; retry in 2000 s");
+    denied.limits[3].reset_ms = 60'000;
+    const json soon = json::parse(denied.write({.as_openai = true})).at("error");
+    CHECK(soon.at("code") == "rate_limit_exceeded");
+    CHECK(soon.at("type") == "tokens");
     denied.limits[3] = {.rule = "slots", .limit = 7, .reset_ms = 1'000, .allowed = false};
     CHECK(json::parse(denied.write({})).at("message") == "rate limit exceeded: 7 calls at the same time");
   }

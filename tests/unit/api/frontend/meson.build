@@ -1,5 +1,6 @@
 unit_sources = files(
   'call_report_test.cpp',
+  'openai_error_test.cpp',
   'http_date_test.cpp',
   'policy_names_test.cpp',
   'ranked_limits_test.cpp',

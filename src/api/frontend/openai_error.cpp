@@ -1,0 +1,29 @@
+#include "frontend/openai_error.hpp"
+
+#include "frontend/denial_reason.hpp"
+#include "frontend/ranked_limits.hpp"
+
+namespace starling {
+
+bool is_quota_spent(const Decision& decision) {
+  const std::uint64_t wait_s = retry_after_s(decision);
+  return wait_s == 0 || wait_s > sdk_wait_s_max;
+}
+
+void append_openai_error(std::string& out, const Decision& decision, const LimitStatus* tightest,
+                         std::string_view message) {
+  out += R"({"error":{"message":")";
+  if (message.empty())
+    append_denial_reason(out, decision, tightest);
+  else
+    out += message;
+  if (is_quota_spent(decision)) {
+    out += R"(","type":"insufficient_quota","param":null,"code":"insufficient_quota"}})";
+    return;
+  }
+  out.append(R"(","type":")")
+      .append(name(tightest == nullptr ? LimitUnit::requests : tightest->unit))
+      .append(R"(","param":null,"code":"rate_limit_exceeded"}})");
+}
+
+}  // namespace starling
