@@ -51,7 +51,7 @@ void CallReports::take(std::string_view line) {
   const CallReport report = find_call_report(line);
   // Without a lease: a request that no node has permitted, or that needs none.
   const ReportOutcome outcome =
-      outcome_of(report, report.lease.empty() ? Decision{} : node_.decide(report.request()));
+      outcome_of(report, report.lease.empty() ? Decision{} : node_.report(report.request(), report.usage));
   if (outcome.status != 200) node_.health().report(Incident::reports_refused, 1, outcome.message);
 }
 

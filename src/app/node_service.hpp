@@ -41,6 +41,12 @@ class NodeService final : public CheckService, public admin::AdminService {
     waiting = decision.waiting;
     return decision;
   }
+  Decision report(const Request& request, const TokenUsage& usage) override {
+    return node_.report(request, usage);
+  }
+  void on_report_refused(std::string_view why) override {
+    node_.health().report(Incident::reports_refused, 1, why);
+  }
   void await(std::uint64_t waiting, OnDecided&& on_decided) override {
     node_.await(waiting, std::move(on_decided));
   }
@@ -57,6 +63,7 @@ class NodeService final : public CheckService, public admin::AdminService {
     return node_.resolve(domain, given, only_rule);
   }
   bool is_key(LimitUnit unit) override { return node_.is_key(unit); }
+  bool is_usage_key(UsageField field) override { return node_.is_key(field); }
   bool hides(const Entry& entry) const override { return node_.hides(entry); }
   bool hides(std::string_view rule, std::string_view key, std::string_view value) const override {
     return node_.hides(rule, key, value);

@@ -61,6 +61,21 @@ void add_rule(Rows& rows, const Json& rule, bool wide) {
     rows.push_back({"", "replaces", text_of(Json{{"v", name}}, "v"), place});
 }
 
+std::string render_prices(const Json& document, const Paint& paint) {
+  Rows rows;
+  for (const Json& price : member_of(document, "prices"))
+    rows.push_back({text_of(price, "model"), text_of(price, "currency"), text_of(price, "input"),
+                    text_of(price, "cached_input"), text_of(price, "output"), text_of(price, "from")});
+  if (rows.empty()) return {};
+  const auto plain = [](std::size_t /*column*/, std::string_view /*cell*/) { return Hue::plain; };
+  std::string out =
+      "\nPrices for a million tokens:\n" +
+      render_table({"MODEL", "CURRENCY", "INPUT", "CACHED", "OUTPUT", "FROM"}, rows, paint, plain);
+  if (const std::int64_t more = number_of(member_of(document, "more"), "prices"); more > 0)
+    out += fmt::format("and {} more\n", more);
+  return out;
+}
+
 std::string first_line(const Json& document) {
   const Json& learning = member_of(document, "learning");
   return fmt::format("domain {}; rules {} unless they say otherwise ({})\n", text_of(document, "domain"),
@@ -124,6 +139,7 @@ std::string render_rules(const Json& document, bool wide, const Paint& paint) {
   const Json& more = member_of(document, "more");
   if (const std::int64_t rules = number_of(more, "rules"); rules > 0)
     out += fmt::format("and {} more rules; --rule NAME shows one\n", rules);
+  out += render_prices(document, paint);
   const Json& orphans = member_of(document, "orphans");
   if (orphans.empty()) return out;
   out += "\nOverrides of rules that this node does not have:\n" +

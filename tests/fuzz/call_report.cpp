@@ -2,10 +2,12 @@
 // was read is written as the same text.
 #include "frontend/call_report.hpp"
 
+#include <algorithm>
 #include <string>
 
 #include "base/base64.hpp"
 #include "target.hpp"
+#include "usage/bill.hpp"
 #include "usage/lease.hpp"
 
 using namespace starling;
@@ -15,6 +17,16 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t byte
   const CallReport report = find_call_report(text);
   REQUIRE_THAT(report.costs_count <= report.costs.size());
   for (const CallCost& cost : report.request().costs) REQUIRE_THAT(cost.hits <= hits_per_request_max);
+  const TokenUsage& usage = report.usage;
+  REQUIRE_THAT(usage.model.size() <= model_bytes_max + 1);
+  REQUIRE_THAT(usage.cached.value_or(0) <= usage.input.value_or(0));
+  REQUIRE_THAT(std::max(usage.input, usage.output).value_or(0) <= hits_per_request_max);
+  PriceList prices;
+  prices.by_currency[LimitUnit::usd].add(
+      "m*", {.price = {.input = 1, .cached_input = 1, .output = limit_requests_max}, .from = ""});
+  const Bill bill = bill_of(report.request().costs, usage, LimitUnits().set(), prices);
+  for (const CallCost& cost : std::span(bill.costs).subspan(report.costs_count))
+    REQUIRE_THAT(cost.hits <= hits_per_request_max && (cost.hits > 0 || !bill.lacks_price));
   static const KeyedHash hash("starling");
   Lease lease;
   std::string written;

@@ -26,6 +26,8 @@ foreach theme : [
   'image',
   'reports',
   'running_calls',
+  'prices',
+  'model_clients',
   'strict',
   'rls_json',
   'http_hostile',

@@ -88,6 +88,11 @@ ROWS = [
         graph("Ends of calls", "Leases that came back, and those that never did (expired). Many that expire: a gateway does not report "
               "the ends of its calls, so callers are denied too early.", "ops",
               ("sum by (result) (rate(starling_calls_total{}[rate]))", "{{result}}")),
+        graph("Costs of calls", "Calls that ended with and without a cost; those without were free. Of the known costs, estimated: "
+              "guessed by the gateway; unpriced: charged the highest prices, because the rules file lacks the model.", "ops",
+              ("sum by (result) (rate(starling_costs_total{}[rate]))", "{{result}}"),
+              ("sum(rate(starling_estimated_costs_total{}[rate]))", "estimated"),
+              ("sum(rate(starling_unpriced_costs_total{}[rate]))", "unpriced")),
         graph("Strict limits", "Requests under `admission: strict`: all, those that waited for the peers, and those that were decided "
               "without a proof.", "reqps",
               ("sum(rate(starling_strict_decisions_total{}[rate]))", "decided"),

@@ -10,6 +10,7 @@
 #include "admin/override_index.hpp"
 #include "base/amount_text.hpp"
 #include "rules/duration_text.hpp"
+#include "rules/price_list.hpp"
 
 namespace starling::admin {
 namespace {
@@ -177,6 +178,24 @@ void put_orphans(Json& document, const RuleSet& set, const std::vector<OverrideV
   std::move(orphans).put(document, "orphans");
 }
 
+void put_prices(Json& document, const PriceList& list) {
+  CutList items;
+  for (const auto& in_currency : list.by_currency) {
+    const LimitUnit currency = in_currency.first;
+    for (const auto& of_model : in_currency.second.all())
+      items.add([&]() -> Json {
+        const Price& price = of_model.second.price;
+        return {{"model", of_model.first},
+                {"currency", name(currency)},
+                {"input", format_amount(price.input, currency)},
+                {"cached_input", format_amount(price.cached_input, currency)},
+                {"output", format_amount(price.output, currency)},
+                {"from", of_model.second.from}};
+      });
+  }
+  std::move(items).put(document, "prices");
+}
+
 }  // namespace
 
 Json rules_document(const RuleSet& set, const std::vector<OverrideView>& overrides, std::string_view only,
@@ -190,6 +209,7 @@ Json rules_document(const RuleSet& set, const std::vector<OverrideView>& overrid
   }
   std::move(rules).put(document, "rules");
   put_orphans(document, set, overrides, only);
+  if (set.prices && only.empty()) put_prices(document, *set.prices);
   return document;
 }
 

@@ -135,13 +135,22 @@ void CheckApi::report(const http::RequestView& request, http::Response& response
 
 CallReport CheckApi::take_amounts(http::CheckQuery& query, bool has_hits) {
   CallReport amounts;
+  const bool has_usage = std::ranges::any_of(query.entries, [&](const Entry& entry) {
+    const auto field = parse_usage_field(entry.key);
+    return field && counts_tokens(*field) && !service_.is_usage_key(*field);
+  });
   std::size_t kept = 0;
   for (const Entry& entry : query.entries) {
-    if (const auto unit = parse_unit(entry.key); unit && !service_.is_key(*unit))
+    const auto unit = parse_unit(entry.key);
+    const auto field = parse_usage_field(entry.key);
+    const bool is_taken =
+        unit ? !service_.is_key(*unit) : field && has_usage && !service_.is_usage_key(*field);
+    // As keys, these two still select the price and tell of an estimate.
+    if (is_taken || field == UsageField::model || (field == UsageField::estimated && entry.value == "1"))
       read_call_report(entry.key, entry.value, amounts);
-    else
-      scratch_.entries[kept++] = entry;
+    if (!is_taken) scratch_.entries[kept++] = entry;
   }
+  finish_call_report(amounts);
   if (kept == query.entries.size()) return amounts;
   query.entries = query.entries.first(kept);
   if (has_hits) amounts.costs[amounts.costs_count++] = {.hits = query.hits, .is_refund = query.is_refund};
@@ -152,10 +161,11 @@ CallReport CheckApi::take_amounts(http::CheckQuery& query, bool has_hits) {
 void CheckApi::end_call(std::span<const Entry> parameters, http::Response& response) {
   CallReport report;
   for (const Entry& parameter : parameters) read_call_report(parameter.key, parameter.value, report);
+  finish_call_report(report);
   try {
     // The call may have had no lease.
-    const ReportOutcome outcome =
-        outcome_of(report, report.lease.empty() ? Decision{} : service_.decide(report.request()));
+    const ReportOutcome outcome = outcome_of(
+        report, report.lease.empty() ? Decision{} : service_.report(report.request(), report.usage));
     if (!outcome.message.empty()) response.set_message(outcome.status, outcome.message);
   } catch (const std::exception& error) {
     service_.on_failure(error.what());
@@ -213,7 +223,7 @@ Decision CheckApi::decide(const http::CheckQuery& query, const Asker& asker, con
                           .hits = query.hits,
                           .costs = is_report ? report->request().costs : std::span<const CallCost>(),
                           .is_report = is_report};
-    if (is_report) return service_.decide(request);
+    if (is_report) return service_.report(request, report->usage);
     return asker.is_operator ? service_.decide_by_hand(request, asker.not_counted.empty(), undecided.waiting)
                              : service_.decide_or_wait(request, undecided.waiting);
   } catch (const std::exception& error) {

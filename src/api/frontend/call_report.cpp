@@ -1,10 +1,12 @@
 #include "frontend/call_report.hpp"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 
 #include "base/amount_text.hpp"
+#include "base/percent_encoding.hpp"
 #include "base/shown_text.hpp"
 
 namespace starling {
@@ -20,8 +22,8 @@ std::string read_cost(std::string_view key, std::string_view value, CallReport& 
   if (key != "hits" && !cost.unit)
     return fmt::format(
         "expected {}, `hits` or a unit such as `tokens` or `usd`, found {}; the lease names the caller and "
-        "its limits",
-        lease_name, in_quotes(key));
+        "its limits, and only {} may stand beside the amounts",
+        lease_name, in_quotes(key), fmt::join(usage_field_names, ", "));
   if (is_missing(value)) return {};
   const LimitUnit unit = cost.unit.value_or(LimitUnit::requests);
   const auto hits = parse_amount(value.substr(cost.is_refund ? 1 : 0), unit);
@@ -37,6 +39,43 @@ std::string read_cost(std::string_view key, std::string_view value, CallReport& 
   return {};
 }
 
+/// Returns the problem; empty if there is none.
+std::string read_usage(UsageField field, std::string_view value, TokenUsage& usage) {
+  if (is_missing(value)) return {};
+  const std::string_view key = usage_field_names[static_cast<std::size_t>(field)];
+  if (field == UsageField::model) {
+    usage.model = value.substr(0, model_bytes_max + 1);  // one more, so that no exact name fits a cut one
+    return {};
+  }
+  if (field == UsageField::estimated) {
+    usage.is_estimated = value == "1";
+    return usage.is_estimated || value == "0"
+               ? std::string()
+               : fmt::format("{}: expected 0 or 1, found {}", key, in_quotes(value));
+  }
+  std::optional<Hits>& count = field == UsageField::input    ? usage.input
+                               : field == UsageField::cached ? usage.cached
+                                                             : usage.output;
+  if (count) return fmt::format("{}: expected one amount, found a second one, {}", key, in_quotes(value));
+  const auto tokens = parse_amount(value, LimitUnit::tokens);
+  if (!tokens || *tokens > hits_per_request_max)
+    return fmt::format("{}: expected a whole number from 0 to {}, found {}", key, hits_per_request_max,
+                       in_quotes(value));
+  count = tokens;
+  return {};
+}
+
+/// A `%` without two digits stays as it is: a wrong name must not lose the report.
+std::string decoded_model(std::string_view text) {
+  std::string model;
+  while (!text.empty() && model.size() <= model_bytes_max) {
+    const int byte = percent_decoded(text);
+    model += byte >= 0 ? static_cast<char>(byte) : text.front() == '+' ? ' ' : text.front();
+    text.remove_prefix(byte >= 0 ? 3 : 1);
+  }
+  return model;
+}
+
 /// "tokens, usd".
 std::string units_of(const CallReport& report) {
   std::string text;
@@ -48,10 +87,47 @@ std::string units_of(const CallReport& report) {
 }  // namespace
 
 void read_call_report(std::string_view key, std::string_view value, CallReport& report) {
-  if (key == lease_name)
+  if (key == lease_name) {
     report.lease = is_missing(value) ? std::string_view() : value;
-  else if (std::string problem = read_cost(key, value, report); report.problem.empty())
-    report.problem = std::move(problem);
+    return;
+  }
+  const auto field = parse_usage_field(key);
+  std::string problem = field ? read_usage(*field, value, report.usage) : read_cost(key, value, report);
+  if (report.problem.empty()) report.problem = std::move(problem);
+}
+
+void finish_call_report(CallReport& report) {
+  TokenUsage& usage = report.usage;
+  const Hits input = usage.input.value_or(0);
+  if (const Hits cached = usage.cached.value_or(0); cached > input) {
+    if (report.problem.empty())
+      report.problem =
+          fmt::format("cached_tokens: expected at most the {} of input_tokens, which include them, found {}",
+                      input, cached);
+    usage.cached.reset();
+  }
+  const bool has_tokens = std::ranges::any_of(
+      report.request().costs, [](const CallCost& cost) { return cost.unit == LimitUnit::tokens; });
+  if (!has_tokens && (usage.input || usage.output))
+    report.costs[report.costs_count++] = {
+        .unit = LimitUnit::tokens, .hits = std::min(input + usage.output.value_or(0), hits_per_request_max)};
+}
+
+CallReport parse_call_report(std::string_view query) {
+  CallReport report;
+  while (!query.empty()) {
+    const std::string_view part = query.substr(0, query.find('&'));
+    query.remove_prefix(std::min(part.size() + 1, query.size()));
+    if (part.empty()) continue;
+    const std::string_view key = part.substr(0, part.find('='));
+    const std::string_view value = part.substr(std::min(key.size() + 1, part.size()));
+    if (parse_usage_field(key) == UsageField::model)
+      read_call_report(key, decoded_model(value), report);
+    else
+      read_call_report(key, value, report);
+  }
+  finish_call_report(report);
+  return report;
 }
 
 ReportOutcome outcome_of(const CallReport& report, const Decision& decision) {
@@ -93,20 +169,15 @@ ReportOutcome outcome_of(const CallReport& report, const Decision& decision) {
 }
 
 CallReport find_call_report(std::string_view line) {
-  // Before it there may be text of the client, such as the path of its request.
-  const std::size_t begin = line.rfind(lease_name);
+  // Before it there may be text of the client, such as the path of its request. The client may also choose
+  // the name of the model after it, but there a `=` is encoded.
+  static const std::string with_sign = std::string(lease_name) + '=';
+  std::size_t begin = line.rfind(with_sign);
+  if (begin == std::string_view::npos) begin = line.rfind(lease_name);
   if (begin == std::string_view::npos)
     return {.problem = fmt::format("expected {}=... in the line, found {}", lease_name, in_quotes(line))};
-  std::string_view rest = line.substr(begin);
-  rest = rest.substr(0, std::min(rest.find_first_of(std::string_view(" \t\r\n\"\0", 6)), rest.size()));
-  CallReport report;
-  while (!rest.empty()) {
-    const std::string_view part = rest.substr(0, rest.find('&'));
-    rest.remove_prefix(std::min(part.size() + 1, rest.size()));
-    const std::size_t equals = std::min(part.find('='), part.size());
-    read_call_report(part.substr(0, equals), part.substr(std::min(equals + 1, part.size())), report);
-  }
-  return report;
+  const std::string_view rest = line.substr(begin);
+  return parse_call_report(rest.substr(0, rest.find_first_of(std::string_view(" \t\r\n\"\0", 6))));
 }
 
 }  // namespace starling

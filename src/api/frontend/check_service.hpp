@@ -10,6 +10,7 @@
 #include <tl/expected.hpp>
 
 #include "base/time.hpp"
+#include "base/token_usage.hpp"
 #include "starling/request.hpp"
 
 namespace starling {
@@ -24,6 +25,10 @@ class CheckService {
   virtual Decision decide_or_wait(const Request& request, std::uint64_t& /*waiting*/) {
     return decide(request);
   }
+  /// `decide` for the report of a cost. Prices may make money of its tokens.
+  virtual Decision report(const Request& request, const TokenUsage& /*usage*/) { return decide(request); }
+  /// For a report whose sender cannot be told what is wrong with it.
+  virtual void on_report_refused(std::string_view /*why*/) {}
   using OnDecided = std::function<void(const Request&, const Decision&)>;
   /// `on_decided` is called once, from the event loop and outside of any call of a front end.
   virtual void await(std::uint64_t /*waiting*/, OnDecided&& /*on_decided*/) {}
@@ -46,6 +51,7 @@ class CheckService {
   virtual bool hides(const Entry& entry) const { return entry.is_secret; }
   /// True if a rule has a key with the name of this unit, which is then no amount in a report.
   virtual bool is_key(LimitUnit /*unit*/) { return false; }
+  virtual bool is_usage_key(UsageField /*field*/) { return false; }
   /// Wall clock time of the last decision; its `reset_ms` counts from then.
   virtual WallTime decided_at() const = 0;
   virtual std::string_view node_name() const = 0;

@@ -11,6 +11,14 @@ RlsDecider::Outcome RlsDecider::fail(std::string_view what) {
   return Outcome::failed;
 }
 
+Decision RlsDecider::end_call(const Request& request, const CallReport& report) {
+  const Decision decision = service_.report(request, report.usage);
+  // Envoy reads no answer after the end of a call.
+  if (const ReportOutcome outcome = outcome_of(report, decision); outcome.status != 200)
+    service_.on_report_refused(outcome.message);
+  return decision;
+}
+
 RlsDecider::Outcome RlsDecider::decide() {
   auto request = request_.read(use_);
   if (!request) {
@@ -19,8 +27,10 @@ RlsDecider::Outcome RlsDecider::decide() {
   }
   try {
     waiting_ = 0;
-    const Decision decision =
-        use_ == RlsUse::report ? service_.decide(*request) : service_.decide_or_wait(*request, waiting_);
+    const CallReport* report = request_.usage_report();
+    const Decision decision = report != nullptr        ? end_call(*request, *report)
+                              : use_ == RlsUse::report ? service_.decide(*request)
+                                                       : service_.decide_or_wait(*request, waiting_);
     if (waiting_ != 0) return Outcome::waits;
     if (use_ == RlsUse::report)
       answer_.assign({}, 0, service_.decided_at());  // a report is always accepted, also beyond the limit

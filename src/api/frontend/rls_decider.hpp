@@ -50,6 +50,7 @@ class RlsDecider {
   std::uint64_t failures() const { return failures_; }  ///< since the start
 
  private:
+  Decision end_call(const Request& request, const CallReport& report);
   Outcome fail(std::string_view what);
 
   CheckService& service_;

@@ -69,9 +69,17 @@ std::optional<std::uint64_t> RlsRequest::hits_of(const Part& part, RlsUse use) c
 }
 
 bool RlsRequest::take_lease(const Part& part) {
-  if (part.entries_count != 1) return false;
+  if (part.entries_count != 1 && part.entries_count != 2) return false;
   const Entry& entry = entries_[part.entries_begin];
   if (entry.key != lease_name) return false;
+  if (part.entries_count == 2) {
+    const Entry& usage = entries_[part.entries_begin + 1];
+    if (usage.key != usage_name) return false;
+    report_ = parse_call_report(usage.value);
+    read_call_report(entry.key, entry.value, report_);
+    has_usage_ = true;
+    return true;
+  }
   report_.lease = entry.value;
   if (part.hits.value_or(0) > 0 && report_.costs_count < report_.costs.size())
     report_.costs[report_.costs_count++] = {.hits = *part.hits, .is_refund = part.gives_back};
@@ -86,7 +94,10 @@ tl::expected<Request, std::string> RlsRequest::read(RlsUse use) {
         fmt::format("descriptors[{}].entries: expected at most {}, found more", *overfull_, rls_entries_max));
   if (domain_.empty()) return fail("domain: expected the name of a domain, found none");
   if (descriptors_count_ == 0) return fail("descriptors: expected at least one, found none");
-  report_ = {};
+  // The rest of the report is read only with `has_usage_`.
+  report_.lease = {};
+  report_.costs_count = 0;
+  has_usage_ = false;
   std::size_t count = 0;
   for (std::size_t i = 0; i < descriptors_count_; ++i) {
     const Part& part = parts_[i];

@@ -65,6 +65,9 @@ class RlsRequest {
   /// Those with a lease included. After `read`, they are the last ones.
   std::size_t descriptors_count() const { return descriptors_count_; }
 
+  /// After `read`: the report, if the descriptor of its lease has the entry `usage_name`; else null.
+  const CallReport* usage_report() const { return has_usage_ ? &report_ : nullptr; }
+
   /// The result has views into this object and into the texts that it was filled with. Errors say what was
   /// expected and what was found.
   tl::expected<Request, std::string> read(RlsUse use = RlsUse::decide);
@@ -78,7 +81,8 @@ class RlsRequest {
     bool gives_back = false;
   };
 
-  /// True if the descriptor is the lease of a call that has ended. Its own hits are the cost of the call.
+  /// True if the descriptor is the lease of a call that has ended. The cost of the call is in its
+  /// second entry, or else its own hits.
   bool take_lease(const Part& part);
   std::optional<std::uint64_t> hits_of(const Part& part, RlsUse use) const;
   /// With too many descriptors this is the last one that was stored; the request is refused anyway.
@@ -93,6 +97,7 @@ class RlsRequest {
   std::optional<std::size_t> overfull_;  ///< the first descriptor with too many entries
   std::array<Descriptor, descriptors_per_request_max> descriptors_;
   CallReport report_;  ///< from descriptors that have a lease instead of a caller
+  bool has_usage_ = false;
 };
 
 }  // namespace starling

@@ -92,6 +92,17 @@ void add_decisions(const Snapshot& snapshot, FamilyList& out) {
     out.add({{"result", result}}, count);
   out.gauge("starling_calls_open", "Calls that this node has permitted and that hold something.",
             static_cast<double>(engine.calls_open));
+  out.counter(
+      "starling_costs_total",
+      "Ends of calls whose limits wait for a cost, and reports without a lease. unknown: a limit got no "
+      "cost, so the call was free there.");
+  out.add({{"result", "known"}}, calls.costs_known);
+  out.add({{"result", "unknown"}}, calls.costs_unknown);
+  out.counter("starling_estimated_costs_total", "Reports whose tokens the gateway has estimated.",
+              static_cast<double>(snapshot.node.costs_estimated));
+  out.counter("starling_unpriced_costs_total",
+              "Reports that were charged the highest prices, because their model has none.",
+              static_cast<double>(snapshot.node.costs_unpriced));
   add_strict(engine.strict, out);
 
   out.counter("starling_requests_total",

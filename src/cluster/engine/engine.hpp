@@ -117,6 +117,12 @@ class Engine {
     return limiter_.look(request, cluster_state(now, wall), counters_);
   }
 
+  /// As `Limiter::bill`.
+  Bill bill(const Request& report, const TokenUsage& usage, Instant now, WallTime wall) {
+    overrides_.apply_if_due(now, wall);
+    return limiter_.bill(report, usage, wall);
+  }
+
   /// Does everything that is due: flushes, acks, heartbeats, expiry. Call it at `next_deadline()`; an earlier
   /// or later call does no harm.
   void on_tick(Instant now, WallTime wall, Effects& effects);
@@ -177,6 +183,7 @@ class Engine {
 
   /// True if a rule has a key with the name of this unit.
   bool is_key(LimitUnit unit) { return limiter_.index().is_key(unit); }
+  bool is_key(UsageField field) { return limiter_.index().is_key(field); }
   const SecretCallers& secrets() const { return secrets_; }
   /// As `SecretCallers::resolve`. For all entries that come from an operator, and for no others.
   SecretCallers::Resolved resolve(std::string_view domain, std::span<const Entry> given,

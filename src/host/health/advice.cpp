@@ -12,6 +12,7 @@
 #include "health/admission_advice.hpp"
 #include "health/advice_list.hpp"
 #include "health/advice_texts.hpp"
+#include "health/cost_advice.hpp"
 #include "health/key_advice.hpp"
 #include "health/link_advice.hpp"
 #include "health/peer_advice.hpp"
@@ -260,6 +261,7 @@ std::vector<Advice> Adviser::all() && {
   on_configuration();
   advise_on_rules(status_, out_);
   on_counters();
+  advise_on_costs(status_, out_);
   on_connections();
   if (!status_.is_waking) advise_on_peers(status_, out_);
   advise_on_admission(status_, out_);

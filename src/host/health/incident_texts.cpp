@@ -89,6 +89,9 @@ Words words_of(Incident incident) {
       return {LogLevel::warn, seconds(600),
               "calls were over only by their `lease`, because no gateway reported their end; until then they "
               "counted as running"};
+    case Incident::unpriced:
+      return {LogLevel::warn, seconds(60),
+              "calls were charged the highest prices, because `prices` lacks their model"};
     case Incident::strict_passed:
       return {LogLevel::warn, seconds(60),
               "requests passed a strict limit without a proof, because a node did not answer"};

@@ -50,6 +50,9 @@ enum class Incident : std::uint8_t {
   unmatched,          ///< a request that no rule can match because of its domain or its keys
   forwarded_ignored,  ///< a check had an X-Forwarded-For header, and --trusted-hops is 0
   calls_unended,      ///< a call was over by its lease, because no gateway reported its end
+  costs_unknown,      ///< a call has ended without the cost that a limit has waited for
+  costs_known,        ///< no problem, but the measure for `costs_unknown`
+  unpriced,           ///< a call was charged the highest prices, because its model has none
   stood_still,        ///< a millisecond in which the process had work and did not run
   receive_dropped,    ///< the kernel dropped a datagram because the receive buffer was full
   tls_failed,         ///< a handshake

@@ -4,6 +4,8 @@ health_sources = files(
   'advice_list.cpp',
   'advice_log.cpp',
   'caller_naming.cpp',
+  'cost_advice.cpp',
+  'cost_watch.cpp',
   'denial_log.cpp',
   'differing_rules.cpp',
   'edit_watch.cpp',

@@ -83,6 +83,8 @@ void Monitor::observe_totals(const EngineCounts& counts, Instant now) {
       {Incident::strict_late, counts.strict.denied_unproved - counts.strict.crowded_out},
       {Incident::strict_crowded, counts.strict.crowded_out},
       {Incident::log_lost, log_->stats().dropped},
+      {Incident::costs_unknown, counts.calls.costs_unknown},
+      {Incident::costs_known, counts.calls.costs_known},
       {Incident::calls_unended, counts.calls.expired}};
   for (const auto& [incident, total] : totals) incidents_.observe(incident, total, now);
   if (const std::uint64_t total = unmatched_.mistakes(),
@@ -175,6 +177,7 @@ NodeStatus Monitor::status(const SavedCounts& saved) const {
   status.software = build_version();
   if (const Peer* older = engine_->peer_without_secrets()) status.older_peer = older->name;
   status.admission.overshoot = overshoot_.latest(now);
+  status.unpriced_models = costs_.unpriced_models();
   status.saved = saved;
   status.only_learns = engine_->only_learns(now, Loop::wall());
   status.listed_as = engine_->listed_as();
@@ -215,7 +218,14 @@ NodeCounts Monitor::counts(const SavedCounts& saved) const {
                     .advice = advice_,
                     .stood_still_ms = incidents_.view(Incident::stood_still, Loop::now()).total,
                     .tls_failures = incidents_.view(Incident::tls_failed, Loop::now()).total,
-                    .tls_valid_until_s = facts_.tls.valid_until_s};
+                    .tls_valid_until_s = facts_.tls.valid_until_s,
+                    .costs_estimated = costs_.estimated(),
+                    .costs_unpriced = incidents_.view(Incident::unpriced, Loop::now()).total};
+}
+
+void Monitor::on_usage(const TokenUsage& usage, bool lacks_price) {
+  if (usage.is_estimated) costs_.on_estimated();
+  if (lacks_price) report(Incident::unpriced, 1, costs_.on_unpriced(usage.model));
 }
 
 void Monitor::on_late_decision(const LateDecision& late, bool is_by_hand, Instant now) {
@@ -370,6 +380,7 @@ void Monitor::reload_failed(std::string error, bool vanished) {
 
 void Monitor::on_rules(std::string from) {
   look_at_rules();
+  costs_.on_rules();
   facts_.rules_from = std::move(from);
   ++facts_.reloads.ok;
   last_reload_ = Loop::now();

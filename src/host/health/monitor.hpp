@@ -7,6 +7,7 @@
 #include "discovery/resolver.hpp"
 #include "engine/engine.hpp"
 #include "health/advice_log.hpp"
+#include "health/cost_watch.hpp"
 #include "health/denial_log.hpp"
 #include "health/edit_watch.hpp"
 #include "health/key_standing.hpp"
@@ -48,6 +49,8 @@ class Monitor {
       decision_times_.observe(Loop::now() - now);
     }
   }
+  /// For a report whose costs are counted.
+  void on_usage(const TokenUsage& usage, bool lacks_price);
   void on_late_decision(const LateDecision& late, bool is_by_hand, Instant now);
   DenialLog* denial_log() { return denial_log_.get(); }  ///< null: denials are not logged
   void on_datagram(const Result<void>& outcome, const Endpoint& from, Port port);
@@ -121,6 +124,7 @@ class Monitor {
   Standstill standstill_{{}};
   std::vector<Advice> advice_;  // as of the last `watch`
   AdviceLog advice_log_{log_};
+  CostWatch costs_;
 };
 
 }  // namespace starling

@@ -46,6 +46,8 @@ struct NodeCounts {
   std::uint64_t stood_still_ms = 0;
   std::uint64_t tls_failures = 0;
   std::int64_t tls_valid_until_s = 0;  ///< since the epoch; 0: no TLS
+  std::uint64_t costs_estimated = 0;
+  std::uint64_t costs_unpriced = 0;
 };
 
 }  // namespace starling

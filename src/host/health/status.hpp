@@ -103,6 +103,7 @@ struct NodeStatus {
   std::vector<OriginId> unlisted;  ///< live peers that DNS has not listed for minutes; sorted
   std::string long_rule;           ///< one with a window of more than a day
   bool waits_for_dns = false;      ///< it joins, reaches no peer and is not listed
+  std::vector<std::string> unpriced_models;  ///< as in `CostWatch`
   AdmissionFacts admission;
   SavedCounts saved;
   TlsStatus tls;

@@ -141,6 +141,19 @@ tl::expected<void, std::string> EngineDriver::start() {
   return {};
 }
 
+CountedDecision EngineDriver::report(Request request, const TokenUsage& usage) {
+  Bill bill;
+  if (engine_->rules().prices && !request.costs.empty()) {
+    bill = engine_->bill(request, usage, Loop::now(), Loop::wall());
+    request.costs = bill.costs;
+  }
+  const CountedDecision decision = decide(request);
+  const bool is_taken =
+      request.lease.empty() ? !decision.limits.empty() : decision.lease_end == LeaseEnd::ended;
+  if (is_taken && !request.costs.empty()) monitor_.on_usage(usage, bill.lacks_price);
+  return decision;
+}
+
 CountedDecision EngineDriver::decide_by_hand(const Request& request) {
   const Instant now = Loop::now();
   wall_ = Loop::wall();

@@ -68,6 +68,8 @@ class EngineDriver final : private Effects,
     if (decision.waiting == 0) monitor_.on_decision(request, decision, now, wall);
     return decision;
   }
+  /// `decide` for a report. If the rules have prices, its tokens count as money, too.
+  CountedDecision report(Request request, const TokenUsage& usage);
   /// For an operator. It begins no call, and the advice does not take it for the request of a gateway.
   CountedDecision decide_by_hand(const Request& request);
   /// `on_decided` is called before the loop sleeps, never inside another call of this object.
@@ -125,6 +127,7 @@ class EngineDriver final : private Effects,
   tl::expected<std::size_t, std::string> correct(const Request& request, std::string_view rule, Hits used,
                                                  std::string_view by, std::optional<std::uint32_t> window_s);
   bool is_key(LimitUnit unit) { return engine_->is_key(unit); }
+  bool is_key(UsageField field) { return engine_->is_key(field); }
   std::vector<OverrideView> corrections() const { return engine_->corrections(Loop::wall()); }
 
   /// As `SecretCallers::resolve`. Error: one line for the operator.

@@ -39,6 +39,13 @@ bool stricter(const LimitStatus& a, const LimitStatus& b) {
   return key(a) < key(b);
 }
 
+/// `is_fingerprint` without calls into the standard library. Whether g++ inlines those depends on the size of
+/// the whole library, and each decision pays if it does not.
+[[gnu::always_inline]] inline bool parses_as_fingerprint(std::string_view value) {
+  return value.size() == Fingerprint::text_bytes && value.front() == Fingerprint::prefix.front() &&
+         Fingerprint::parse(value).has_value();
+}
+
 }  // namespace
 
 LimitFinder::LimitFinder(RuleSet rules, const KeyedHash& hash, std::size_t counters_max)
@@ -226,7 +233,7 @@ bool LimitFinder::add_budget(const Rule& rule, std::uint32_t rule_index, Asked a
   PrincipalHasher hasher(hash_, rules_.index.key_state(rule_index));
   for (const std::string_view value : principal_) {
     // It may be of a stand-in. `caller_state` tells that from the text of a client.
-    if (is_fingerprint(value)) [[unlikely]] {
+    if (parses_as_fingerprint(value)) [[unlikely]] {
       const auto state = callers_.caller_state(rule_index, asked.descriptor);
       if (!state) return true;
       hasher.set_state(*state);

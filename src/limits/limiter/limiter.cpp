@@ -299,6 +299,18 @@ CountedDecision Limiter::look(const Request& request, const ClusterState& around
   return decision;
 }
 
+Bill Limiter::bill(const Request& report, const TokenUsage& usage, WallTime wall) {
+  LimitUnits units;
+  if (report.lease.empty()) {
+    finder_.find({.domain = report.domain, .descriptors = report.descriptors}, wall, wall);
+    for (const LimitStatus& status : std::span(applied().statuses).first(applied().count))
+      if (has_window(status.kind())) units.set(static_cast<std::size_t>(status.unit));
+  } else if (Lease lease; lease.read(report.lease, hash_)) {
+    for (const LeasedBudget& budget : lease.budgets) units.set(static_cast<std::size_t>(budget.unit));
+  }
+  return bill_of(report.costs, usage, units, *rules().prices);
+}
+
 CountedDecision Limiter::decide(const Request& request, const ClusterState& around, CounterTable& counters) {
   find(request, around.wall, counters);
   return decide_found(request, around, counters);

@@ -42,6 +42,7 @@
 #include "rules/limit_window.hpp"
 #include "rules/rules.hpp"
 #include "rules/runtime_override.hpp"
+#include "usage/bill.hpp"
 #include "usage/charge.hpp"
 #include "usage/cluster_state.hpp"
 #include "usage/leases.hpp"
@@ -101,6 +102,9 @@ class Limiter {
 
   /// Returns what `decide` would return, but counts nothing.
   CountedDecision look(const Request& request, const ClusterState& around, const CounterTable& counters);
+
+  /// The costs of a report with the money that its tokens cost. Counts nothing. The rules must have prices.
+  Bill bill(const Request& report, const TokenUsage& usage, WallTime wall);
 
   /// Tracks which of this node's hits its peers may not have received yet, for `admission: guarded`.
   Guard& guard() { return guard_; }

@@ -6,6 +6,7 @@ rules_sources = files(
   'matching.cpp',
   'network.cpp',
   'prepared_rules.cpp',
+  'price_list.cpp',
   'rule_edits.cpp',
   'rule_finder.cpp',
   'rule_index.cpp',

@@ -29,6 +29,7 @@ void RuleIndex::build(const RuleSet& set, const KeyedHash& hash) {
   rule_by_name_.clear();
   rules_.clear();
   unit_keys_ = {};
+  usage_keys_ = {};
   rules_.resize(set.rules.size());
   default_domain_ = set.domain;
   domain_of(set.domain, hash);
@@ -61,6 +62,7 @@ RuleIndex::Domain& RuleIndex::domain_of(std::string_view name, const KeyedHash& 
 void RuleIndex::note_unit_keys(const Rule& rule) {
   const auto note = [&](std::string_view key) {
     if (const auto unit = parse_unit(key)) unit_keys_[static_cast<std::size_t>(*unit)] = true;
+    if (const auto field = parse_usage_field(key)) usage_keys_[static_cast<std::size_t>(*field)] = true;
   };
   for (const Matcher& matcher : rule.match) note(matcher.key);
   if (rule.by) std::for_each(rule.by->begin(), rule.by->end(), note);

@@ -19,6 +19,7 @@
 #include <vector>
 
 #include "base/keyed_hash.hpp"
+#include "base/token_usage.hpp"
 #include "rules/caller_lists.hpp"
 #include "rules/rule_finder.hpp"
 #include "rules/rule_overrides.hpp"
@@ -77,6 +78,7 @@ class RuleIndex {
   std::span<const Limit> file_limits(std::uint32_t rule, const Descriptor& descriptor) const;
   /// True if a rule has a key with the name of this unit, in any case.
   bool is_key(LimitUnit unit) const { return unit_keys_[static_cast<std::size_t>(unit)]; }
+  bool is_key(UsageField field) const { return usage_keys_[static_cast<std::size_t>(field)]; }
   /// Whether a limit that came with the request is enforced. It is treated like a rule that does not set this
   /// and that distinguishes callers by every entry. The calling code fills in `limits`.
   Terms request_terms(const Descriptor& descriptor) const;
@@ -111,6 +113,7 @@ class RuleIndex {
   CallerLists runtime_for_all_;
   Terms request_terms_;
   std::array<bool, limit_unit_names.size()> unit_keys_{};
+  std::array<bool, usage_field_names.size()> usage_keys_{};
 };
 
 }  // namespace starling

@@ -4,6 +4,7 @@
 
 #include <array>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -157,10 +158,13 @@ struct Rule {
   CalendarId calendar_for(Period period) const;
 };
 
+struct PriceList;
+
 struct RuleSet {
   std::string domain = "default";  ///< of requests that name none
   bool learning = false;           ///< of rules that do not set it
   std::vector<Rule> rules;
+  std::shared_ptr<const PriceList> prices = {};  ///< of all domains; null: there are none
 
   /// What a node without a rules file enforces: each principal, 100 requests per 10 s.
   static RuleSet built_in();

@@ -1,10 +1,13 @@
 #include "rules/rules_digest.hpp"
 
 #include <algorithm>
+#include <functional>
 #include <span>
 #include <string>
 #include <string_view>
 #include <vector>
+
+#include "rules/price_list.hpp"
 
 namespace starling {
 namespace {
@@ -137,11 +140,29 @@ class Digest {
   const KeyedHash& hash_;
 };
 
+std::vector<std::uint64_t> price_digests(const RuleSet& rules, const KeyedHash& hash) {
+  std::vector<std::uint64_t> digests;
+  if (!rules.prices) return digests;
+  for (const auto& [currency, prices] : rules.prices->by_currency)
+    for (const auto& [model, listed] : prices.all())
+      digests.push_back(Fields(hash)
+                            .number(1, static_cast<std::uint64_t>(currency))
+                            .text(2, model)
+                            .number(3, listed.price.input)
+                            .number(4, listed.price.cached_input)
+                            .number(5, listed.price.output)
+                            .digest());
+  return digests;
+}
+
 }  // namespace
 
 std::uint64_t rules_digest(const RuleSet& rules, const KeyedHash& hash) {
-  const std::uint64_t digest =
-      Fields(hash).text(1, rules.domain).set(2, rules.rules, Digest(rules, hash)).digest();
+  const std::uint64_t digest = Fields(hash)
+                                   .text(1, rules.domain)
+                                   .set(2, rules.rules, Digest(rules, hash))
+                                   .set(3, price_digests(rules, hash), std::identity())
+                                   .digest();
   return std::max<std::uint64_t>(digest, 1);
 }
 

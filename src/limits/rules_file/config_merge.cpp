@@ -4,6 +4,8 @@
 
 #include <algorithm>
 #include <map>
+#include <memory>
+#include <set>
 
 #include "base/shown_text.hpp"
 #include "rules/match_index.hpp"
@@ -33,6 +35,8 @@ class Merge {
   void take_domain();
   void take_learning();
   void take_settings();
+  void take_prices();
+  void warn_of_currencies();
   void take_names();
   void check_first_names();
   void check_replacements();
@@ -110,6 +114,51 @@ void Merge::take_settings() {
       }
     }
   }
+}
+
+void Merge::take_prices() {
+  PriceList list;
+  std::size_t count = 0;
+  for (ConfigDocument& document : documents_) {
+    for (const PlacedPrice& placed : document.prices) {
+      if (++count > prices_max)
+        return complain(document.errors, document, placed.place,
+                        fmt::format("prices: expected at most {} in all files, found more; a name that ends "
+                                    "with `*` stands for several models",
+                                    prices_max));
+      const ModelPrices::Listed& first = list.by_currency[placed.currency].add(
+          placed.model, {.price = placed.price, .from = at(document, placed.place)});
+      if (first.price != placed.price)
+        complain(document.errors, document, placed.place,
+                 fmt::format("prices: {} has other prices in {} in {}; remove one of the two",
+                             in_quotes(placed.model), name(placed.currency), first.from));
+    }
+  }
+  if (count > 0) config_.rules.prices = std::make_shared<const PriceList>(std::move(list));
+}
+
+/// Without any prices, gateways report the money themselves.
+void Merge::warn_of_currencies() {
+  if (!config_.rules.prices || !config_.has_rules) return;
+  std::set<LimitUnit> seen;
+  for (ConfigDocument& document : documents_) {
+    for (const PlacedRule& placed : document.rules) {
+      const LimitUnit unit = placed.rule.unit;
+      if (hits_per(unit) > 1 && seen.insert(unit).second && !config_.rules.prices->by_currency.contains(unit))
+        complain(document.warnings, document, placed.place,
+                 fmt::format("rule: {0} counts {1}, and `prices` has none in {1}, so tokens cost nothing "
+                             "there; add prices in {1}, or let the gateway report `{1}=`",
+                             in_quotes(placed.rule.name), name(unit)));
+    }
+  }
+  for (ConfigDocument& document : documents_)
+    for (const PlacedPrice& placed : document.prices)
+      if (seen.insert(placed.currency).second)
+        complain(
+            document.warnings, document, placed.place,
+            fmt::format("prices: {0}: has no effect, because no rule counts {0}; add a rule with a limit "
+                        "such as {{{0}: 25, per: month}}",
+                        name(placed.currency)));
 }
 
 void Merge::take_names() {
@@ -311,6 +360,8 @@ tl::expected<ConfigFile, std::vector<ConfigError>> Merge::run() {
   take_domain();
   take_learning();
   take_settings();
+  take_prices();
+  warn_of_currencies();
   take_names();
   check_first_names();
   check_replacements();

@@ -53,7 +53,8 @@ void read_root(YamlReader& reader, const YamlNode& root, ConfigDocument& documen
                       reader.read_choice(node, "admission", admission_names, admission);
                     }},
                    {"rules", [&](const YamlNode& node) { read_rules(reader, node, document); }},
-                   {"settings", [&](const YamlNode& node) { read_settings(reader, node, document); }}});
+                   {"settings", [&](const YamlNode& node) { read_settings(reader, node, document); }},
+                   {"prices", [&](const YamlNode& node) { document.prices = read_prices(reader, node); }}});
   if (admission_place && !document.has_rules)
     reader.error(
         *admission_place,

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "rules_file/config_file.hpp"
+#include "rules_file/prices_reader.hpp"
 #include "rules_file/rule_reader.hpp"
 
 namespace starling {
@@ -22,6 +23,7 @@ struct ConfigDocument {
   std::optional<Said<bool>> learning;
   bool has_rules = false;
   std::vector<PlacedRule> rules;  ///< including those with errors
+  std::vector<PlacedPrice> prices;
   std::vector<ConfigSetting> settings;
   std::vector<ConfigError> errors;
   std::vector<ConfigError> warnings;

@@ -100,9 +100,9 @@ std::vector<OpenCalls::Hold> Leases::take_holds(const AppliedLimits& applied, co
   for (std::size_t i = 0; i < applied.count; ++i) {
     const Account account = applied.account(i);
     // A share without hits keeps a row for the cost, and lets `top` on any node find the caller and its name.
-    const bool awaits_cost =
+    const bool gets_cost =
         account.holder.expected_cost > 0 || applied.statuses[i].unit != LimitUnit::requests;
-    if (awaits_cost && has_window(account.kind) && !counters.has_own(counters.find(account.counter)))
+    if (gets_cost && has_window(account.kind) && !counters.has_own(counters.find(account.counter)))
       usage_.charges().raise(account.counter, 0, hits_max, around.wall, counters);
     if (!applied.claims[i].asks) continue;
     std::optional<CounterId> begun;
@@ -137,6 +137,12 @@ Uncounted Leases::end(LeaseEnd how, std::span<const CallCost> costs, const Appli
   Settlement settlement(lease, hash_, usage_, around, counters);
   const Uncounted uncounted = settlement.book(costs, applied);
   if (uncounted == Uncounted::full) ++totals_.uncounted;
+  if (const auto unit = settlement.unknown_unit()) {
+    ++totals_.costs_unknown;
+    totals_.unknown_unit = *unit;
+  } else if (settlement.has_awaited_cost()) {
+    ++totals_.costs_known;
+  }
   if (lease.is_old) end_old(costs, applied, around, counters);
   if (lease.lender == self_) release(open_.end(lease.number), around, counters);
 
@@ -155,6 +161,8 @@ Uncounted Leases::end(LeaseEnd how, std::span<const CallCost> costs, const Appli
 
 void Leases::end_without_lease(const AppliedLimits& applied, const ClusterState& around,
                                CounterTable& counters) {
+  if (std::ranges::any_of(std::span(applied.claims).first(applied.count), &AppliedLimits::Claim::has_cost))
+    ++totals_.costs_known;
   for (std::size_t i = 0; i < applied.count; ++i) {
     if (!applied.claims[i].has_cost || !stands_for_holder(applied, i)) continue;
     const Account account = applied.account(i);

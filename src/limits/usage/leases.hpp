@@ -26,6 +26,10 @@ struct CallTotals {
   std::uint64_t unknown = 0;    ///< texts that are no leases
   std::uint64_t expired = 0;    ///< calls of this node whose end was never reported
   std::uint64_t uncounted = 0;  ///< costs for which the table of counters had no space
+  /// Calls that have ended here with a cost for all limits that wait for one, and reports without a lease.
+  std::uint64_t costs_known = 0;
+  std::uint64_t costs_unknown = 0;               ///< calls that have ended without such a cost
+  LimitUnit unknown_unit = LimitUnit::requests;  ///< of the last cost that was not known
 };
 
 class Leases {

@@ -1,4 +1,5 @@
 usage_sources = files(
+  'bill.cpp',
   'calls.cpp',
   'corrections.cpp',
   'lease.cpp',

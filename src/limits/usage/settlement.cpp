@@ -6,6 +6,23 @@
 #include "usage/corrections.hpp"
 
 namespace starling {
+namespace {
+
+/// A check that has charged more than the default of 1 hit had an estimate, which may stand.
+bool awaits_cost(const LeasedBudget& budget) {
+  return budget.holder.expected_cost > 0 ||
+         (budget.unit != LimitUnit::requests &&
+          std::ranges::all_of(budget.limits, [](const LeasedLimit& limit) { return limit.charged <= 1; }));
+}
+
+/// No tokens cost no money, also without prices.
+bool is_free_in(LimitUnit unit, std::span<const CallCost> costs) {
+  return std::ranges::any_of(costs, [&](const CallCost& cost) {
+    return cost.hits == 0 && (!cost.unit || (cost.unit == LimitUnit::tokens && hits_per(unit) > 1));
+  });
+}
+
+}  // namespace
 
 Uncounted Settlement::book(std::span<const CallCost> costs, const AppliedLimits& applied) {
   for (std::size_t i = 0; i < applied.count; ++i)
@@ -18,7 +35,12 @@ Uncounted Settlement::book(std::span<const CallCost> costs, const AppliedLimits&
     const bool is_counted = cost && !cost->is_refund;
     if (const CallCost* told = cost_in(budget.unit, costs); !cost && told != nullptr) cost = *told;
     if (cost) cost->hits = std::min(cost->hits, hits_per_request_max);
-    if (is_counted || (cost && book(budget, *cost))) has_limit = true;
+    const bool is_booked = is_counted || (cost && book(budget, *cost));
+    has_limit = has_limit || is_booked;
+    if (awaits_cost(budget)) {
+      has_awaited_cost_ = true;
+      if (!is_booked && !is_free_in(budget.unit, costs)) unknown_unit_ = budget.unit;
+    }
     if (budget.holder.expected_cost == 0) continue;
     waits_for_cost = true;
     if (cost && !cost->is_refund) usage_.calls().learn(budget.holder, cost->hits, around_.wall, counters_);

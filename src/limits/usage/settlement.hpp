@@ -22,6 +22,10 @@ class Settlement {
   /// `applied`: the limits of the descriptors that came with the lease. Their costs are counted already.
   Uncounted book(std::span<const CallCost> costs, const AppliedLimits& applied);
   std::vector<Receipts::Booking>& bookings() { return bookings_; }
+  /// True if a limit has waited for the cost of the call.
+  bool has_awaited_cost() const { return has_awaited_cost_; }
+  /// The unit of such a limit that has got none.
+  std::optional<LimitUnit> unknown_unit() const { return unknown_unit_; }
 
  private:
   /// The amount that descriptors have for this budget; nothing if they have none.
@@ -39,6 +43,8 @@ class Settlement {
   CounterTable& counters_;
   std::vector<Receipts::Booking> bookings_;
   Uncounted uncounted_ = Uncounted::none;
+  bool has_awaited_cost_ = false;
+  std::optional<LimitUnit> unknown_unit_;
 };
 
 }  // namespace starling

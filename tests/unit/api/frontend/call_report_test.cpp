@@ -56,6 +56,35 @@ TEST_SUITE("frontend.call_report") {
     CHECK(outcome_of(report, {.lease_end = LeaseEnd::ended}).status == 400);
   }
 
+  TEST_CASE("the tokens are input and output, unless they are given") {
+    CHECK(read("starling-lease=A&input_tokens=12&cached_tokens=10&output_tokens=3") == "A: 15 tokens");
+    CHECK(read("starling-lease=A&input_tokens=12&output_tokens=-&tokens=-") == "A: 12 tokens");
+    CHECK(read("starling-lease=A&input_tokens=12&tokens=20") == "A: 20 tokens");
+    CHECK(read("starling-lease=A&input_tokens=-&cached_tokens=&output_tokens=-&model=-&estimated=") == "A:");
+    CHECK(read("starling-lease=A&input_tokens=1e14&output_tokens=1e14") == "A: 100000000000000 tokens");
+  }
+
+  TEST_CASE("the model is decoded and bounded, and no name of it loses the report") {
+    CHECK(find_call_report("starling-lease=A&model=org%2Fx+1%3a8b%").usage.model == "org/x 1:8b%");
+    CHECK(find_call_report("starling-lease=A&model=" + std::string(999, 'x')).usage.model.size() ==
+          model_bytes_max + 1);
+    CHECK(read("starling-lease=A&tokens=3&model=starling-lease%3DB") == "A: 3 tokens");
+    CHECK(find_call_report("starling-lease=A&estimated=1").usage.is_estimated);
+  }
+
+  TEST_CASE("wrong numbers of tokens are told") {
+    CHECK(read("starling-lease=A&input_tokens=-5") ==
+          "input_tokens: expected a whole number from 0 to 100000000000000, found \"-5\"");
+    CHECK(
+        read("starling-lease=A&output_tokens=1&output_tokens=2").starts_with("output_tokens: expected one"));
+    CHECK(read("starling-lease=A&estimated=yes") == "estimated: expected 0 or 1, found \"yes\"");
+    const CallReport report = find_call_report("starling-lease=A&input_tokens=5&cached_tokens=6");
+    CHECK(report.problem ==
+          "cached_tokens: expected at most the 5 of input_tokens, which include them, found 6");
+    CHECK_FALSE(report.usage.cached);
+    CHECK(report.costs[0].hits == 5);
+  }
+
   TEST_CASE("what makes no sense is told") {
     CHECK(read("GET / 200") == "expected starling-lease=... in the line, found \"GET / 200\"");
     CHECK(read("starling-lease=A&tokens=1.5") ==

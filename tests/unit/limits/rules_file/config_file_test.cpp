@@ -147,7 +147,7 @@ rules:
 
   TEST_CASE("unknown keys are refused with those that are known") {
     check_errors("rulez: []\n", {"1:1: the file: unknown key \"rulez\"; expected one of: domain, learning, "
-                                 "admission, rules, settings"});
+                                 "admission, rules, settings, prices"});
     check_errors("domain: a\nRules: []\n", {"2:1: the file: unknown key \"Rules\""});
     check_errors(
         "rules:\n  - name: r\n    match: {p: a}\n    limit: []\n",

@@ -6,5 +6,6 @@ unit_sources = files(
   'config_file_test.cpp',
   'limits_reader_test.cpp',
   'config_file_text_test.cpp',
+  'prices_reader_test.cpp',
   'replacement_check_test.cpp',
 )

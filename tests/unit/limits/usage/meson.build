@@ -1,4 +1,5 @@
 unit_sources = files(
+  'bill_test.cpp',
   'lease_test.cpp',
   'refunds_test.cpp',
   'sliding_window_test.cpp',
