@@ -71,6 +71,15 @@ class Calls(ClusterCase):
             wait_equal("the costs", lambda: self.spent(node)["calls"], 300 * number)
         wait_equal("reports that make no sense", lambda: self.codes(node), ["reports_refused"])
 
+    def test_notices_of_haproxy_are_no_unreadable_reports(self):
+        (node,) = self.start()
+        with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as log:
+            for line in ("Proxy gateway stopped (cumulated conns: FE: 1, BE: 0).", "starling: no node answers",
+                         f"starling: starling-lease={self.begin(node)}&tokens=300"):
+                log.sendto(line.encode(), (node.address, REPORT_PORT))
+        wait_equal("the costs", lambda: self.spent(node).get("calls"), 300)
+        self.assertEqual(self.codes(node), [])
+
     def codes(self, node):
         return [each["code"] for each in node.status()["advice_items"] if each["kind"] == "to_do"]
 
