@@ -97,7 +97,8 @@ struct NodeOptions {
   /// Other settings, by the name of their flag and with the same values: dns-servers, resolve-interval,
   /// heartbeat-interval, sync-interval, join-timeout, unlisted-timeout, drain-timeout, max-counters
   /// (`start()` reserves memory for all counters), egress-limit, key-file (`start()` reads it; see
-  /// `reload_keys`), state-dir (`start()` reads it), state-interval, secret-keys, show-secrets, strict-wait.
+  /// `reload_keys`), state-dir (`start()` reads it), state-interval, state-names, secret-keys, show-secrets,
+  /// strict-wait.
   std::map<std::string, std::string> settings = {};
   /// Receives log lines, without time stamp and line end; null: no log. It must not call the node and should
   /// not throw; exceptions are ignored. `line` is valid during the call.

@@ -25,7 +25,7 @@ struct Group {
 const std::vector<Group>& groups() {
   static const std::vector<Group> all{
       {"Run a node", {"node"}},
-      {"Inspect a node", {"peers", "status", "nodes", "doctor", "top", "counters", "rules"}},
+      {"Inspect a node", {"peers", "status", "nodes", "doctor", "top", "usage", "counters", "rules"}},
       {"Test a request", {"check"}},
       {"Change all nodes at runtime", {"override", "learning", "enforce", "ignore"}},
       {"Without a node", {"config", "keygen", "fingerprint", "simulate", "completion", "version", "help"}},

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "input.hpp"
+#include "rules/limit_window.hpp"
 #include "target.hpp"
 #include "wire/codec.hpp"
 
@@ -177,6 +178,25 @@ inline wire::NamesQuery make_names_query(Input& input, const Scene& scene) {
   return query;
 }
 
+inline wire::RosterPage make_roster_page(Input& input, const Scene& scene) {
+  wire::RosterPage page{.role = static_cast<wire::RosterPage::Role>(input.below(4)),
+                        .from = input.number(),
+                        .to = input.number(),
+                        .digest = input.number()};
+  const std::uint64_t begins_s = ms_since_epoch(scene.wall) / 1000 - input.number();
+  const std::uint64_t ends_s = begins_s + input.number();
+  wire::RosterGroup group{.term = {.rule = input.text(40),
+                                   .window_s = envelope_s[input.below(envelope_s.size())],
+                                   .begins_s = begins_s,
+                                   .ends_s = ends_s,
+                                   .next_ends_s = ends_s + input.number(),
+                                   .loss = static_cast<wire::RosterTerm::Loss>(input.below(6))},
+                          .keys = {scene.key(input)}};
+  if (input.flag()) group.principals.push_back(input.text(255));
+  page.groups.push_back(std::move(group));
+  return page;
+}
+
 inline wire::Names make_names(Input& input, const Scene& scene) {
   wire::Names names;
   names.sender = scene.from(input);
@@ -191,6 +211,7 @@ inline wire::Names make_names(Input& input, const Scene& scene) {
     if (!size.add(name)) break;
     names.names.push_back(std::move(name));
   }
+  if (names.names.empty() && !input.done()) names.roster = make_roster_page(input, scene);
   return names;
 }
 

@@ -57,7 +57,11 @@ inline void check_bounds(const wire::NamesQuery& query) {
   REQUIRE_THAT(query.keys.size() <= wire::keys_per_query_max);
 }
 inline void check_bounds(const wire::Names& names) {
-  REQUIRE_THAT(names.sender != OriginId{} && names.names.empty() == names.clues.has_value());
+  REQUIRE_THAT(names.sender != OriginId{} && names.names.empty() == (names.clues || names.roster));
+  if (names.roster)
+    for (const wire::RosterGroup& group : names.roster->groups)
+      REQUIRE_THAT(!group.keys.empty() &&
+                   (group.principals.empty() || group.principals.size() == group.keys.size()));
   REQUIRE_THAT(!names.clues || names.clues->clues.size() <= wire::clues_per_page_max);
   REQUIRE_THAT(names.names.size() <= wire::names_per_answer_max);
 }
@@ -159,7 +163,7 @@ void check_same_again(Message message) {
   static wire::Decoder decoder(cluster_tag());
   leave_out_what_does_not_fit(message);
   if constexpr (std::is_same_v<Message, wire::Names>) {
-    if (message.names.empty() && !message.clues) return;  // of which there is no packet
+    if (message.names.empty() && !message.clues && !message.roster) return;  // of which there is no packet
   }
   const std::span<const std::byte> packet = encoder.encode(message);
   REQUIRE_THAT(packet.size() <= wire::datagram_bytes_max);

@@ -27,7 +27,7 @@ rules:
   - {name: named, match: {api_key: "*"}, limits: [{requests: 1, per: WINDOW}]}
 """.replace("WINDOW", long_window()[0]).replace("IN_FILE", IN_FILE)
 ROUTES = ("/", "/metrics", "/v1/page", "/v1/status", "/v1/nodes", "/v1/peers", "/v1/rules", "/v1/overrides", "/v1/corrections",
-          "/v1/top", "/v1/top?by=denied", "/v1/top?by=usage")
+          "/v1/top", "/v1/top?by=denied", "/v1/top?by=usage", "/v1/usage")
 
 
 def ask(node, principal, **more):

@@ -9,6 +9,7 @@
 #include "admin/nodes_json.hpp"
 #include "admin/rules_json.hpp"
 #include "admin/top_json.hpp"
+#include "admin/usage_api.hpp"
 #include "base/shown_text.hpp"
 #include "io/loop.hpp"
 
@@ -53,12 +54,12 @@ void AdminApi::on_request(const http::RequestView& request, http::Response& resp
   const bool known = PageApi::serves(request.path) || request.path == "/livez" || request.path == "/readyz" ||
                      request.path == "/metrics" || request.path == "/v1/peers" ||
                      request.path == "/v1/nodes" || request.path == "/v1/status" ||
-                     request.path == "/v1/rules" || request.path == "/v1/top";
+                     request.path == "/v1/rules" || request.path == "/v1/top" || request.path == "/v1/usage";
   if (!known) {
     response.set_message(404,
                          "expected / (the status page), /livez, /readyz, /metrics, /v1/peers, /v1/status, "
                          "/v1/nodes, /v1/rules, /v1/overrides, "
-                         "/v1/counters, /v1/corrections, /v1/top or /v1/check");
+                         "/v1/counters, /v1/corrections, /v1/top, /v1/usage or /v1/check");
     return;
   }
   if (!only_reads(request.method)) {
@@ -81,6 +82,8 @@ void AdminApi::on_request(const http::RequestView& request, http::Response& resp
     answer_status(response);
   } else if (request.path == "/v1/rules") {
     answer_rules(request, response);
+  } else if (request.path == "/v1/usage") {
+    answer_usage(service_, request.query, scratch_, response);
   } else {
     answer_top(request, response);
   }

@@ -15,6 +15,7 @@
 #include "health/status.hpp"
 #include "rules/runtime_override.hpp"
 #include "top/top_view.hpp"
+#include "top/usage_view.hpp"
 
 namespace starling::admin {
 
@@ -62,6 +63,10 @@ class AdminService {
   /// The callers with the highest usage, as far as this node knows them now. Missing names are requested from
   /// peers in the meantime.
   virtual TopView top(const TopQuery& query) = 0;
+  /// One page of what the callers of calendar limits have used.
+  virtual tl::expected<UsagePage, UsageRefusal> usage(const UsageQuery& /*query*/) {
+    return tl::unexpected(UsageRefusal::no_calendar);
+  }
 
   /// All runtime overrides, sorted by kind, rule and caller.
   virtual std::vector<OverrideView> runtime_overrides() const = 0;

@@ -17,6 +17,7 @@ admin_lib = static_library('starling_admin',
   'short_rules.cpp',
   'token_file.cpp',
   'top_json.cpp',
+  'usage_api.cpp',
   'write_access.cpp',
   embedded_page,
   dependencies: [base_dep, frontend_dep, node_dep, http_dep, check_dep, json_dep, fmt_dep, sodium_dep], override_options: whole_folder)

@@ -21,6 +21,12 @@ PackedUint<6> packed(Hits limit) {
   return PackedUint<6>(std::min(limit, PackedUint<6>::max));
 }
 
+/// `substr` may throw, so the compiler does not always inline it, and every new caller would pay for the
+/// call.
+std::string_view at_most(std::string_view text, std::size_t bytes_max) {
+  return {text.data(), std::min(text.size(), bytes_max)};
+}
+
 }  // namespace
 
 NameBook::NameBook(std::size_t names_max)
@@ -80,7 +86,7 @@ std::uint32_t NameBook::take_row() {
 }
 
 NameBook::Rules::iterator NameBook::take_rule(const CounterName& name) {
-  const std::string_view rule = name.rule.substr(0, rule_text_bytes_max);
+  const std::string_view rule = at_most(name.rule, rule_text_bytes_max);
   auto found = rules_.find(std::tuple(rule, name.window_s, name.ends_s));
   if (found == rules_.end())
     found = rules_.emplace(std::tuple(std::string(rule), name.window_s, name.ends_s), 0).first;
@@ -94,7 +100,7 @@ void NameBook::leave_rule(Rules::iterator rule) {
 
 void NameBook::put(CounterKey key, const CounterName& name) {
   // Allocated with its exact length, because there are thousands of them.
-  const std::string_view principal = name.principal.substr(0, principal_text_bytes_max);
+  const std::string_view principal = at_most(name.principal, principal_text_bytes_max);
   const std::array states{name.caller, name.group};
   const bool has_caller = name.caller != 0;
   std::unique_ptr<char[]> text(new char[principal.size() + (has_caller ? sizeof states : 0)]);

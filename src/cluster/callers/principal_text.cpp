@@ -13,9 +13,9 @@ void add(std::string& out, std::string_view key, std::string_view value) {
   if (out.size() > principal_text_bytes_max) return;  // already too long
   if (!out.empty()) out += ',';
   // A value may be as long as a request, so only what can be shown is copied.
-  out.append(key.substr(0, principal_text_bytes_max));
+  out.append(key.data(), std::min(key.size(), principal_text_bytes_max));
   out += '=';
-  out.append(value.substr(0, principal_text_bytes_max));
+  out.append(value.data(), std::min(value.size(), principal_text_bytes_max));
 }
 
 bool is_continuation(char byte) {

@@ -54,6 +54,11 @@ class CounterStore final : public GossipStore {
     return counters_.retention().is_over(window, wall_);
   }
 
+  bool is_kept_for_export(const wire::DeltaEntry& entry) const override {
+    return is_kept_longer(entry.window_s) &&
+           counters_.retention().needed_until_ms(id_of(entry).window) <= ms_since_epoch(wall_);
+  }
+
   void join(OriginIndex origin, std::span<const wire::DeltaEntry> entries,
             std::span<Result<Joined>> joined) override {
     std::array<CounterId, joined_max> ids;

@@ -65,9 +65,13 @@ Engine::Engine(EngineOptions options, RuleSet rules, Instant now)
       overrides_({.self = options_.origin, .entries_max = options_.runtime_overrides_max}, options_.node_name,
                  hash_, membership_, gossip_.outbox(), limiter_, secrets_),
       clue_exchange_(options_.origin, limiter_.callers().clues(), membership_, gossip_),
+      roster_(Roster::bytes_per_counter * options_.counters_max),
+      roster_writer_(roster_, counters_, limiter_, options_.secret_keys),
+      roster_exchange_(options_.origin, roster_, membership_, gossip_.outbox(), secrets_),
+      usage_list_(options_.origin, roster_, counters_, limiter_, secrets_),
       top_(TopBoard::Options{.self = options_.origin,
                              .names_max = std::min<std::size_t>(names_max_default, options_.counters_max)},
-           counters_, limiter_, membership_, gossip_, secrets_),
+           counters_, limiter_, membership_, gossip_, secrets_, roster_writer_),
       strict_(options_.strict_wait, limiter_, counters_, membership_, gossip_,
               std::bind_front(&Engine::conclude, this)),
       vitals_(options_.origin, membership_, gossip_.outbox()),
@@ -177,6 +181,8 @@ Result<void> Engine::dispatch(const Endpoint& from, wire::Kind kind, std::size_t
       if (!names) return tl::unexpected(names.error());
       if (const auto& page = (*names)->clues)
         return clue_exchange_.on_page(**names, *page, from.address, now, effects);
+      if (const auto& page = (*names)->roster)
+        return roster_exchange_.on_page(**names, *page, from.address, now, wall, effects);
       return top_.exchange().on_names(**names, from, now, wall);
     }
   }
@@ -202,7 +208,12 @@ Result<void> Engine::on_heartbeat(const Endpoint& from, std::size_t bytes_count,
   else if (heard->reply_wanted)
     send_heartbeat(from, bytes_max, now, wall, effects);
   // After the reply, which a new peer needs before it takes a question.
-  if (heard->peer != nullptr) clue_exchange_.on_heartbeat(*heard->peer, now, effects);
+  if (heard->peer != nullptr) {
+    clue_exchange_.on_heartbeat(*heard->peer, now, effects);
+    roster_exchange_.on_heartbeat(*heard->peer, (*heartbeat)->roster, now, effects);
+    if (state_ == EngineState::joining && (*heartbeat)->roster == 0 && keeps_roster())
+      roster_writer_.note_older_node(wall);
+  }
   update_state(now, wall, effects);
   return {};
 }
@@ -232,6 +243,7 @@ void Engine::send_composed(const Endpoint& to, std::size_t bytes_max, Effects& e
   gossip_.compose(heartbeat_.recipient, heartbeat_);
   for (OverrideSync* sync : overrides_.syncs()) sync->compose(heartbeat_);
   clue_exchange_.compose(heartbeat_);
+  heartbeat_.roster = keeps_roster() ? roster_.end() + 1 : 0;
   const std::span<const std::byte> datagram = gossip_.outbox().encoder().encode(heartbeat_);
   if (datagram.size() <= bytes_max)
     gossip_.outbox().send_encoded(datagram, to, Purpose::heartbeat, effects, Port::heartbeat);
@@ -336,6 +348,7 @@ void Engine::on_tick(Instant now, WallTime wall, Effects& effects) {
     if (const Peer* peer = membership_.find(origin))
       send_heartbeat(peer->heartbeat, wire::datagram_bytes_max, now, wall, effects);
   if (clue_exchange_.next_deadline() <= now) clue_exchange_.push(now, effects);
+  if (roster_exchange_.next_deadline() <= now) roster_exchange_.push(now, effects);
   gossip_.on_tick(now, effects);
   for (OverrideSync* sync : overrides_.syncs()) sync->on_tick(now, effects);
   const WallTime ended_by = expiry_clock_.at(now, wall);
@@ -344,6 +357,8 @@ void Engine::on_tick(Instant now, WallTime wall, Effects& effects) {
     settle(now, wall);
     overrides_.tend(now, wall, ended_by, effects);
     expire(ended_by, now);
+    roster_writer_.note_losses(wall);
+    roster_.expire(ended_by);
   }
   if (table_full_ || gossip_.waits_for_room()) make_room(now, wall);
   top_.on_tick(cluster_state(now, wall));
@@ -389,10 +404,10 @@ void Engine::expire(WallTime ended_by, Instant now) {
 }
 
 Instant Engine::next_deadline() const {
-  Instant next = std::min({membership_.next_deadline(), gossip_.next_deadline(),
-                           overrides_.overrides().sync.next_deadline(),
-                           overrides_.corrections().sync.next_deadline(), next_expiry_check_,
-                           top_.next_deadline(), clue_exchange_.next_deadline(), strict_.next_deadline()});
+  Instant next = std::min(
+      {membership_.next_deadline(), gossip_.next_deadline(), overrides_.overrides().sync.next_deadline(),
+       overrides_.corrections().sync.next_deadline(), next_expiry_check_, top_.next_deadline(),
+       clue_exchange_.next_deadline(), roster_exchange_.next_deadline(), strict_.next_deadline()});
   if (state_ == EngineState::joining) next = std::min(next, join_deadline_);
   if (state_ == EngineState::leaving) next = std::min(next, leave_deadline_);
   return next;
@@ -418,9 +433,9 @@ void Engine::update_state(Instant now, WallTime wall, Effects& effects) {
     overrides_.apply_if_changed(now, wall);  // overrides received while joining apply to the first request
     effects.notify(Notice{.kind = complete ? Notice::Kind::became_ready : Notice::Kind::join_timed_out});
   } else if (state_ == EngineState::leaving && leave_deadline_ != never) {
-    const bool told = !strict_.has_waiting() && gossip_.everything_acked() &&
-                      overrides_.overrides().sync.everything_told() &&
-                      overrides_.corrections().sync.everything_told();
+    const bool told =
+        !strict_.has_waiting() && gossip_.everything_acked() && roster_exchange_.next_deadline() == never &&
+        overrides_.overrides().sync.everything_told() && overrides_.corrections().sync.everything_told();
     if (told || now >= leave_deadline_) say_goodbye(now, wall, effects);
   }
 }
@@ -433,6 +448,7 @@ void Engine::begin_leave(Instant now, Effects& effects) {
 
 void Engine::say_goodbye(Instant now, WallTime wall, Effects& effects) {
   clue_exchange_.push(now, effects);
+  roster_exchange_.push(now, effects);
   state_ = EngineState::left;
   for (int i = 0; i < goodbyes_count; ++i)
     for (const auto& [origin, peer] : membership_.peers())

@@ -15,6 +15,7 @@
 /// - `RuntimeOverrides` keeps and exchanges what operators change.
 /// - `StrictAdmission` asks the peers before a request passes a strict limit.
 /// - `TopBoard` finds the callers with the most hits.
+/// - `UsageList` lists all callers of calendar limits, by the `Roster` that `RosterExchange` shares.
 /// - `SecretCallers` finds callers by their fingerprints, with the clues that `ClueExchange` shares.
 /// - `VitalsExchange` asks peers how they are doing, `RulesExchange` for the rules of an xDS server.
 #pragma once
@@ -33,6 +34,9 @@
 #include "base/random.hpp"
 #include "base/result.hpp"
 #include "callers/clue_exchange.hpp"
+#include "callers/roster.hpp"
+#include "callers/roster_exchange.hpp"
+#include "callers/roster_writer.hpp"
 #include "callers/secret_callers.hpp"
 #include "counter/counter_table.hpp"
 #include "engine/counter_store.hpp"
@@ -49,6 +53,7 @@
 #include "strict/strict_admission.hpp"
 #include "top/top_board.hpp"
 #include "top/top_view.hpp"
+#include "top/usage_list.hpp"
 #include "wire/codec.hpp"
 #include "wire/key_ring.hpp"
 
@@ -80,6 +85,7 @@ struct EngineOptions {
   std::size_t runtime_overrides_max = starling::runtime_overrides_max;  ///< tombstones included
   SecretKeys secret_keys = {};
   Duration strict_wait = strict_wait_default;  ///< the longest wait of a request under a strict limit
+  bool saves_names = false;                    ///< `save` writes the names of the callers of calendar limits
 };
 
 class Engine {
@@ -198,9 +204,9 @@ class Engine {
   const OverrideTable& override_table() const { return overrides_.overrides().table; }
 
   /// Writes what a later run of this node needs if all nodes stop: counts of windows of an hour and more,
-  /// clues and runtime overrides. Each call of `write` gets a datagram, as this node would send it unsealed.
-  /// Only what is new since the last call is written, and no count that was not sent to the peers. Looks at
-  /// about `entries_max` counts, and returns false if there are more: call it again soon.
+  /// clues, the roster and runtime overrides. Each call of `write` gets a datagram, as this node would send
+  /// it unsealed. Only what is new since the last call is written, and no count that was not sent to the
+  /// peers. Looks at about `entries_max` counts, and returns false if there are more: call it again soon.
   bool save(std::size_t entries_max, const Gossip::Write& write);
   /// The next calls write everything again, for a new file.
   void save_anew();
@@ -247,6 +253,8 @@ class Engine {
     overrides_.apply_if_changed(now, wall);
     return top_.top(query, cluster_state(now, wall), effects);
   }
+  /// One page of what the callers of calendar limits have used.
+  tl::expected<UsagePage, UsageRefusal> usage(const UsageQuery& query, Instant now, WallTime wall);
   EngineSizes sizes() const;
   /// True if a counter of such a window was removed before its expiry, for lack of room.
   bool has_given_way(const Window& window) const { return spare_windows_.has_given_way(window); }
@@ -288,6 +296,8 @@ class Engine {
   CountedDecision conclude(const Request& request, const ClusterState& around, BeginsCall begins);
   void settle(Instant now, WallTime wall);
   void find_live_origins() const;
+  bool keeps_roster() const { return spare_windows_.has_calendars() || roster_.end() > 0; }
+  bool is_in_sync(Instant now) const;
 
   EngineOptions options_;
   KeyedHash hash_;
@@ -302,6 +312,10 @@ class Engine {
   SecretCallers secrets_;
   RuntimeOverrides overrides_;
   ClueExchange clue_exchange_;
+  Roster roster_;
+  RosterWriter roster_writer_;
+  RosterExchange roster_exchange_;
+  UsageList usage_list_;
   TopBoard top_;
   StrictAdmission strict_;
   VitalsExchange vitals_;

@@ -8,12 +8,15 @@ namespace starling {
 bool Engine::save(std::size_t entries_max, const Gossip::Write& write) {
   overrides_.save(plain_encoder_, write);
   const bool has_all_clues = clue_exchange_.save(plain_encoder_, entries_max, wall_, write);
-  return gossip_.save(plain_encoder_, entries_max, write) && has_all_clues;
+  roster_writer_.note_losses(wall_);
+  const bool has_roster = roster_exchange_.save(plain_encoder_, entries_max, options_.saves_names, write);
+  return gossip_.save(plain_encoder_, entries_max, write) && has_all_clues && has_roster;
 }
 
 void Engine::save_anew() {
   overrides_.save_anew();
   clue_exchange_.save_anew();
+  roster_exchange_.save_anew();
   gossip_.save_anew();
 }
 
@@ -68,6 +71,7 @@ Result<void> Engine::restore(std::span<const std::byte> saved, Instant now, Wall
       const auto names = plain_decoder_.names();
       if (!names) return tl::unexpected(names.error());
       if (const auto& page = (*names)->clues) clue_exchange_.take(*page);
+      if (const auto& page = (*names)->roster) roster_exchange_.take(*page, wall);
       return {};
     }
     default:

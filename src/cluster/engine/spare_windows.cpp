@@ -36,7 +36,9 @@ void SpareWindows::note(const Limit& limit, bool reads_previous) {
   if (is_call_window(limit.window_s)) return;
   Needs& needs = by_length_[limit.window_s];
   needs.reads_previous = needs.reads_previous || reads_previous;
-  if (limit.calendar != no_calendar) needs.calendars.insert(limit.calendar);
+  if (limit.calendar == no_calendar) return;
+  needs.calendars.insert(limit.calendar);
+  has_calendars_ = true;
 }
 
 /// A runtime override has a calendar of the rules or the default one, and may belong to a sliding rule.

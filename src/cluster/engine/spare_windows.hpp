@@ -36,6 +36,8 @@ class SpareWindows {
     const auto needs = by_length_.find(window.length_s);
     return needs != by_length_.end() && window.id < needs->second.whole_from;
   }
+  /// True if a rule has or had a calendar limit.
+  bool has_calendars() const { return has_calendars_; }
 
  private:
   /// What the limits with one window length need.
@@ -52,6 +54,7 @@ class SpareWindows {
 
   std::map<std::uint32_t, Needs> by_length_;
   bool any_slides_ = false;
+  bool has_calendars_ = false;
   std::optional<std::uint64_t> overrides_digest_;
   std::optional<std::uint64_t> judged_s_;    // windows and periods end at whole seconds
   std::optional<std::uint64_t> in_vain_at_;  // `CounterTable::windows_begun` when nothing spare was left

@@ -186,11 +186,13 @@ void Gossip::on_heartbeat(const Membership::Heard& heard, const wire::Heartbeat&
   if (heard.became_alive) {
     // The peer may have lost what it once acknowledged: start from what it acknowledges now.
     stream = Stream{};
+    stream.has_roster = heartbeat.roster != 0;
     // An ack above the newest published version is invalid: start from 0.
     if (heartbeat.ack <= origins_[own_origin].watermark) stream.acked = stream.sent = heartbeat.ack;
     // Publish what is held back, so that the new peer does not start with an outdated view.
     send_everything(now, effects);
   } else {
+    stream.has_roster = heartbeat.roster != 0;
     doubt_ack(stream, heartbeat.ack);
   }
   if (!stream.snapshot_known && heartbeat.lists_holdings) {
@@ -332,6 +334,10 @@ bool Gossip::joined() const {
     const Origin* row = origins_.find(origin);
     if (row == nullptr || row->watermark < stream->second.snapshot_target) return false;
   }
+  return has_join_targets();
+}
+
+bool Gossip::has_join_targets() const {
   for (std::size_t row = 1; row < origins_.rows_count(); ++row) {
     const Origin& origin = origins_[OriginIndex{static_cast<std::uint32_t>(row)}];
     if (origin.watermark < origin.join_target) return false;

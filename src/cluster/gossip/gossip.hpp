@@ -167,6 +167,8 @@ class Gossip {
   };
   Lag lag(const Peer& peer, Instant now) const;
 
+  /// True if this node has all counts that peers have listed while it joined.
+  bool has_join_targets() const;
   /// True if refused counts are still to be fetched.
   bool waits_for_room() const { return waits_for_room_; }
   GossipSizes sizes() const;
@@ -213,6 +215,7 @@ class Gossip {
   void send_new(Stream& stream, const Peer& peer, Purpose purpose, Version before, Instant now,
                 Effects& effects);
   void tell(DeltaCache::Told& told, Stream& stream, const Peer& peer, Purpose purpose, Effects& effects);
+  bool has_counts_for_export(const wire::Delta& delta) const;
   void send_delta(wire::Delta& delta, const Peer& peer, Purpose purpose, Effects& effects);
   Version held_of(OriginId id) const;
   void send_ack(Stream& stream, const Peer& peer, Effects& effects);

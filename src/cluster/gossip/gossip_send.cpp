@@ -98,9 +98,9 @@ void Gossip::send_new(Stream& stream, const Peer& peer, Purpose purpose, Version
 
 void Gossip::tell(DeltaCache::Told& told, Stream& stream, const Peer& peer, Purpose purpose,
                   Effects& effects) {
-  if (stream.is_relay) {
+  if (stream.is_relay || (!stream.has_roster && has_counts_for_export(told.delta))) {
     wire::Delta delta = told.delta;
-    delta.relay = wire::Relay::wanted;
+    if (stream.is_relay) delta.relay = wire::Relay::wanted;
     stream.on_acked();
     return send_delta(delta, peer, purpose, effects);
   }
@@ -111,7 +111,24 @@ void Gossip::tell(DeltaCache::Told& told, Stream& stream, const Peer& peer, Purp
   stream.on_acked();  // the delta carried the ack
 }
 
+bool Gossip::has_counts_for_export(const wire::Delta& delta) const {
+  constexpr std::uint32_t day_s = 24 * 3600;  // no calendar period has a shorter window
+  return std::any_of(delta.entries.begin(), delta.entries.end(), [this](const wire::DeltaEntry& entry) {
+    return entry.window_s > day_s && store_.is_kept_for_export(entry);
+  });
+}
+
 void Gossip::send_delta(wire::Delta& delta, const Peer& peer, Purpose purpose, Effects& effects) {
+  if (has_counts_for_export(delta)) [[unlikely]] {
+    const auto stream = streams_.find(peer.origin);
+    if (stream == streams_.end() || !stream->second.has_roster) {
+      // A copy, because the same delta may go to other peers.
+      wire::Delta rest = delta;
+      std::erase_if(rest.entries,
+                    [this](const wire::DeltaEntry& entry) { return store_.is_kept_for_export(entry); });
+      return send_delta(rest, peer, purpose, effects);
+    }
+  }
   delta.sender = options_.self;
   delta.recipient = peer.origin;
   delta.patient = delta.relay != wire::Relay::none && purpose == Purpose::lazy;

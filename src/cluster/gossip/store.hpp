@@ -43,6 +43,8 @@ class GossipStore {
   virtual bool is_saved(const wire::DeltaEntry& entry) const = 0;
   /// True if the entry's window is over by this node's clock, so that no node needs the entry any more.
   virtual bool is_over(const wire::DeltaEntry& entry) const = 0;
+  /// True if a node without a roster would refuse the entry, because it keeps calendar periods less long.
+  virtual bool is_kept_for_export(const wire::DeltaEntry& /*entry*/) const { return false; }
 
   /// True if `join` can take a new counter.
   virtual bool has_room() const = 0;

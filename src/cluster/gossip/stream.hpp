@@ -25,6 +25,7 @@ struct Stream {
   std::uint32_t timeouts = 0;    ///< in a row, without any progress
   bool waits_for_relay = false;  ///< new counts come with the next push to far regions
   bool is_relay = false;         ///< during that push: the peer passes them on
+  bool has_roster = false;       ///< so the peer takes counts that are only kept for the export of usage
 
   // Receiving.
   std::uint32_t deltas_to_ack = 0;

@@ -13,12 +13,13 @@ constexpr Duration forget_interval = std::chrono::milliseconds(250);
 }  // namespace
 
 TopBoard::TopBoard(Options options, const CounterTable& counters, Limiter& limiter,
-                   const Membership& membership, Gossip& gossip, SecretCallers& secrets)
+                   const Membership& membership, Gossip& gossip, SecretCallers& secrets, RosterWriter& roster)
     : counters_(counters),
       limiter_(limiter),
       membership_(membership),
       gossip_(gossip),
       secrets_(secrets),
+      roster_(roster),
       names_(options.names_max),
       reader_(counters, limiter, names_),
       exchange_(options.self, membership, names_, secrets) {}
@@ -26,8 +27,10 @@ TopBoard::TopBoard(Options options, const CounterTable& counters, Limiter& limit
 void TopBoard::note(const Request& request, const CountedDecision& decision, std::size_t index) {
   const LimitStatus& status = decision.limits[index];
   const CounterId& id = decision.counters[index];
-  Holder holder = limiter_.account(index).holder;
-  if (holder.lease_s == 0) holder = {};
+  if (status.period != Period::none) [[unlikely]]
+    roster_.note(request, decision, index);
+  const bool gives_leases = limiter_.applied().claims[index].rule->lease_s != 0;
+  const Holder holder = gives_leases ? limiter_.account(index).holder : Holder{};
   if (names_.touch(id.key, status.limit)) {
     if (holder.caller == 0) return;
     const auto known = names_.peek(id.key);

@@ -19,6 +19,7 @@
 
 #include "base/effects.hpp"
 #include "callers/name_book.hpp"
+#include "callers/roster_writer.hpp"
 #include "counter/counter_table.hpp"
 #include "gossip/gossip.hpp"
 #include "limiter/limiter.hpp"
@@ -46,7 +47,7 @@ class TopBoard {
 
   /// All referenced objects must outlive this one.
   TopBoard(Options options, const CounterTable& counters, Limiter& limiter, const Membership& membership,
-           Gossip& gossip, SecretCallers& secrets);
+           Gossip& gossip, SecretCallers& secrets, RosterWriter& roster);
 
   /// Prefetches the memory that `on_decision` will access, for a key in which this node probably counts for
   /// the first time.
@@ -58,7 +59,8 @@ class TopBoard {
         std::ranges::any_of(decision.charges, is_first))
       record(request, decision);
   }
-  /// Records the name of the caller under limit `index` of the last decision.
+  /// Records the name of the caller under limit `index` of the last decision; for a calendar limit also in
+  /// the roster.
   void note(const Request& request, const CountedDecision& decision, std::size_t index);
 
   TopView top(const TopQuery& query, const ClusterState& around, Effects& effects);
@@ -89,10 +91,11 @@ class TopBoard {
   void ask_for(const CounterId& id, Instant now, TopView& view);
 
   const CounterTable& counters_;
-  const Limiter& limiter_;
+  Limiter& limiter_;
   const Membership& membership_;
   Gossip& gossip_;
   SecretCallers& secrets_;
+  RosterWriter& roster_;
   NameBook names_;
   CounterReader reader_;
   DeniedSketch denied_;

@@ -119,6 +119,18 @@ class NamesSize {
   std::size_t names_count_ = 0;
 };
 
+/// Tells how much fits into one page of a roster.
+class RosterSize {
+ public:
+  /// Returns true, and counts the row, if it still fits. `opens`: the term of the group that it begins, if it
+  /// begins one.
+  bool add(const RosterTerm* opens, std::optional<std::string_view> principal);
+
+ private:
+  // Header, seal, root offset, two tables with their vtables and vectors; padding included.
+  std::size_t bytes_ = header_bytes + seal_bytes + 144;
+};
+
 /// Reads datagrams. The decoded messages are reused: they are valid until the next call.
 class Decoder {
  public:

@@ -196,6 +196,7 @@ Result<const Heartbeat*> Decoder::heartbeat() {
   out.counts_as = OriginId{table->counts_as()};
   out.corrections = table->corrections();
   out.clues = table->clues();
+  out.roster = table->roster();
   out.number = table->number();
   out.region = table->region();
   out.installation = table->installation();

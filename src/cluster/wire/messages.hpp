@@ -212,12 +212,13 @@ struct Heartbeat {
   std::uint64_t installation = 0;  ///< `Installation::id`; 0: the sender is in no pod
   Welcome welcome = Welcome::none;
   std::vector<Vacancy> vacancies;
+  std::uint64_t roster = 0;  ///< 1 + the end of the sender's roster; 0: it keeps none
 
   /// The fullest heartbeat has no room for all peers beside the later fields.
   std::size_t peers_max() const {
     const bool names_installation = installation != 0 || welcome != Welcome::none;
     return peers_per_heartbeat_max - (region != 0 ? 1 : 0) - (clues != 0 && !bequests.empty() ? 1 : 0) -
-           (names_installation ? 1 : 0) - (vacancies.empty() ? 0 : 4);
+           (names_installation ? 1 : 0) - (vacancies.empty() ? 0 : 4) - (roster != 0 ? 1 : 0);
   }
 
   friend bool operator==(const Heartbeat&, const Heartbeat&) = default;
@@ -334,11 +335,45 @@ struct CluePage {
   friend bool operator==(const CluePage&, const CluePage&) = default;
 };
 
+/// One calendar period of one rule. Times are in seconds since the epoch.
+struct RosterTerm {
+  /// Why counts or names of an envelope are missing. Later versions may have more reasons.
+  enum class Loss : std::uint8_t { none, gave_way, uncounted, names_full, older_node };
+  std::string rule = {};
+  std::uint32_t window_s = 0;  ///< of its envelope
+  std::uint64_t begins_s = 0;
+  std::uint64_t ends_s = 0;
+  std::uint64_t next_ends_s = 0;
+  Loss loss = Loss::none;  ///< otherwise it is a note about the envelope, and has no callers
+
+  friend bool operator==(const RosterTerm&, const RosterTerm&) = default;
+};
+
+struct RosterGroup {
+  RosterTerm term;
+  std::vector<CounterKey> keys = {};
+  std::vector<std::string> principals = {};  ///< one for each key, or none
+
+  friend bool operator==(const RosterGroup&, const RosterGroup&) = default;
+};
+
+struct RosterPage {
+  enum class Role : std::uint8_t { push, question, part, last_part };
+  Role role = Role::push;
+  std::uint64_t from = 0;
+  std::uint64_t to = 0;
+  std::uint64_t digest = 0;  ///< only in a question
+  std::vector<RosterGroup> groups = {};
+
+  friend bool operator==(const RosterPage&, const RosterPage&) = default;
+};
+
 struct Names {
   OriginId sender;
   OriginId recipient;
   std::vector<CounterName> names;
   std::optional<CluePage> clues = {};  ///< instead of `names`
+  std::optional<RosterPage> roster = {};  ///< instead of both
 
   friend bool operator==(const Names&, const Names&) = default;
 };

@@ -1,4 +1,4 @@
-// Encodes and decodes queries for the names of counters, their answers, and pages of clues.
+// Encodes and decodes queries for the names of counters, their answers, and pages of clues and rosters.
 #include <algorithm>
 
 #include "starling_generated.h"
@@ -41,6 +41,69 @@ Result<CluePage> read_clues(const fb::CluePage& table) {
   return page;
 }
 
+flatbuffers::Offset<fb::RosterPage> write_roster(flatbuffers::FlatBufferBuilder& builder,
+                                                 const RosterPage& page) {
+  std::vector<flatbuffers::Offset<fb::RosterGroup>> groups;
+  groups.reserve(page.groups.size());
+  std::vector<std::uint64_t> keys;
+  for (const RosterGroup& group : page.groups) {
+    keys.clear();
+    for (const CounterKey key : group.keys) keys.push_back(key.value);
+    const RosterTerm& term = group.term;
+    const auto rule = builder.CreateString(term.rule);
+    const auto keys_at = builder.CreateVector(keys);
+    const auto principals = group.principals.empty() ? 0 : builder.CreateVectorOfStrings(group.principals);
+    groups.push_back(fb::CreateRosterGroup(builder, rule, term.window_s, term.begins_s, term.ends_s,
+                                           term.next_ends_s, static_cast<std::uint8_t>(term.loss), keys_at,
+                                           principals));
+  }
+  const auto groups_at = builder.CreateVector(groups);
+  return fb::CreateRosterPage(builder, static_cast<std::uint8_t>(page.role), page.from, page.to, page.digest,
+                              groups_at);
+}
+
+Result<RosterGroup> read_roster_group(const fb::RosterGroup& table, RosterSize& size) {
+  const auto* keys = table.keys();
+  const auto* principals = table.principals();
+  if (!is_aligned(keys, alignof(std::uint64_t))) return fail(ErrorCode::malformed);
+  if (keys == nullptr || keys->size() == 0 || (principals != nullptr && principals->size() != keys->size()))
+    return tl::unexpected(bad(Field::names_list));
+  if (text(table.rule()).size() > rule_name_bytes_max) return tl::unexpected(bad(Field::names_rule));
+  RosterGroup group{.term = {.rule = std::string(text(table.rule())),
+                             .window_s = table.window_s(),
+                             .begins_s = table.begins_s(),
+                             .ends_s = table.ends_s(),
+                             .next_ends_s = table.next_ends_s(),
+                             .loss = static_cast<RosterTerm::Loss>(table.loss())}};
+  for (flatbuffers::uoffset_t i = 0; i < keys->size(); ++i) {
+    std::optional<std::string_view> principal;
+    if (principals != nullptr) principal = text(principals->Get(i));
+    if (principal && principal->size() > principal_bytes_max)
+      return tl::unexpected(bad(Field::names_principal));
+    // Texts and groups may share their bytes, so the size of the datagram bounds nothing.
+    if (!size.add(i == 0 ? &group.term : nullptr, principal)) return tl::unexpected(bad(Field::names_list));
+    group.keys.push_back(CounterKey{keys->Get(i)});
+    if (principal) group.principals.emplace_back(*principal);
+  }
+  return group;
+}
+
+Result<RosterPage> read_roster(const fb::RosterPage& table) {
+  RosterPage page{.role = static_cast<RosterPage::Role>(table.role()),
+                  .from = table.from(),
+                  .to = table.to(),
+                  .digest = table.digest()};
+  if (page.role > RosterPage::Role::last_part) return tl::unexpected(bad(Field::names_list));
+  if (table.groups() == nullptr) return page;
+  RosterSize size;
+  for (const fb::RosterGroup* each : *table.groups()) {
+    auto group = read_roster_group(*each, size);
+    if (!group) return tl::unexpected(group.error());
+    page.groups.push_back(std::move(*group));
+  }
+  return page;
+}
+
 }  // namespace
 
 std::span<const std::byte> Encoder::encode(const NamesQuery& query) {
@@ -65,8 +128,9 @@ std::span<const std::byte> Encoder::encode(const Names& names) {
                                         name.ends_s, name.caller, name.group));
   }
   const auto clues = names.clues ? write_clues(builder_, *names.clues) : 0;
+  const auto roster = names.roster ? write_roster(builder_, *names.roster) : 0;
   builder_.Finish(fb::CreateNames(builder_, names.sender.value, names.recipient.value,
-                                  builder_.CreateVector(all), clues));
+                                  builder_.CreateVector(all), clues, roster));
   return finish(Kind::names);
 }
 
@@ -77,6 +141,16 @@ bool NamesSize::add(const CounterName& name) {
   if (names_count_ == names_per_answer_max || bytes_ + more > datagram_bytes_max) return false;
   bytes_ += more;
   ++names_count_;
+  return true;
+}
+
+bool RosterSize::add(const RosterTerm* opens, std::optional<std::string_view> principal) {
+  constexpr std::size_t group_bytes = 112;  // offset, vtable, table, and the ends of a text and two vectors
+  constexpr std::size_t text_bytes = 4 + 4 + 1 + 3;  // offset, length, end and padding
+  const std::size_t more = sizeof(std::uint64_t) + (opens == nullptr ? 0 : group_bytes + opens->rule.size()) +
+                           (principal ? text_bytes + principal->size() : 0);
+  if (bytes_ + more > datagram_bytes_max) return false;
+  bytes_ += more;
   return true;
 }
 
@@ -102,6 +176,13 @@ Result<const Names*> Decoder::names() {
   names_.recipient = OriginId{table->recipient()};
   names_.names.clear();
   names_.clues.reset();
+  names_.roster.reset();
+  if (table->roster() != nullptr) {
+    auto page = read_roster(*table->roster());
+    if (!page) return tl::unexpected(page.error());
+    names_.roster = std::move(*page);
+    return &names_;
+  }
   if (table->clues() != nullptr) {
     auto page = read_clues(*table->clues());
     if (!page) return tl::unexpected(page.error());

@@ -218,6 +218,12 @@ Expected read_log_denials(std::string_view text, Settings& settings) {
   return {};
 }
 
+Expected read_state_names(std::string_view text, Settings& settings) {
+  if (text != "on" && text != "off") return "on or off";
+  settings.state_names = text == "on";
+  return {};
+}
+
 Expected read_secret_keys(std::string_view text, Settings& settings) {
   if (text.empty() || text == "none") return {};
   constexpr std::size_t key_bytes_most = 256;
@@ -370,6 +376,10 @@ constexpr std::array specs{
                 "Time between two writes to --state-dir. After a stop of all nodes at most this and 5 s are "
                 "missing",
                 read_duration<&Settings::state_interval, 100, day_ms>},
+    SettingSpec{"state-names", "", "STARLING_STATE_NAMES", "on|off", "off",
+                "Also save the names of the callers of calendar limits in --state-dir, for `starling usage` "
+                "after a stop of all nodes. Secrets are saved only as fingerprints",
+                read_state_names},
     SettingSpec{"max-counters", "", "STARLING_MAX_COUNTERS", "N", "1000000",
                 "Maximum number of live counters; a counter is one principal in one window of one limit",
                 read_max_counters},

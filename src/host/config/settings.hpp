@@ -74,6 +74,7 @@ struct Settings {
   std::chrono::milliseconds drain_timeout{};
   std::string state_dir;  ///< empty: counts are not saved
   std::chrono::milliseconds state_interval{};
+  bool state_names = false;
   std::uint32_t max_counters = 0;
   std::uint32_t egress_mib_per_s = 0;
   HeaderFamilies headers;

@@ -24,10 +24,11 @@ using Flags = std::map<std::string, std::string>;
 /// Stands for the file name in messages about rules that were passed as a string.
 constexpr std::string_view rules_text_name = "rules";
 
-constexpr std::array<std::string_view, 15> node_settings{
-    "dns-servers",    "resolve-interval", "heartbeat-interval", "sync-interval", "join-timeout",
-    "drain-timeout",  "max-counters",     "egress-limit",       "key-file",      "state-dir",
-    "state-interval", "secret-keys",      "show-secrets",       "strict-wait",   "unlisted-timeout"};
+constexpr std::array<std::string_view, 16> node_settings{
+    "dns-servers",  "resolve-interval", "heartbeat-interval", "sync-interval",
+    "join-timeout", "drain-timeout",    "max-counters",       "egress-limit",
+    "key-file",     "state-dir",        "state-interval",     "secret-keys",
+    "show-secrets", "strict-wait",      "unlisted-timeout",   "state-names"};
 constexpr std::array<std::string_view, 8> engine_settings{
     "heartbeat-interval", "sync-interval", "join-timeout", "max-counters",
     "egress-limit",       "secret-keys",   "show-secrets", "strict-wait"};

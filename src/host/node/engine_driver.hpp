@@ -94,6 +94,9 @@ class EngineDriver final : private Effects,
     return engine_->counters(request, Loop::wall());
   }
   TopView top(const TopQuery& query) { return engine_->top(query, Loop::now(), Loop::wall(), *this); }
+  tl::expected<UsagePage, UsageRefusal> usage(const UsageQuery& query) {
+    return engine_->usage(query, Loop::now(), Loop::wall());
+  }
   /// Asks all peers how they are doing. A later `status` has their answers.
   void ask_peers() { engine_->vitals().ask_all(Loop::now(), *this); }
   Monitor& health() { return monitor_; }

@@ -11,6 +11,7 @@ EngineOptions engine_options(const Settings& settings, EngineIdentity identity) 
   options.seed = identity.seed;
   options.cluster = settings.cluster;
   options.secret_keys = settings.secret_keys;
+  options.saves_names = settings.state_names;
   options.node_name = std::move(identity.node_name);
   options.sync_port = identity.sync_port;
   options.has_neighborhood = identity.has_neighborhood;

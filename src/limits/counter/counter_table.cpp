@@ -65,9 +65,15 @@ Result<CounterRow> CounterTable::insert(const CounterId& id, WallTime wall) {
   return CounterRow{row};
 }
 
+[[gnu::noinline]] Result<CounterRow> CounterTable::refuse_own(const Window& window) {
+  if (is_kept_longer(window.length_s)) losses_.uncounted.insert(window);
+  return refuse();
+}
+
 Result<CounterRow> CounterTable::add_first_own(CounterRow row, const CounterId& id, Hits hits,
                                                WallTime wall) {
-  if (!has_room_for_own(row)) return refuse();
+  if (!has_room_for_own(row)) [[unlikely]]
+    return refuse_own(id.window);
   if (row == no_counter_row) {
     const auto inserted = insert(id, wall);
     if (!inserted) return inserted;
@@ -203,8 +209,12 @@ std::size_t CounterTable::expire(WallTime wall, std::size_t budget, const Forget
 
 std::size_t CounterTable::give_way(const std::function<bool(const Window&)>& is_spare, const Forget& forget) {
   const std::size_t counters_before = counters_count_;
-  for (auto bucket = buckets_.begin(); bucket != buckets_.end() && is_crowded();)
-    bucket = is_spare(bucket->first.second) ? release_one(bucket, forget) : std::next(bucket);
+  for (auto bucket = buckets_.begin(); bucket != buckets_.end() && is_crowded();) {
+    const Window window = bucket->first.second;
+    const bool goes = is_spare(window);
+    if (goes && is_kept_longer(window.length_s)) losses_.given_way.insert(window);
+    bucket = goes ? release_one(bucket, forget) : std::next(bucket);
+  }
   return counters_before - counters_count_;
 }
 

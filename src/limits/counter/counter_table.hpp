@@ -29,6 +29,7 @@
 #include <functional>
 #include <limits>
 #include <map>
+#include <set>
 #include <span>
 #include <utility>
 
@@ -234,6 +235,13 @@ class CounterTable {
   /// Removes counters of the windows that `is_spare` selects, as `expire` does, but only while the table is
   /// crowded. O(windows + removed components).
   std::size_t give_way(const std::function<bool(const Window&)>& is_spare, const Forget& forget);
+  /// Windows with `is_kept_longer` in which counts are missing for lack of room.
+  struct Losses {
+    std::set<Window> given_way;
+    std::set<Window> uncounted;  ///< own hits were refused
+  };
+  /// Those since the last call.
+  Losses take_losses() { return std::exchange(losses_, {}); }
   /// How often a window has got its first counter.
   std::uint64_t windows_begun() const { return windows_begun_; }
 
@@ -309,6 +317,7 @@ class CounterTable {
     ++refused_count_;
     return fail(ErrorCode::table_full);
   }
+  Result<CounterRow> refuse_own(const Window& window);
   /// Removes one counter of the bucket's window. Returns the bucket, or the next one if that was its last
   /// counter.
   Buckets::iterator release_one(Buckets::iterator bucket, const Forget& forget);
@@ -330,6 +339,7 @@ class CounterTable {
   std::uint64_t windows_begun_ = 0;
   std::size_t counters_crowded_;
   std::size_t components_crowded_;
+  Losses losses_;
 };
 
 }  // namespace starling

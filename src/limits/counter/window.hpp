@@ -2,6 +2,7 @@
 #pragma once
 
 #include <algorithm>
+#include <array>
 #include <chrono>
 #include <compare>
 #include <cstdint>
@@ -52,16 +53,33 @@ struct Window {
   }
 };
 
+/// The lengths of the windows with calendar periods, and of those with their corrections. They are explained
+/// and checked in `rules/limit_window.hpp`.
+inline constexpr std::array<std::uint32_t, 8> lengths_kept_longer_s{
+    93'601, 93'607, 612'001, 612'007, 2'685'601, 2'685'607, 31'622'397, 31'622'399};
+constexpr bool is_kept_longer(std::uint32_t length_s) {
+  return length_s >= lengths_kept_longer_s.front() &&
+         std::find(lengths_kept_longer_s.begin(), lengths_kept_longer_s.end(), length_s) !=
+             lengths_kept_longer_s.end();
+}
+
 /// Decides which windows' counts are accepted, and how long they are kept.
 ///
 /// A window is kept for one more length after its end, because a sliding window includes it with a weight,
 /// plus the clock skew that is allowed between nodes. A future window is accepted if it is at most 1 +
 /// ceil(skew / length) windows ahead.
+///
+/// Windows with calendar periods are kept for another length, so that a period can be exported during all of
+/// the next one.
 struct WindowRetention {
   std::chrono::milliseconds skew_max{1000};
 
-  constexpr std::uint64_t expires_ms(const Window& window) const {
+  /// Until then decisions may need the window. Nodes without a roster keep no window longer.
+  constexpr std::uint64_t needed_until_ms(const Window& window) const {
     return window.end_ms() + window.length_ms() + static_cast<std::uint64_t>(skew_max.count());
+  }
+  constexpr std::uint64_t expires_ms(const Window& window) const {
+    return needed_until_ms(window) + (is_kept_longer(window.length_s) ? window.length_ms() : 0);
   }
 
   /// True if the counts of the window are not needed any more. A window that `accepts` refuses is either over
@@ -78,7 +96,10 @@ struct WindowRetention {
     const auto skew_ms = static_cast<std::uint64_t>(skew_max.count());
     const std::uint64_t ahead_max = 1 + (skew_ms + window.length_ms() - 1) / window.length_ms();
     // The bound on `id` comes first: it keeps the product in expires_ms from overflowing.
-    return window.id.value <= current + ahead_max && ms_since_epoch(wall) < expires_ms(window);
+    if (window.id.value > current + ahead_max) return false;
+    if (ms_since_epoch(wall) < needed_until_ms(window)) [[likely]]
+      return true;
+    return ms_since_epoch(wall) < expires_ms(window);
   }
 };
 

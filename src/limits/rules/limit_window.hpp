@@ -1,9 +1,9 @@
 /// Translates the kinds of limits to the windows in which their counters travel, and back.
 ///
 /// Nodes exchange counters of windows of fixed length only. So the counters of a calendar period travel in an
-/// *envelope*: the window of `envelope_s` in which the period begins. Tables keep a window until one more
-/// length after its end, which is after the end of the period. The counter's key contains the beginning of
-/// the period, so two periods in one envelope have different counters. Nodes that know no calendars store
+/// *envelope*: the window of `envelope_s` in which the period begins. Tables keep it until two more
+/// lengths after its end, which is after the end of the next period. The counter's key contains the beginning
+/// of the period, so two periods in one envelope have different counters. Nodes that know no calendars store
 /// these counters and pass them on.
 ///
 /// Counters about calls, leases and corrections have windows whose lengths end with the digit 7. Nodes of
@@ -53,6 +53,10 @@ constexpr Window correction_window(const Window& corrected) {
   const std::uint32_t length_s = call_window_s(std::min(corrected.length_s, window_s_max - 9));
   return {.length_s = length_s, .id = WindowId{corrected.end_ms() / 1000 / length_s}};
 }
+
+static_assert(std::all_of(envelope_s.begin() + 1, envelope_s.end(), [](std::uint32_t length_s) {
+  return is_kept_longer(length_s) && is_kept_longer(correction_window({.length_s = length_s}).length_s);
+}));
 
 /// `fixed` or `calendar`, for a counter of hits.
 constexpr LimitKind kind_of(const Window& window) {

@@ -12,6 +12,7 @@
 #include "cli/rules.hpp"
 #include "cli/server_url.hpp"
 #include "cli/top.hpp"
+#include "cli/usage.hpp"
 
 namespace starling::cli {
 namespace {
@@ -38,6 +39,7 @@ TEST_SUITE("cli.command_line") {
     add_runtime(app, exit_code);
     add_rules(app, exit_code);
     add_top(app, exit_code);
+    add_usage(app, exit_code);
     std::size_t looked_at = 0;
     const std::function<void(const CLI::App&)> look_at = [&](const CLI::App& command) {
       for (const CLI::Option* option : command.get_options())

@@ -10,6 +10,7 @@ unit_sources = files(
   'rules_view_test.cpp',
   'simulate_test.cpp',
   'top_view_test.cpp',
+  'usage_view_test.cpp',
   'views_test.cpp',
   'watch_frame_test.cpp',
 )

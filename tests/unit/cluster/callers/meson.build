@@ -2,5 +2,6 @@ unit_sources = files(
   'key_patterns_test.cpp',
   'name_book_test.cpp',
   'principal_text_test.cpp',
+  'roster_test.cpp',
   'secret_callers_test.cpp',
 )

@@ -1,4 +1,5 @@
 unit_sources = files(
   'denied_sketch_test.cpp',
   'top_test.cpp',
+  'usage_list_test.cpp',
 )

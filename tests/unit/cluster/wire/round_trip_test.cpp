@@ -278,6 +278,44 @@ TEST_SUITE("wire.round_trip") {
     CHECK(encoder.encode(written).size() <= bytes.size());
     written.bequests.clear();
     CHECK(encoder.encode(written).size() <= bytes.size());
+    written.roster = 1;
+    CHECK(encoder.encode(written).size() <= bytes.size());
+  }
+
+  TEST_CASE(
+      "a full page of a roster fits with its seal and is read as it was written; a fuller one is refused") {
+    Encoder encoder(tag);
+    Decoder decoder(tag);
+    const auto read = [&](const Names& names) {
+      REQUIRE(decoder.open(encoder.encode(names), Port::sync));
+      return decoder.names();
+    };
+    for (const std::size_t per_group : {1U, 2U, 200U}) {
+      for (std::size_t text_bytes = 0; text_bytes <= principal_bytes_max;
+           text_bytes += text_bytes < 8 ? 1 : 31) {
+        RosterPage page{.role = RosterPage::Role::last_part, .from = 1, .to = 2, .digest = 3};
+        RosterSize size;
+        const std::string text(text_bytes, 'x');
+        const RosterTerm term{text, 1, 2, 3, 4, RosterTerm::Loss::gave_way};
+        for (std::size_t i = 0; size.add(i % per_group == 0 ? &term : nullptr, text); ++i) {
+          if (i % per_group == 0) page.groups.push_back({.term = term});
+          page.groups.back().keys.push_back(CounterKey{i});
+          page.groups.back().principals.push_back(text);
+        }
+        const Names written{.sender = OriginId{1}, .recipient = OriginId{2}, .roster = page};
+        CHECK(encoder.encode(written).size() + seal_bytes <= datagram_bytes_max);
+        CHECK(*read(written).value() == written);
+      }
+    }
+    const auto with = [&](const RosterGroup& group) {
+      return read({.sender = OriginId{1}, .roster = RosterPage{.groups = {group}}}).has_value();
+    };
+    CHECK(with({.term = {}, .keys = {CounterKey{1}}}));
+    CHECK_FALSE(with({.term = {}}));
+    CHECK_FALSE(with({.term = {}, .keys = std::vector<CounterKey>(120)}));
+    CHECK_FALSE(with({.term = {}, .keys = {CounterKey{1}}, .principals = {"a", "b"}}));
+    CHECK_FALSE(with({.term = {}, .keys = {CounterKey{1}}, .principals = {std::string(257, 'x')}}));
+    CHECK_FALSE(with({.term = {.rule = std::string(257, 'x')}, .keys = {CounterKey{1}}}));
   }
 
   TEST_CASE("a full page of clues is read as it was written, and an unknown role is refused") {

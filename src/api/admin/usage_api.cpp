@@ -1,0 +1,189 @@
+#include "admin/usage_api.hpp"
+
+#include <fmt/chrono.h>
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <charconv>
+#include <iterator>
+#include <optional>
+
+#include "admin/admin_json.hpp"
+#include "base/amount_text.hpp"
+#include "base/json_text.hpp"
+#include "base/shown_text.hpp"
+#include "callers/name_book.hpp"
+
+namespace starling::admin {
+namespace {
+
+struct GapText {
+  std::string_view code;
+  std::string_view text;
+};
+/// By `UsageGap`.
+constexpr std::array<GapText, 7> gap_texts{{
+    {"gave_way",
+     "a nearly full table has dropped counts of ended periods; raise --max-counters to keep the next ones"},
+    {"uncounted", "a full table has not counted some hits; raise --max-counters"},
+    {"names_full", "the memory for names was used up; raise --max-counters, which sets it"},
+    {"older_node",
+     "the counts came from a node of an older version, which had dropped this period already; later periods "
+     "are kept"},
+    {"table_full", "this node's table has no room for counts of other nodes; raise --max-counters"},
+    {"unknown_rule",
+     "some counts have no rule and no name, and may belong to another rule or period; an older version has "
+     "counted them, or their names are on the way: ask again"},
+    {"not_in_sync",
+     "this node may lack counts of other nodes; see `starling status`, and ask again or ask another node"},
+}};
+
+std::optional<UsageCursor> parse_usage_cursor(std::string_view text) {
+  std::array<std::uint64_t, 3> numbers{};
+  for (std::size_t i = 0; i < numbers.size(); ++i) {
+    const std::string_view part = text.substr(0, text.find('-'));
+    const auto [stop, error] = std::from_chars(part.data(), part.data() + part.size(), numbers[i], 16);
+    const bool is_last = part.size() == text.size();
+    if (error != std::errc{} || stop != part.data() + part.size() || is_last != (i + 1 == numbers.size()))
+      return std::nullopt;
+    if (!is_last) text.remove_prefix(part.size() + 1);
+  }
+  return UsageCursor{.origin = OriginId{numbers[0]}, .at_s = numbers[1], .row = numbers[2]};
+}
+
+/// Returns what was expected instead; empty if the parameter is taken.
+std::string_view take_usage_parameter(const Entry& entry, UsageQuery& query) {
+  if (entry.key == "rule") {
+    if (entry.value.empty() || entry.value.size() > rule_text_bytes_max) return "the name of a rule";
+    query.rule = entry.value;
+  } else if (entry.key == "period") {
+    if (entry.value != "current" && entry.value != "previous") return "current or previous";
+    query.is_previous = entry.value == "previous";
+  } else if (entry.key == "per") {
+    const auto found = std::find(period_names.begin() + 1, period_names.end(), entry.value);
+    if (found == period_names.end()) return "day, week, month or year";
+    query.per = static_cast<Period>(found - period_names.begin());
+  } else {
+    query.after = parse_usage_cursor(entry.value);
+    if (!query.after) return "`next` of the page before";
+  }
+  return {};
+}
+
+std::string utc_text(std::uint64_t second) {
+  // Field by field, because the formats for dates set up a locale each time.
+  const std::tm time = fmt::gmtime(static_cast<std::time_t>(second));
+  return fmt::format("{:04}-{:02}-{:02}T{:02}:{:02}:{:02}Z", time.tm_year + 1900, time.tm_mon + 1,
+                     time.tm_mday, time.tm_hour, time.tm_min, time.tm_sec);
+}
+
+void append_usage_row(std::string& out, const UsageRow& row) {
+  const auto member = [&](std::string_view key, bool is_known, std::string_view text) {
+    out.append("\"").append(key).append("\":");
+    if (is_known)
+      append_json_string(out, text);
+    else
+      out += "null";
+    out += ',';
+  };
+  const bool has_rule = !row.rule.empty();
+  const LimitUnit unit = row.unit.value_or(LimitUnit::requests);
+  out += '{';
+  member("rule", has_rule, row.rule);
+  member("principal", row.principal.has_value(), row.principal.value_or(""));
+  member("key", true, fmt::format("{:016x}", row.key.value));
+  member("per", true, name(row.per));
+  member("begins", has_rule, utc_text(row.begins_s));
+  member("ends", has_rule, utc_text(row.ends_s));
+  member("unit", row.unit.has_value(), name(unit));
+  member("amount", row.unit.has_value(), format_amount(row.booked.sum(), unit));
+  fmt::format_to(std::back_inserter(out), R"("used":{},"charged":{},"refunded":{},"corrected":{}}})",
+                 row.booked.sum(), row.booked.charged, row.booked.refunded, row.booked.corrected);
+}
+
+Json usage_head(const UsageQuery& query, const UsagePage& page) {
+  Json gaps = Json::array();
+  for (const UsageGap gap : page.gaps) {
+    const GapText& told = gap_texts[static_cast<std::size_t>(gap)];
+    gaps.push_back({{"code", told.code}, {"text", told.text}});
+  }
+  return {{"node", page.node},
+          {"rule", query.rule.empty() ? Json(nullptr) : Json(query.rule)},
+          {"period", query.is_previous ? "previous" : "current"},
+          {"per", query.per == Period::none ? Json(nullptr) : Json(name(query.per))},
+          {"at", utc_text(page.at_s)},
+          {"complete", page.gaps.empty()},
+          {"incomplete", std::move(gaps)},
+          {"unnamed", std::count_if(page.rows.begin(), page.rows.end(),
+                                    [](const UsageRow& row) { return !row.principal; })},
+          {"next", page.next ? Json(usage_cursor_text(*page.next)) : Json(nullptr)}};
+}
+
+void refuse_usage(UsageRefusal refusal, const UsageQuery& query, http::Response& response) {
+  switch (refusal) {
+    case UsageRefusal::unknown_rule:
+      response.set_message(404, fmt::format("this node has no rule named {}; `starling rules` shows them",
+                                            in_quotes(query.rule)));
+      break;
+    case UsageRefusal::no_calendar:
+      response.set_message(
+          404, fmt::format("rule {}: expected a limit per {}, found none; `starling top` shows other limits",
+                           in_quotes(query.rule),
+                           query.per == Period::none ? "day, week, month or year" : name(query.per)));
+      break;
+    case UsageRefusal::other_node:
+      response.set_message(
+          409,
+          "after: expected `next` of this node, found that of another node or of an earlier run; "
+          "begin again, and ask one node for all pages, not a load balancer");
+      break;
+    case UsageRefusal::too_late:
+      response.set_message(409,
+                           "after: expected `next` of the last hour, found one of another time; begin again");
+      break;
+  }
+}
+
+}  // namespace
+
+std::string usage_cursor_text(const UsageCursor& cursor) {
+  return fmt::format("{:x}-{:x}-{:x}", cursor.origin.value, cursor.at_s, cursor.row);
+}
+
+tl::expected<UsageQuery, std::string> parse_usage_query(std::string_view raw, http::QueryScratch& scratch) {
+  const auto entries = http::parse_query(raw, scratch);
+  if (!entries) return tl::unexpected<std::string>(entries.error());
+  UsageQuery query;
+  for (const Entry& entry : *entries) {
+    if (entry.key != "rule" && entry.key != "period" && entry.key != "per" && entry.key != "after")
+      return tl::unexpected(
+          fmt::format("query: expected rule, period, per or after, found {}", in_quotes(entry.key)));
+    if (const std::string_view expected = take_usage_parameter(entry, query); !expected.empty())
+      return tl::unexpected(
+          fmt::format("{}: expected {}, found {}", entry.key, expected, in_quotes(entry.value)));
+  }
+  return query;
+}
+
+void answer_usage(AdminService& service, std::string_view raw, http::QueryScratch& scratch,
+                  http::Response& response) {
+  const auto query = parse_usage_query(raw, scratch);
+  if (!query) {
+    response.set_message(400, query.error());
+    return;
+  }
+  const auto page = service.usage(*query);
+  if (!page) return refuse_usage(page.error(), *query, response);
+  set_document(response, usage_head(*query, *page));
+  std::string& body = response.body();
+  body.pop_back();  // the closing brace
+  body += R"(,"rows":[)";
+  for (const UsageRow& row : page->rows) {
+    if (body.back() != '[') body += ',';
+    append_usage_row(body, row);
+  }
+  body += "]}";
+}
+
+}  // namespace starling::admin

@@ -1,0 +1,27 @@
+/// Answers `/v1/usage`: one page of what the callers of calendar limits have used.
+///
+/// The rows are written as text at once. A JSON tree of a page would take several times as long, and requests
+/// wait meanwhile.
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <tl/expected.hpp>
+
+#include "admin/admin_service.hpp"
+#include "http/query.hpp"
+#include "http/response.hpp"
+#include "top/usage_view.hpp"
+
+namespace starling::admin {
+
+/// `raw`: the query of the URL.
+void answer_usage(AdminService& service, std::string_view raw, http::QueryScratch& scratch,
+                  http::Response& response);
+
+/// Error: one line for the client.
+tl::expected<UsageQuery, std::string> parse_usage_query(std::string_view raw, http::QueryScratch& scratch);
+/// The value of `next`, and of `after` in the next query.
+std::string usage_cursor_text(const UsageCursor& cursor);
+
+}  // namespace starling::admin

@@ -1,0 +1,137 @@
+#include "callers/roster.hpp"
+
+#include <algorithm>
+#include <tuple>
+
+#include "callers/name_book.hpp"
+#include "rules/limit_window.hpp"
+
+namespace starling {
+namespace {
+
+/// Counters expire a few at a time. One that outlived its row would be listed as a caller without a name.
+constexpr std::uint64_t row_outlives_counter_ms = 60'000;
+
+std::uint64_t row_expires_ms(const Roster::Term& term) {
+  return WindowRetention{}.expires_ms(Roster::envelope_of(term)) + row_outlives_counter_ms;
+}
+
+/// Terms come over the network and from files.
+bool is_kept_term(const Roster::Term& term, WallTime wall) {
+  return period_of_window(term.window_s) != Period::none && term.loss <= Roster::Loss::older_node &&
+         WindowRetention{}.accepts(Roster::envelope_of(term), wall) && term.begins_s < term.ends_s &&
+         term.ends_s <= term.next_ends_s &&
+         term.next_ends_s - term.begins_s <= 3 * std::uint64_t{term.window_s};
+}
+
+/// Keys of counters are hashes, so no caller has such a small one.
+CounterKey key_of_loss(const Window& envelope, Roster::Loss loss) {
+  return CounterKey{envelope.id.value << 16U |
+                    static_cast<std::uint64_t>(period_of_window(envelope.length_s)) << 8U |
+                    static_cast<std::uint64_t>(loss)};
+}
+
+}  // namespace
+
+bool Roster::Before::operator()(const Term& a, const Term& b) const {
+  const auto numbers = [](const Term& term) {
+    return std::tuple(term.window_s, term.begins_s, term.ends_s, term.next_ends_s, term.loss);
+  };
+  return numbers(a) != numbers(b) ? numbers(a) < numbers(b) : a.rule.compare(b.rule) < 0;
+}
+
+Roster::Entry Roster::entry_of(const Row& row) {
+  Entry entry{.key = row.key, .term = &row.term->first, .is_own = row.is_own};
+  if (row.principal) entry.principal = std::string_view(row.principal.get(), row.principal_bytes);
+  return entry;
+}
+
+std::uint64_t Roster::digest_of(const Row& row) {
+  const std::uint64_t mixed =
+      (row.key.value + (row.principal ? 0x9E37'79B9'7F4A'7C15 : 0)) * 0xD6E8'FEB8'6659'FD93;
+  return mixed ^ mixed >> 32U;
+}
+
+std::optional<Roster::Entry> Roster::find(CounterKey key) const {
+  const auto found = positions_.find(key.value);
+  if (found == positions_.end()) return std::nullopt;
+  return entry_of(rows_.find(found->second)->second);
+}
+
+bool Roster::has_loss(const Window& envelope, Loss loss) const {
+  return positions_.contains(key_of_loss(envelope, loss).value);
+}
+
+void Roster::add(const Entry& entry, WallTime wall) {
+  const Term& term = *entry.term;
+  if (!is_kept_term(term, wall)) return;
+  if (term.loss != Loss::none) return add_loss(envelope_of(term), term.loss, wall);
+  const auto known = positions_.find(entry.key.value);
+  const auto row = known == positions_.end() ? rows_.end() : rows_.find(known->second);
+  if (row != rows_.end() && (row->second.principal || !entry.principal)) return;
+  if (bytes_ + row_bytes + entry.principal.value_or("").size() + term_bytes + term.rule.size() > bytes_max_)
+    return add_loss(envelope_of(term), Loss::names_full, wall);
+  if (row != rows_.end()) erase(row);
+  put(entry);
+}
+
+void Roster::add_loss(const Window& envelope, Loss loss, WallTime wall) {
+  const std::uint64_t end_s = envelope.end_ms() / 1000;
+  const Term term{.window_s = envelope.length_s,
+                  .begins_s = end_s - envelope.length_s,
+                  .ends_s = end_s,
+                  .next_ends_s = end_s,
+                  .loss = loss};
+  // Also above `bytes_max_`: a table keeps only a few envelopes.
+  if (is_kept_term(term, wall) && !has_loss(envelope, loss))
+    put({.key = key_of_loss(envelope, loss), .term = &term, .is_own = true});
+}
+
+void Roster::put(const Entry& entry) {
+  const auto [term, is_new] = terms_.try_emplace(*entry.term, 0);
+  ++term->second;
+  if (is_new) bytes_ += term_bytes + term->first.rule.size();
+  next_expiry_ms_ = std::min(next_expiry_ms_, row_expires_ms(term->first));
+  Row row{.key = entry.key, .term = term, .principal = {}, .is_own = entry.is_own};
+  if (entry.principal) {
+    const std::string_view text = entry.principal->substr(0, principal_text_bytes_max);
+    row.principal = std::make_unique<char[]>(text.size());
+    row.principal_bytes = static_cast<std::uint16_t>(text.copy(row.principal.get(), text.size()));
+  }
+  bytes_ += row_bytes + row.principal_bytes;
+  digest_ += digest_of(row);
+  positions_[entry.key.value] = end_;
+  rows_.emplace_hint(rows_.end(), end_++, std::move(row));
+  if (entry.is_own) own_end_ = end_;
+}
+
+Roster::Rows::iterator Roster::erase(Rows::iterator at) {
+  const Row& row = at->second;
+  bytes_ -= row_bytes + row.principal_bytes;
+  digest_ -= digest_of(row);
+  positions_.erase(row.key.value);
+  if (--row.term->second == 0) {
+    bytes_ -= term_bytes + row.term->first.rule.size();
+    terms_.erase(row.term);
+  }
+  return rows_.erase(at);
+}
+
+void Roster::expire(WallTime wall) {
+  const std::uint64_t now_ms = ms_since_epoch(wall);
+  if (!swept_to_) {
+    if (now_ms < next_expiry_ms_) return;
+    swept_to_ = 0;
+    next_expiry_ms_ = std::numeric_limits<std::uint64_t>::max();
+  }
+  auto at = rows_.lower_bound(*swept_to_);
+  for (std::size_t i = 0; i < swept_per_call_max && at != rows_.end(); ++i) {
+    const std::uint64_t expires_ms = row_expires_ms(at->second.term->first);
+    if (expires_ms > now_ms) next_expiry_ms_ = std::min(next_expiry_ms_, expires_ms);
+    at = expires_ms > now_ms ? std::next(at) : erase(at);
+  }
+  swept_to_.reset();
+  if (at != rows_.end()) swept_to_ = at->first;
+}
+
+}  // namespace starling

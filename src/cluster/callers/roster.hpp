@@ -1,0 +1,116 @@
+/// Says of each counter of a calendar limit whose it is: rule, period and caller. `starling usage` reads it.
+///
+/// Unlike `NameBook` it forgets nothing while the counter may exist, and all nodes have all of it
+/// (`roster_exchange.hpp`). Rows are kept in the order of their arrival, so whoever has read up to a
+/// *position*, a peer or the saved file, finds all that is new behind it. A row may lack the name, if it
+/// comes from a file without names. It then moves to the end when the name arrives.
+///
+/// A *loss* is a row without a caller. It says that counts or names of an envelope are missing. As a row it
+/// reaches all nodes and outlives their restarts, like the list that it makes incomplete.
+///
+/// Both maps are B-trees, which grow without the pause of a rehash.
+#pragma once
+
+#include <absl/container/btree_map.h>
+
+#include <cstdint>
+#include <limits>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string_view>
+
+#include "base/ids.hpp"
+#include "base/time.hpp"
+#include "counter/window.hpp"
+#include "wire/messages.hpp"
+
+namespace starling {
+
+class Roster {
+ public:
+  using Position = std::uint64_t;
+  using Term = wire::RosterTerm;
+  using Loss = Term::Loss;
+
+  /// The roster's memory for each counter that the table may have.
+  static constexpr std::size_t bytes_per_counter = 256;
+  static constexpr std::size_t row_bytes = 80;  ///< without its name
+  static constexpr std::size_t term_bytes = 128;
+  static constexpr std::size_t swept_per_call_max = 2048;
+
+  /// The views are valid until the roster changes.
+  struct Entry {
+    CounterKey key;
+    const Term* term = nullptr;
+    std::optional<std::string_view> principal = {};
+    bool is_own = false;  ///< this node has made it, so no peer has it yet
+  };
+  struct Before {
+    bool operator()(const Term& a, const Term& b) const;
+  };
+  /// With the number of their rows.
+  using Terms = std::map<Term, std::size_t, Before>;
+
+  explicit Roster(std::size_t bytes_max) : bytes_max_(bytes_max) {}
+
+  static Window envelope_of(const Term& term) {
+    return {.length_s = term.window_s, .id = WindowId{term.begins_s / term.window_s}};
+  }
+
+  /// Does nothing if the entry says nothing new, or is about no period that a table would keep. Without room
+  /// it adds a loss instead.
+  void add(const Entry& entry, WallTime wall);
+  /// Does nothing for a window that is no envelope.
+  void add_loss(const Window& envelope, Loss loss, WallTime wall);
+  bool has_loss(const Window& envelope, Loss loss) const;
+  std::optional<Entry> find(CounterKey key) const;
+
+  /// Calls `take(entry)` from a position on, until it returns false or `rows_max` rows are read. Returns the
+  /// position of the first row that was not taken, or `end`.
+  template <class Take>
+  Position read(Position from, std::size_t rows_max, const Take& take) const {
+    auto at = rows_.lower_bound(from);
+    for (; at != rows_.end() && rows_max > 0 && take(entry_of(at->second)); ++at) --rows_max;
+    return at == rows_.end() ? end_ : at->first;
+  }
+
+  /// Removes some of the rows whose counters have expired. Call it a few times a second.
+  void expire(WallTime wall);
+
+  Position end() const { return end_; }
+  /// The position after the last own row.
+  Position own_end() const { return own_end_; }
+  /// Equal in rosters with the same rows.
+  std::uint64_t digest() const { return digest_; }
+  const Terms& terms() const { return terms_; }
+  std::size_t bytes() const { return bytes_; }
+
+ private:
+  struct Row {
+    CounterKey key;
+    Terms::iterator term;
+    std::unique_ptr<char[]> principal;  // null: not known
+    std::uint16_t principal_bytes = 0;
+    bool is_own = false;
+  };
+  using Rows = absl::btree_map<Position, Row>;
+
+  static Entry entry_of(const Row& row);
+  static std::uint64_t digest_of(const Row& row);
+  void put(const Entry& entry);
+  Rows::iterator erase(Rows::iterator at);
+
+  std::size_t bytes_max_;
+  std::size_t bytes_ = 0;
+  Terms terms_;
+  Rows rows_;
+  absl::btree_map<std::uint64_t, Position> positions_;  // by key
+  Position end_ = 0;
+  Position own_end_ = 0;
+  std::uint64_t digest_ = 0;
+  std::uint64_t next_expiry_ms_ = std::numeric_limits<std::uint64_t>::max();
+  std::optional<Position> swept_to_;  // while expired rows are being removed
+};
+
+}  // namespace starling

@@ -1,0 +1,64 @@
+#include "callers/roster_writer.hpp"
+
+#include <bit>
+#include <chrono>
+#include <utility>
+
+#include "callers/principal_text.hpp"
+
+namespace starling {
+
+RosterWriter::RosterWriter(Roster& roster, CounterTable& counters, Limiter& limiter, SecretKeys keys)
+    : roster_(roster), counters_(counters), limiter_(limiter), keys_(std::move(keys)) {
+  keys_.set_shown(false);  // rows go to all nodes and into files, and stay for months
+}
+
+/// As `LimitFinder` chooses it.
+CalendarId RosterWriter::calendar_of_caller(const LimitStatus& status, const Descriptor& descriptor) {
+  for (const Limit& own : limiter_.index().file_limits(status.rule_index, descriptor))
+    if (own.kind() == LimitKind::calendar && own.window_s == envelope_s_of(status.period))
+      return own.calendar;
+  const CalendarId calendar = limiter_.rules().rules[status.rule_index].calendar_for(status.period);
+  if (calendar != no_calendar) return calendar;
+  return find_calendar({.period = status.period, .starts_on = first_of(status.period)}).value_or(no_calendar);
+}
+
+[[gnu::noinline]] void RosterWriter::note(const Request& request, const CountedDecision& decision,
+                                          std::size_t index) {
+  const LimitStatus& status = decision.limits[index];
+  const CounterId& id = decision.counters[index];
+  const auto first = static_cast<std::size_t>(std::countr_zero(status.descriptors));
+  if (status.rule_index == no_rule || first >= request.descriptors.size()) return;
+  // A caller that has no counter and will get none, such as an invented one that is denied, needs no row.
+  if (counters_.find(id) == no_counter_row && (decision.lease.empty() || counters_.full())) return;
+  if (const auto known = roster_.find(id.key); known && known->principal) return;
+  const Rule& rule = limiter_.rules().rules[status.rule_index];
+  const CalendarId calendar = calendar_of_caller(status, request.descriptors[first]);
+  if (calendar == no_calendar) return;
+  const std::uint64_t ends_s = end_s_of(status);
+  const Roster::Term term{.rule = rule.counted_name().substr(0, rule_text_bytes_max),
+                          .window_s = id.window.length_s,
+                          .begins_s = status.window_id,
+                          .ends_s = ends_s,
+                          .next_ends_s = period_at(calendar, WallTime{std::chrono::seconds(ends_s)}).end_s};
+  write_principal(&rule, request.descriptors[first], text_, keys_);
+  roster_.add({.key = id.key, .term = &term, .principal = text_, .is_own = true},
+              WallTime{std::chrono::seconds(term.begins_s)});
+}
+
+void RosterWriter::note_losses(WallTime wall) {
+  const CounterTable::Losses losses = counters_.take_losses();
+  for (const Window& window : losses.given_way) roster_.add_loss(window, Roster::Loss::gave_way, wall);
+  for (const Window& window : losses.uncounted) roster_.add_loss(window, Roster::Loss::uncounted, wall);
+}
+
+void RosterWriter::note_older_node(WallTime wall) {
+  for (const Period period : {Period::day, Period::week, Period::month, Period::year}) {
+    Window dropped = Window::at(wall, envelope_s_of(period));
+    if (dropped.id.value < 2) continue;
+    dropped.id.value -= 2;  // it keeps the current envelope and the one before
+    roster_.add_loss(dropped, Roster::Loss::older_node, wall);
+  }
+}
+
+}  // namespace starling

@@ -1,0 +1,134 @@
+#include "top/usage_list.hpp"
+
+#include <chrono>
+#include <utility>
+
+#include "usage/corrections.hpp"
+
+namespace starling {
+
+bool UsageList::Selection::has_limit(std::uint32_t window_s) const {
+  return per == Period::none || envelope_s_of(per) == window_s;
+}
+
+bool UsageList::Selection::has_limit(const Roster::Term& term) const {
+  return term.loss == Roster::Loss::none && has_limit(term.window_s) && (rule.empty() || term.rule == rule);
+}
+
+bool UsageList::Selection::has(const Roster::Term& term) const {
+  const PeriodSpan during = is_previous ? PeriodSpan{.start_s = term.ends_s, .end_s = term.next_ends_s}
+                                        : PeriodSpan{.start_s = term.begins_s, .end_s = term.ends_s};
+  return during.contains(at_s) && has_limit(term);
+}
+
+std::set<CalendarId> UsageList::calendars_of(const Selection& selection) const {
+  std::set<CalendarId> calendars;
+  const auto add = [&](const std::vector<Limit>& limits) {
+    for (const Limit& limit : limits)
+      if (limit.calendar != no_calendar && selection.has_limit(limit.window_s))
+        calendars.insert(limit.calendar);
+  };
+  for (const Rule& rule : limiter_.rules().rules) {
+    if (!selection.rule.empty() && rule.counted_name() != selection.rule) continue;
+    add(rule.limits);
+    for (const Override& each : rule.overrides) add(each.limits);
+  }
+  return calendars;
+}
+
+void UsageList::prepare(const Selection& selection) {
+  prepared_ = selection;
+  prepared_changes_ = limiter_.changes_count();
+  envelopes_.clear();
+  has_limits_ = false;
+  const auto wall_at = [](std::uint64_t second) { return WallTime{std::chrono::seconds(second)}; };
+  for (const CalendarId calendar : calendars_of(selection)) {
+    std::uint64_t begins_s = period_at(calendar, wall_at(selection.at_s)).start_s;
+    if (selection.is_previous && begins_s > 0) begins_s = period_at(calendar, wall_at(begins_s - 1)).start_s;
+    envelopes_.insert(Window::at(wall_at(begins_s), envelope_s_of(calendar_of(calendar).period)));
+    has_limits_ = true;
+  }
+  // Periods of former rules, and of runtime overrides.
+  for (const auto& [term, rows_count] : roster_.terms()) {
+    has_limits_ = has_limits_ || selection.has_limit(term);
+    if (selection.has(term)) envelopes_.insert(Roster::envelope_of(term));
+  }
+}
+
+bool UsageList::is_unknown_caller(const CounterId& id) const {
+  const Hits hits = counters_.value(id);
+  if (hits == 0 || Refunds::is_mark(id.key)) return false;
+  const CounterId twin = Refunds::id_of(id);
+  if (counters_.find(twin) == no_counter_row && !limiter_.usage().has_refunds()) return true;
+  if (roster_.find(twin.key) || corrections_of(twin, counters_) > 0) return false;
+  // Charges and refunds lead to each other. The refunds are not more.
+  const Hits twin_hits = counters_.value(twin);
+  return corrections_of(id, counters_) > 0 || hits > twin_hits || (hits == twin_hits && id.key < twin.key);
+}
+
+std::optional<UsageRow> UsageList::row_of(const CounterId& id, const Selection& selection) {
+  const auto entry = roster_.find(id.key);
+  if (entry ? !selection.has(*entry->term) : !is_unknown_caller(id)) return std::nullopt;
+  UsageRow row{.key = id.key,
+               .per = period_of_window(id.window.length_s),
+               .booked = limiter_.usage().booked(id, counters_)};
+  if (!entry) return row;
+  const Roster::Term& term = *entry->term;
+  const Rule* rule = secrets_.rule_named(term.rule);
+  row.rule = rule == nullptr ? term.rule : rule->name;
+  if (rule != nullptr) row.unit = rule->unit;
+  if (entry->principal) row.principal = secrets_.shown({.rule = term.rule, .principal = *entry->principal});
+  row.begins_s = term.begins_s;
+  row.ends_s = term.ends_s;
+  return row;
+}
+
+void UsageList::add_losses(std::set<UsageGap>& gaps) const {
+  using Loss = Roster::Loss;
+  for (const Window& envelope : envelopes_) {
+    if (roster_.has_loss(envelope, Loss::gave_way)) gaps.insert(UsageGap::gave_way);
+    if (roster_.has_loss(envelope, Loss::uncounted)) gaps.insert(UsageGap::uncounted);
+    if (roster_.has_loss(envelope, Loss::names_full)) gaps.insert(UsageGap::names_full);
+    if (roster_.has_loss(envelope, Loss::older_node)) gaps.insert(UsageGap::older_node);
+  }
+}
+
+tl::expected<UsagePage, UsageRefusal> UsageList::page(const UsageQuery& query, WallTime wall) {
+  const std::uint64_t now_s = ms_since_epoch(wall) / 1000;
+  UsageCursor cursor = query.after.value_or(UsageCursor{.origin = self_, .at_s = now_s});
+  if (cursor.origin != self_) return tl::unexpected(UsageRefusal::other_node);
+  if (std::max(now_s, cursor.at_s) - std::min(now_s, cursor.at_s) > cursor_valid_s)
+    return tl::unexpected(UsageRefusal::too_late);
+  const Rule* rule = secrets_.rule_named(query.rule);
+  const Selection selection{.rule = rule == nullptr ? query.rule : rule->counted_name(),
+                            .is_previous = query.is_previous,
+                            .per = query.per,
+                            .at_s = cursor.at_s};
+  if (!query.after || selection != prepared_ || prepared_changes_ != limiter_.changes_count())
+    prepare(selection);
+  if (!query.rule.empty() && !has_limits_)
+    return tl::unexpected(rule == nullptr ? UsageRefusal::unknown_rule : UsageRefusal::no_calendar);
+
+  UsagePage page{.at_s = cursor.at_s};
+  std::size_t lookups = 0;
+  const auto visit = [&](const CounterId& id, Hits) {
+    if (!envelopes_.contains(id.window)) return;
+    ++lookups;
+    auto row = row_of(id, selection);
+    if (!row) return;
+    if (row->rule.empty()) page.gaps.insert(UsageGap::unknown_rule);
+    page.rows.push_back(std::move(*row));
+  };
+  for (std::size_t scanned = 0; cursor.row < counters_.rows_count(); ++scanned) {
+    if (scanned == scanned_per_page_max || lookups == lookups_per_page_max ||
+        page.rows.size() == rows_per_page_max) {
+      page.next = cursor;
+      break;
+    }
+    counters_.for_each_counter(cursor.row++, 1, visit);
+  }
+  add_losses(page.gaps);
+  return page;
+}
+
+}  // namespace starling

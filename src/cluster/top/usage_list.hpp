@@ -1,0 +1,76 @@
+/// Lists what all callers of calendar limits have used in one period, page by page, for `starling usage`.
+///
+/// The pages walk through the counter table and not through the roster, so that a count without a name is
+/// listed too. The node keeps nothing about a reader: the cursor is a row of the table. A counter that exists
+/// during the whole walk is listed exactly once.
+///
+/// The hard case is a counter that the roster lacks. It tells only its envelope, which also holds other rules
+/// and periods, and it may be the refunds of another counter.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <tl/expected.hpp>
+#include <tuple>
+
+#include "callers/roster.hpp"
+#include "callers/secret_callers.hpp"
+#include "counter/counter_table.hpp"
+#include "limiter/limiter.hpp"
+#include "top/usage_view.hpp"
+
+namespace starling {
+
+class UsageList {
+ public:
+  /// A page ends at the first of these bounds.
+  static constexpr std::size_t rows_per_page_max = 500;
+  static constexpr std::size_t lookups_per_page_max = 1500;
+  static constexpr std::size_t scanned_per_page_max = 32'768;
+  /// Counters stay at least this long after the end of the next period.
+  static constexpr std::uint64_t cursor_valid_s = 3600;
+
+  /// All referenced objects must outlive this one.
+  UsageList(OriginId self, const Roster& roster, const CounterTable& counters, Limiter& limiter,
+            SecretCallers& secrets)
+      : self_(self), roster_(roster), counters_(counters), limiter_(limiter), secrets_(secrets) {}
+
+  tl::expected<UsagePage, UsageRefusal> page(const UsageQuery& query, WallTime wall);
+
+ private:
+  /// A query as the roster and the table can answer it.
+  struct Selection {
+    std::string rule = {};  // `Rule::counted_name`
+    bool is_previous = false;
+    Period per = Period::none;
+    std::uint64_t at_s = 0;
+
+    bool has_limit(std::uint32_t window_s) const;
+    bool has_limit(const Roster::Term& term) const;
+    bool has(const Roster::Term& term) const;
+    friend bool operator==(const Selection&, const Selection&) = default;
+  };
+
+  /// Finds `envelopes_` and `has_limits_`.
+  void prepare(const Selection& selection);
+  std::set<CalendarId> calendars_of(const Selection& selection) const;
+  std::optional<UsageRow> row_of(const CounterId& id, const Selection& selection);
+  bool is_unknown_caller(const CounterId& id) const;
+  void add_losses(std::set<UsageGap>& gaps) const;
+
+  OriginId self_;
+  const Roster& roster_;
+  const CounterTable& counters_;
+  Limiter& limiter_;
+  SecretCallers& secrets_;
+  // Kept from page to page, because a rule may have a million overrides.
+  Selection prepared_;
+  std::uint64_t prepared_changes_ = 0;  // of the limiter
+  std::set<Window> envelopes_;          // in which the selected periods begin
+  bool has_limits_ = false;
+};
+
+}  // namespace starling

@@ -1,0 +1,64 @@
+/// The query for what the callers of calendar limits have used, and one page of its answer.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "base/ids.hpp"
+#include "starling/request.hpp"
+#include "usage/account.hpp"
+
+namespace starling {
+
+/// Where a list goes on. Rows of a table mean nothing to another node, and the time fixes the periods.
+struct UsageCursor {
+  OriginId origin;
+  std::uint64_t at_s = 0;
+  std::uint64_t row = 0;
+
+  friend bool operator==(const UsageCursor&, const UsageCursor&) = default;
+};
+
+struct UsageQuery {
+  std::string rule = {};  ///< empty: all rules
+  bool is_previous = false;
+  Period per = Period::none;  ///< none: all kinds of periods
+  std::optional<UsageCursor> after = {};
+};
+
+struct UsageRow {
+  CounterKey key;
+  Period per = Period::none;
+  std::string rule = {};  ///< empty: not known, and neither is the period
+  std::optional<std::string> principal = {};
+  std::optional<LimitUnit> unit = {};
+  std::uint64_t begins_s = 0;
+  std::uint64_t ends_s = 0;
+  Booked booked;
+};
+
+/// Why rows may be missing or wrong.
+enum class UsageGap : std::uint8_t {
+  gave_way,
+  uncounted,
+  names_full,
+  older_node,
+  table_full,
+  unknown_rule,
+  not_in_sync
+};
+
+struct UsagePage {
+  std::string node = {};
+  std::uint64_t at_s = 0;
+  std::vector<UsageRow> rows = {};
+  std::set<UsageGap> gaps = {};
+  std::optional<UsageCursor> next = {};
+};
+
+enum class UsageRefusal : std::uint8_t { unknown_rule, no_calendar, other_node, too_late };
+
+}  // namespace starling

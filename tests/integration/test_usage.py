@@ -1,0 +1,172 @@
+#!/usr/bin/env python3
+"""`starling usage` lists every caller of this period and the last one at every node, whatever has happened to the nodes."""
+
+import csv
+import datetime
+import glob
+import io
+import json
+import os
+import time
+from urllib.parse import urlencode
+
+from harness import HTTP_PORT, ClusterCase, binary, main, request, wait_equal, wait_until
+
+RULES = """rules:
+  - name: money
+    match: {user: "*"}
+    limits: [{usd: 25, per: month}]
+    expected_cost: 0.01
+    overrides: [{match: {user: carol}, limits: [{usd: 50, per: month, starts_on: 17, time_zone: Europe/Berlin}]}]
+  - {name: keys, match: {api_key: "*"}, limits: [{requests: 100, per: year}]}
+  - {name: burst, match: {user: "*"}, limits: [{requests: 1000, per: 1h}]}
+"""
+SECRET = "made-up-0123456789"
+HOSTILE = 'x";=1+1\r\n@SUM(A1)\x1b[2J'
+BILL = {"user=alice": "1.25", "user=bob": "2.5", "user=carol": "7", "user=dave": "0.5"}
+
+
+class UsageCase(ClusterCase):
+    def start(self, number, **settings):
+        return self.node(number, config=self.directory / "rules.yaml", neighborhood_host=self.neighborhood(3), max_counters="10000",
+                         sync_interval="20ms", state_interval="100ms", **settings)
+
+    def three(self, saves=False, **settings):
+        self.rules(RULES)
+        nodes = [self.start(number, **settings, **({"state_dir": self.directory / f"state-{number}"} if saves else {}))
+                 for number in (1, 2, 3)]
+        self.wait_together(nodes)
+        return nodes
+
+    def report(self, node, **parameters):
+        self.assertEqual(request(node.address, HTTP_PORT, "/v1/report?" + urlencode(parameters), "POST").status, 200)
+
+    def spend(self, nodes):
+        """As `BILL` says."""
+        lease = nodes[0].check(user="alice").headers["starling-lease"]
+        self.report(nodes[1], **{"starling-lease": lease, "usd": "1.25"})
+        self.report(nodes[0], user="bob", usd="3")
+        self.report(nodes[0], user="bob", usd="-0.5")
+        self.report(nodes[2], user="carol", usd="7")
+        self.report(nodes[1], user="dave", usd="9")
+        self.assertEqual(self.starling("counters", "set", "--rule", "money", "--used", "0.5", "user=dave", "--server", nodes[1].address).returncode, 0)
+        nodes[0].check(api_key=SECRET)
+        self.wait_bill(nodes, BILL)
+
+    def usage(self, node, *options):
+        return self.starling("usage", "--server", node.address, *options)
+
+    def document(self, node, *options):
+        return json.loads(self.usage(node, "-o", "json", *options).stdout)
+
+    def wait_bill(self, nodes, bill, period="current"):
+        def read(node):
+            document = self.document(node, "--rule", "money", "--period", period)
+            return document["incomplete"], sorted((row["principal"] or "", row["amount"]) for row in document["rows"])
+        rows = sorted(bill.items() if isinstance(bill, dict) else bill)
+        for node in nodes:
+            wait_equal(f"the {period} usage at {node.name}", lambda node=node: read(node), ([], rows))
+
+    def kill_all(self, nodes):
+        begin = time.monotonic()
+
+        def is_saved(node):
+            age_ms = node.status()["saved"]["last_ms_ago"]
+            return age_ms is not None and time.monotonic() - begin > age_ms / 1000 + 0.5
+        wait_until("all nodes to save", lambda: all(map(is_saved, nodes)))
+        for node in nodes:
+            node.kill()
+        for node in nodes:
+            node.start()
+        self.wait_together(nodes)
+
+    def saved_bytes(self):
+        return b"".join(path.read_bytes() for path in self.directory.glob("state-*/*.counts"))
+
+
+class Usage(UsageCase):
+    def test_names_outlive_a_rolling_restart_without_files(self):
+        nodes = self.three()
+        self.spend(nodes)
+        for node in nodes:
+            node.terminate()
+            node.start()
+            self.wait_together(nodes)
+        self.wait_bill(nodes, BILL)
+
+    def test_without_the_setting_files_have_no_names_and_the_rows_stay(self):
+        nodes = self.three(saves=True)
+        self.spend(nodes)
+        self.kill_all(nodes)
+        self.wait_bill(nodes, [("", amount) for amount in BILL.values()])
+        self.assertIn("--state-names on", self.usage(nodes[0]).stderr)
+        self.assertNotIn(b"alice", self.saved_bytes())
+
+    def test_last_month_is_there_until_this_one_ends_also_after_all_nodes_were_killed(self):
+        library = glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1")
+        if not library or {"ASAN_OPTIONS", "TSAN_OPTIONS"} & os.environ.keys():
+            self.skipTest("needs libfaketime, and no sanitizer")
+
+        def set_clock(*date):
+            offset = datetime.datetime(*date, tzinfo=datetime.timezone.utc).timestamp() - time.time()
+            os.replace(self.rules(f"{offset:+.0f}", "clock.new"), self.directory / "clock")
+        set_clock(2021, 3, 20)  # in the past: libfaketime subtracts its offset from the times of a timerfd, which must stay positive
+        dynamic = os.environ.get("STARLING_DYNAMIC", binary().replace("src/app/starling", "tests/integration/starling-dynamic"))
+        nodes = self.three(saves=True, state_names="on", program=dynamic, environment={
+            "LD_PRELOAD": library[0], "FAKETIME_TIMESTAMP_FILE": str(self.directory / "clock"), "FAKETIME_CACHE_DURATION": "1",
+            "FAKETIME_DONT_FAKE_MONOTONIC": "1"})
+        killed = [node.pid() for node in nodes]
+        self.spend(nodes)
+        set_clock(2021, 4, 2)
+        self.wait_bill(nodes, {"user=carol": "7"})
+        self.wait_bill(nodes, {user: amount for user, amount in BILL.items() if user != "user=carol"}, "previous")
+        set_clock(2021, 4, 30, 23)
+        self.wait_bill(nodes, {})
+        self.report(nodes[2], user="alice", usd="4")
+        self.wait_bill(nodes, {"user=alice": "4"})
+        self.kill_all(nodes)
+        for pid in killed:  # libfaketime removes its shared memory only at an orderly end
+            for path in glob.glob(f"/dev/shm/*faketime_*_{pid}"):
+                os.remove(path)
+        self.wait_bill(nodes, BILL, "previous")
+        self.wait_bill(nodes, {"user=alice": "4"})
+        periods = {row["principal"]: (row["begins"], row["ends"]) for row in self.document(nodes[1], "--period", "previous")["rows"]}
+        self.assertEqual(periods["user=bob"], ("2021-03-01T00:00:00Z", "2021-04-01T00:00:00Z"))
+        self.assertEqual(periods["user=carol"], ("2021-03-16T23:00:00Z", "2021-04-16T22:00:00Z"))
+        self.assertEqual([row["principal"] for row in self.document(nodes[1], "--per", "year")["rows"]], ["api_key=" + self.fingerprint(SECRET)])
+        self.assertNotIn(SECRET.encode(), self.saved_bytes())
+        for node in nodes:
+            node.terminate()
+
+    def test_all_formats_have_all_pages_and_keep_a_name_as_text(self):
+        nodes = self.three()
+        self.report(nodes[0], user=HOSTILE, usd="0.000074")
+        with nodes[0].session() as session:
+            for number in range(1100):
+                session.request(f"/v1/report?user=u{number}&usd=1", "POST")
+        self.wait_bill(nodes[2:], {f"user={HOSTILE}": "0.000074", **{f"user=u{number}": "1" for number in range(1100)}})
+        printed = {form: self.usage(nodes[2], "-o", form) for form in ("table", "wide", "json", "yaml", "csv")}
+        for form, result in printed.items():
+            self.assertEqual((result.returncode, result.stdout.count("user=u"), "\x1b" in result.stdout), (0, 1100, False), form)
+        rows = list(csv.DictReader(io.StringIO(printed["csv"].stdout)))
+        self.assertEqual(len(printed["csv"].stdout.splitlines()), 1102)
+        self.assertEqual((rows[-1]["amount"], rows[-1]["unit"], rows[-1]["used"]), ("0.000074", "usd", "74"))
+        self.assertTrue(rows[-1]["principal"].startswith('user=x";\'=1+1'), rows[-1])
+        after = nodes[2].get("/v1/usage").json()["next"]
+        self.assertEqual([node.get(f"/v1/usage?after={after}").status for node in nodes], [409, 409, 200])
+        for query, status in (("rule=burst", 404), ("rule=none", 404), ("period=last", 400), ("per=none", 400), ("after=1-2", 400), ("n=1", 400)):
+            self.assertEqual(nodes[0].get(f"/v1/usage?{query}").status, status, query)
+
+    def test_a_node_that_misses_a_peer_does_not_call_its_list_whole(self):
+        nodes = self.three()
+        self.spend(nodes)
+        nodes[2].pause()
+        wait_equal("the exit code", lambda: self.usage(nodes[0], "-o", "csv").returncode, 3)
+        self.assertIn("the list is incomplete", self.usage(nodes[0], "-o", "csv").stderr)
+        self.assertEqual([gap["code"] for gap in self.document(nodes[0])["incomplete"]], ["not_in_sync"])
+        nodes[2].resume()
+        self.wait_bill(nodes, BILL)
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,84 @@
+#include "callers/roster.hpp"
+
+#include <doctest/doctest.h>
+
+#include "rules/limit_window.hpp"
+
+namespace starling {
+namespace {
+
+struct DayRoster {
+  static constexpr std::uint64_t begins_s = 1'800'000'000;
+  Roster roster{std::size_t{1} << 20};
+  Roster::Term term{"r", envelope_s_of(Period::day), begins_s, begins_s + 86'400, begins_s + 172'800};
+  WallTime wall{std::chrono::seconds(begins_s)};
+
+  void add(std::uint64_t key, std::optional<std::string_view> principal) {
+    roster.add({.key = CounterKey{~key}, .term = &term, .principal = principal}, wall);
+  }
+};
+
+}  // namespace
+
+TEST_SUITE("callers.roster") {
+  TEST_CASE("a name is news once, and the order of rows does not change the digest") {
+    DayRoster one;
+    one.add(1, std::nullopt);
+    one.add(2, "");
+    one.add(1, "alice");
+    const Roster::Position end = one.roster.end();
+    one.add(1, std::nullopt);
+    one.add(1, "mallory");
+    CHECK(one.roster.end() == end);
+    CHECK(one.roster.find(CounterKey{~1ULL}).value().principal == "alice");
+    DayRoster other;
+    other.add(1, "alice");
+    other.add(2, std::nullopt);
+    CHECK(other.roster.digest() != one.roster.digest());
+    other.add(2, "");
+    CHECK(other.roster.digest() == one.roster.digest());
+    CHECK(other.roster.bytes() == one.roster.bytes());
+  }
+
+  TEST_CASE("a full roster notes the loss, and has all its room again after the counters have expired") {
+    DayRoster day;
+    for (std::uint64_t key = 0; key < 20'000; ++key) day.add(key, "user=alice");
+    CHECK(day.roster.bytes() <= (std::size_t{1} << 20) + Roster::row_bytes + Roster::term_bytes);
+    const Window envelope = Roster::envelope_of(day.term);
+    CHECK(day.roster.has_loss(envelope, Roster::Loss::names_full));
+    const WallTime expired{std::chrono::milliseconds(WindowRetention{}.expires_ms(envelope))};
+    const std::size_t bytes = day.roster.bytes();
+    day.roster.expire(expired);
+    CHECK(day.roster.bytes() == bytes);
+    for (int i = 0; i < 10; ++i) day.roster.expire(expired + std::chrono::minutes(1));
+    CHECK(day.roster.bytes() == 0);
+    CHECK(day.roster.digest() == 0);
+    CHECK(day.roster.terms().empty());
+  }
+
+  TEST_CASE("a term that no table would keep is ignored") {
+    DayRoster day;
+    SUBCASE("no window") {
+      day.term.window_s = 0;
+    }
+    SUBCASE("no envelope") {
+      day.term.window_s = 86'400;
+    }
+    SUBCASE("expired") {
+      day.wall += std::chrono::hours(80);
+    }
+    SUBCASE("far ahead") {
+      day.wall -= std::chrono::hours(80);
+    }
+    SUBCASE("without end") {
+      day.term.next_ends_s = ~std::uint64_t{0};
+    }
+    SUBCASE("an unknown loss") {
+      day.term.loss = static_cast<Roster::Loss>(9);
+    }
+    day.add(1, "alice");
+    CHECK(day.roster.end() == 0);
+  }
+}
+
+}  // namespace starling
