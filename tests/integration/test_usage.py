@@ -49,7 +49,8 @@ class UsageCase(ClusterCase):
         self.report(nodes[0], user="bob", usd="-0.5")
         self.report(nodes[2], user="carol", usd="7")
         self.report(nodes[1], user="dave", usd="9")
-        self.assertEqual(self.starling("counters", "set", "--rule", "money", "--used", "0.5", "user=dave", "--server", nodes[1].address).returncode, 0)
+        corrected = self.starling("counters", "set", "--rule", "money", "--used", "0.5", "user=dave", "--server", nodes[1].address)
+        self.assertEqual(corrected.returncode, 0)
         nodes[0].check(api_key=SECRET)
         self.wait_bill(nodes, BILL)
 
@@ -133,7 +134,8 @@ class Usage(UsageCase):
         periods = {row["principal"]: (row["begins"], row["ends"]) for row in self.document(nodes[1], "--period", "previous")["rows"]}
         self.assertEqual(periods["user=bob"], ("2021-03-01T00:00:00Z", "2021-04-01T00:00:00Z"))
         self.assertEqual(periods["user=carol"], ("2021-03-16T23:00:00Z", "2021-04-16T22:00:00Z"))
-        self.assertEqual([row["principal"] for row in self.document(nodes[1], "--per", "year")["rows"]], ["api_key=" + self.fingerprint(SECRET)])
+        yearly = self.document(nodes[1], "--per", "year")["rows"]
+        self.assertEqual([row["principal"] for row in yearly], ["api_key=" + self.fingerprint(SECRET)])
         self.assertNotIn(SECRET.encode(), self.saved_bytes())
         for node in nodes:
             node.terminate()
@@ -154,7 +156,8 @@ class Usage(UsageCase):
         self.assertTrue(rows[-1]["principal"].startswith('user=x";\'=1+1'), rows[-1])
         after = nodes[2].get("/v1/usage").json()["next"]
         self.assertEqual([node.get(f"/v1/usage?after={after}").status for node in nodes], [409, 409, 200])
-        for query, status in (("rule=burst", 404), ("rule=none", 404), ("period=last", 400), ("per=none", 400), ("after=1-2", 400), ("n=1", 400)):
+        for query, status in (("rule=burst", 404), ("rule=none", 404), ("period=last", 400),
+                              ("per=none", 400), ("after=1-2", 400), ("n=1", 400)):
             self.assertEqual(nodes[0].get(f"/v1/usage?{query}").status, status, query)
 
     def test_a_node_that_misses_a_peer_does_not_call_its_list_whole(self):
