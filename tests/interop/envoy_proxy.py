@@ -135,7 +135,7 @@ class EnvoyCase(ClusterCase):
 
     def example(self, name, patient=True):
         """The example's text, at the test's addresses; the name of the nodes is asked of the test's DNS server."""
-        text = (examples / name).read_text(encoding="utf-8")
+        text = (examples / name).read_text(encoding="utf-8").replace("/etc/envoy/", f"{examples}/")
         address = self.subnet.host(100)
         text = replaced(text, "address: 127.0.0.1, port_value: 8000", f"address: {address}, port_value: {gateway_port}", 1)
         text = replaced(text, "address: 127.0.0.1, port_value: 9901", f"address: {address}, port_value: {admin_port}", 1)
@@ -153,9 +153,9 @@ typed_dns_resolver_config:
 static_resources:
 """, 1)
         # DNS is asked, and health is looked at, more often than in production.
-        text = replaced(text, "lb_policy: ROUND_ROBIN", "lb_policy: ROUND_ROBIN\n      dns_refresh_rate: 0.1s", 1)
+        text = replaced(text, "      lb_policy: ", "      dns_refresh_rate: 0.1s\n      lb_policy: ", 1)
         text = replaced(text, "interval: 2s", "interval: 0.1s", 2)
-        return re.sub(r"timeout: [13]s", f"timeout: {patient_timeout}", text) if patient else text
+        return re.sub(r"timeout: (?:[13]|0\.0?5)s", f"timeout: {patient_timeout}", text) if patient else text
 
     def envoy(self, config, nodes):
         """Starts Envoy with `config`, for these nodes, and waits until it sees them all healthy."""

@@ -14,6 +14,8 @@ foreach theme : [
   'haproxy_spoe',
   'helm',
   'kubernetes',
+  'llama',
+  'models',
   'monitoring',
   'nginx',
   'nginx_lua',
@@ -24,6 +26,7 @@ foreach theme : [
   'shells',
   'sites',
   'traefik',
+  'usage_scanner',
 ]
   test(theme.replace('_', ' '),
     python,
@@ -31,7 +34,7 @@ foreach theme : [
     env: integration_env,
     depends: starling_exe,
     suite: 'interop',
-    timeout: theme == 'sites' ? 600 : 240,
+    timeout: theme in ['sites', 'models', 'llama'] ? 600 : 240,
     is_parallel: true)
 endforeach
 

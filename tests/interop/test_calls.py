@@ -24,6 +24,7 @@ from gateways import (
     nginx_conf,
     nginx_module,
 )
+from gateways.for_models import lua_modules
 from gateways.process import program
 from harness import ClusterCase, main, request, wait_equal, wait_until
 from model import Model
@@ -150,11 +151,24 @@ class Nginx(Calls, ClusterCase):
         return Started(self, [program("nginx"), "-p", scratch, "-e", "stderr", "-c", nginx_conf(scratch)], scratch)
 
 
+@unittest.skipUnless(program("nginx") and lua_modules[1].exists(), "no nginx with Lua; scripts/interop --install brings one")
+class NginxLua(Calls, ClusterCase):
+    def start_gateway(self, nodes):
+        scratch = self.directory / f"nginx-{len(list(self.directory.glob('nginx-*')))}"
+        copied("nginx-lua/site.conf", scratch / "site.conf", {
+            '"unix:/run/starling/http.sock"': f'"{nodes[0].address}", port = 8080, timeout_ms = 4000',
+            GATEWAY: f"{self.address}:{gateway_port}", BACKEND: f"{self.subnet.host(101)}:{app_port}",
+            "/etc/nginx/starling/": f"{gateways}/nginx-lua/"})
+        return Started(self, [program("nginx"), "-p", scratch, "-e", "stderr", "-c", nginx_conf(scratch, lua_modules)], scratch)
+
+
 @unittest.skipUnless(program("haproxy"), "no HAProxy; scripts/interop --install brings one")
 class HaProxy(Calls, ClusterCase):
     def start_gateway(self, nodes):
         scratch = self.directory / f"haproxy-{len(list(self.directory.glob('haproxy-*')))}"
         scratch.mkdir()
+        for part in ("starling_calls.lua", "starling_usage.lua"):
+            copied(f"haproxy/{part}", scratch / part, {})
         copied("haproxy/starling.lua", scratch / "starling.lua", {"timeout_s = 1 ": "timeout_s = 4 "})
         config = copied("haproxy/calls.cfg", scratch / "haproxy.cfg", {
             NODE: f"{nodes[0].address}:8080", REPORTS: f"{nodes[1].address}:4292", GATEWAY: f"{self.address}:{gateway_port}",

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
-"""A real Envoy holds callers to a budget of tokens, with scripts/gateways/envoy/token-budget.yaml.
+"""A real Envoy holds callers to a budget of tokens, with the token-budget.yaml of version 0.2.0, whose reports need no lease.
+test_models.py has today's file.
 
 Envoy asks twice: with 0 hits before the call, and with the cost when the stream has ended. What Envoy 1.40 reports at the end,
 by that file (the cost is a header of the response):
@@ -12,6 +13,7 @@ by that file (the cost is a header of the response):
 """
 
 import collections
+import pathlib
 import re
 import socket
 import threading
@@ -21,6 +23,7 @@ from envoy_proxy import EnvoyCase, examples, gateway_port, need_envoy, replaced
 from harness import main, patience, wait_equal, wait_until
 from model import Model
 
+released = pathlib.Path(__file__).resolve().parent / "released/token-budget.yaml"
 month_s, year_s = 30 * 86400, 365 * 86400
 alice, bob = {"X-Api-Key": "alice"}, {"X-Api-Key": "bob"}
 shipped_limits = "[{tokens: 100000, per: 1m}, {tokens: 2000000, per: 1d}]"
@@ -34,10 +37,10 @@ class TokenBudget(EnvoyCase):
         nodes = self.cluster(nodes_count, config=self.rules(replaced(rules, shipped_limits, limits, 1)), headers="ietf")
         model = Model(self.subnet.host(101))
         self.addCleanup(model.close)
-        return nodes, model, self.envoy(config or self.example("token-budget.yaml"), nodes)
+        return nodes, model, self.envoy(config or self.example(released), nodes)
 
     def costing(self, cost):
-        return replaced(self.example("token-budget.yaml"), 'format: "%RESP(x-tokens)%"', cost, 1)
+        return replaced(self.example(released), 'format: "%RESP(x-tokens)%"', cost, 1)
 
     def wait_spent(self, nodes, tokens, windows_s=(month_s, year_s), principal="alice"):
         """Until every node has counted `tokens` in each limit."""

@@ -1,10 +1,10 @@
-# APISIX asks Starling before it forwards a request. For standalone mode (conf/apisix.yaml). Use one of the two routes below.
+# APISIX asks Starling before it forwards a request. For standalone mode (conf/apisix.yaml). Use one of the three routes below.
 #
 # Tested: for `forward-auth`, the node's answers to requests in the format of this plugin; for `serverless-pre-function`, the Lua
 # file in Debian's nginx (../nginx-lua). Not tested: APISIX itself.
 #
-# WARNING: a route's plugin replaces the plugin of the same name of its service. If `forward-auth` is your login, use the second
-# route. Only that one logs each request that passes unchecked, and refuses requests while APISIX has no connection left.
+# WARNING: a route's plugin replaces the plugin of the same name of its service. If `forward-auth` is your login, use a route
+# with Lua. Only that logs each request that passes unchecked, and refuses requests while APISIX has no connection left.
 
 routes:
   # 1. Without code. Clients get the rate limit headers only with denials. Start the node with
@@ -19,7 +19,7 @@ routes:
         allow_degradation: true     # while no node answers: true passes requests, false refuses them (status_on_error)
     upstream: {type: roundrobin, nodes: {"127.0.0.1:9000": 1}}
 
-  # 2. With Lua, over a Unix socket. Clients get the headers with every answer. Copy ../nginx-lua/starling.lua to /etc/starling/,
+  # 2. With Lua, over a Unix socket. Clients get the headers with every answer. Copy the two Lua files to /etc/starling/,
   #    and set in conf/config.yaml:   apisix: {extra_lua_path: /etc/starling/?.lua}
   #    Start the node with   starling node --http-listen unix:/run/starling/http.sock
   - uri: /*
@@ -35,4 +35,30 @@ routes:
               starling.limit({ principal = starling.first(ngx.var.http_x_api_key, ngx.var.remote_addr) })
             end
     upstream: {type: roundrobin, nodes: {"127.0.0.1:9000": 1}}
+
+  # 3. For language models: as 2, and it reports the tokens of each call. Start the node with
+  #        starling node --http-listen unix:/run/starling/http.sock --config call-rules.yaml --headers openai
+  - uri: /v1/*
+    plugins:
+      serverless-pre-function:
+        _meta: {priority: 1002}
+        phase: access
+        functions:
+          - |
+            return function()
+              local starling = require("starling")
+              starling.limit({ principal = starling.key() or ngx.var.remote_addr }, { usage = true })
+            end
+      serverless-post-function:
+        phase: body_filter
+        functions: ['return function() require("starling").read() end']
+    upstream: {type: roundrobin, nodes: {"127.0.0.1:9000": 1}, timeout: {connect: 5, send: 60, read: 600}}
+
+# Ends the calls of routes 2 and 3. It is a global rule because each of the two plugins runs in only one phase of a route.
+global_rules:
+  - id: starling
+    plugins:
+      serverless-post-function:
+        phase: log
+        functions: ['return function() require("starling").report() end']
 #END

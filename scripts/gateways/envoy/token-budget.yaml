@@ -1,13 +1,14 @@
-# Envoy limits each caller to a budget of tokens, bytes or any other cost that is known only from the response. Before a call, it
-# asks Starling whether any budget is left. After the response, it reports the cost of the call.
+# Envoy in front of a language model limits the tokens, the money and the running calls of each API key. It asks Starling before a
+# call, reads the cost from the answer, and reports it when the call has ended. docs/models.md says what counts.
+# Copy starling_usage.lua from this folder to /etc/envoy/, then
 #
-#     starling node --config token-budget-rules.yaml --headers ietf --secret-keys principal
+#     starling node --config token-budget-rules.yaml --headers openai --secret-keys principal
 #     envoy -c token-budget.yaml
 #
-# Needs Envoy 1.33 or later. Envoy listens on 127.0.0.1:8000, the node runs on the same machine, and the service to protect is
-# 127.0.0.1:9000. Change the addresses of `app` and `starling`, the header that identifies a caller (here X-Api-Key), and the source
-# of the cost (here the response header X-Tokens). ratelimit.yaml explains the lines that both files have.
-# tests/interop/test_envoy_tokens.py tests this file with Envoy 1.40; it replaces only addresses, times and the DNS server.
+# Needs Envoy 1.40 or later. Envoy listens on 127.0.0.1:8000, the node runs on the same machine, and the model's server is
+# 127.0.0.1:9000. Change the addresses of `app` and `starling`. Another service can put its cost into the response header X-Tokens.
+# ratelimit.yaml explains the lines that both files have.
+# The tests in tests/interop replace only addresses, paths, times and the DNS server.
 admin:
   address: {socket_address: {address: 127.0.0.1, port_value: 9901}}
 
@@ -22,6 +23,7 @@ static_resources:
                 "@type": type.googleapis.com/envoy.extensions.filters.network.http_connection_manager.v3.HttpConnectionManager
                 stat_prefix: gateway
                 use_remote_address: true
+                stream_idle_timeout: 600s                # a model may think for long before its first byte
                 # Logs requests that reach the app without a limit: no node has answered, or no rule applies.
                 access_log:
                   - name: envoy.access_loggers.stderr
@@ -37,6 +39,52 @@ static_resources:
                         text_format_source:
                           inline_string: "%START_TIME% starling: passed unchecked: %DOWNSTREAM_REMOTE_ADDRESS% %REQ(X-REQUEST-ID)%\n"
                 http_filters:
+                  # Keeps the caller's key and the cost so far in the metadata `starling`. It only reads: no piece waits or changes.
+                  - name: envoy.filters.http.lua
+                    typed_config:
+                      "@type": type.googleapis.com/envoy.extensions.filters.http.lua.v3.Lua
+                      default_source_code:
+                        inline_string: |
+                          local usage = dofile("/etc/envoy/starling_usage.lua")
+
+                          local function note(stream, name, value) stream:streamInfo():dynamicMetadata():set("starling", name, value) end
+
+                          function envoy_on_request(request)
+                            local headers = request:headers()
+                            local key = usage.key(function(name)
+                              local values = {}
+                              for index = 1, headers:getNumValues(name) do values[index] = headers:getAtIndex(name, index - 1) end
+                              return values
+                            end)
+                            -- Without a key, no budget would limit the call.
+                            if not key then
+                              request:respond({ [":status"] = key == nil and "401" or "400", ["content-type"] = "application/json" },
+                                '{"error":{"message":"expected one API key, found ' .. (key == nil and "none" or "different ones") .. '"}}')
+                            end
+                            -- Metadata must be UTF-8.
+                            note(request, "principal", (key:gsub("[\128-\255]", function(byte) return ("%%%02X"):format(byte:byte()) end)))
+                            headers:replace("accept-encoding", "identity") -- compressed answers cannot be read
+                            local call = usage.new(headers:get(":method"))
+                            note(request, "method", headers:get(":method"))
+                            note(request, "usage", call:report()) -- always up to date, because a client can leave at any time
+                            for piece in request:bodyChunks() do
+                              call.request_bytes = call.request_bytes + piece:length()
+                              note(request, "request_bytes", call.request_bytes)
+                              note(request, "usage", call:report())
+                            end
+                          end
+
+                          function envoy_on_response(response)
+                            local noted, headers = response:streamInfo():dynamicMetadata():get("starling") or {}, response:headers()
+                            local call = usage.new(noted.method, noted.request_bytes)
+                            local is_read = call:begin(tonumber(headers:get(":status")), function(name) return headers:get(name) end)
+                            note(response, "usage", call:report())
+                            if not is_read then return end
+                            for piece in response:bodyChunks() do
+                              call:feed(piece:getBytes(0, piece:length()))
+                              note(response, "usage", call:report())
+                            end
+                          end
                   - name: envoy.filters.http.ratelimit
                     typed_config:
                       "@type": type.googleapis.com/envoy.extensions.filters.http.ratelimit.v3.RateLimit
@@ -48,7 +96,15 @@ static_resources:
                         transport_api_version: V3
                         grpc_service:
                           envoy_grpc: {cluster_name: starling}
-                          retry_policy: {retry_on: "connect-failure,refused-stream,reset,unavailable", num_retries: 2}
+                          initial_metadata: [{key: starling-caller, value: "%DYNAMIC_METADATA(starling:principal)%"}]    # see hash_policy
+                          retry_policy:
+                            retry_on: "connect-failure,refused-stream,reset,unavailable"
+                            num_retries: 2
+                            host_selection_retry_max_attempts: 10
+                            retry_host_predicate:
+                              - name: envoy.retry_host_predicates.previous_hosts
+                                typed_config:
+                                  "@type": type.googleapis.com/envoy.extensions.retry.host.previous_hosts.v3.PreviousHostsPredicate
                   - name: envoy.filters.http.router
                     typed_config:
                       "@type": type.googleapis.com/envoy.extensions.filters.http.router.v3.Router
@@ -57,59 +113,58 @@ static_resources:
                     - name: all
                       domains: ["*"]
                       routes:
-                        - match:
-                            prefix: /
-                            headers: [{name: x-api-key, string_match: {safe_regex: {regex: ".+"}}}]
-                          route: {cluster: app}
-                          # Envoy applies hits_addend only here. It ignores it in the rate_limits of a `route` or virtual host.
+                        - match: {prefix: /}
+                          route: {cluster: app, timeout: 0s}       # the default would cut streams after 15 s
+                          # A vendor's own limits would stand beside those of the caller.
+                          response_headers_to_remove: [x-ratelimit-limit-requests, x-ratelimit-remaining-requests, x-ratelimit-reset-requests,
+                                                       x-ratelimit-limit-tokens, x-ratelimit-remaining-tokens, x-ratelimit-reset-tokens]
                           typed_per_filter_config:
                             envoy.filters.http.ratelimit:
                               "@type": type.googleapis.com/envoy.extensions.filters.http.ratelimit.v3.RateLimitPerRoute
                               rate_limits:
-                                # Before the call: a check with 0 hits passes if at least 1 hit is left.
-                                - actions: [{request_headers: {header_name: x-api-key, descriptor_key: principal}}]
-                                  hits_addend: {number: 0}
-                                # After the call: the cost, which is counted even if it exceeds the budget. Use the same actions
-                                # as above, otherwise the cost goes to another budget.
-                                # Do not remove x-api-key from the request on its way to the app: up to Envoy 1.40, the report
-                                # would then be missing.
-                                # Other costs: "%BYTES_SENT%"; or "%DYNAMIC_METADATA(llm:tokens)%" if the tokens are in the body and
-                                # a filter (ext_proc, Lua, Wasm) reads them.
-                                - actions: [{request_headers: {header_name: x-api-key, descriptor_key: principal}}]
-                                  hits_addend: {format: "%RESP(x-tokens)%"}
-                                  apply_on_stream_done: true
-                                # The lease that Starling has given the call comes back, also if there was no response. So the call no
-                                # longer counts as running. Without it (an Envoy before 1.40 may not send it) the `lease` of the rule
-                                # ends the call, and `at_once` would deny too much: leave that out of the rules then.
+                                # Before the call. Add the keys that your rules need, such as a team from your login.
+                                - actions:
+                                    - metadata:
+                                        descriptor_key: principal
+                                        metadata_key: {key: starling, path: [{key: principal}]}
+                                # After the call, however it has ended: its lease and its cost. Only rules with `expected_cost`,
+                                # `at_once` or `lease` give a lease. For another cost, replace the second action by a line such as
+                                # hits_addend: {format: "%BYTES_SENT%"}   beside `actions`.
                                 - actions:
                                     - metadata:
                                         descriptor_key: starling-lease
                                         metadata_key: {key: envoy.filters.http.ratelimit, path: [{key: starling-lease}]}
-                                  hits_addend: {number: 0}
+                                    - metadata:
+                                        descriptor_key: starling-usage
+                                        metadata_key: {key: starling, path: [{key: usage}]}
                                   apply_on_stream_done: true
-                        # Calls without a key are refused, because no budget would limit them.
-                        - match: {prefix: /}
-                          direct_response: {status: 401}
 
   clusters:
     - name: app
       type: STRICT_DNS
       connect_timeout: 1s
+      typed_extension_protocol_options:
+        envoy.extensions.upstreams.http.v3.HttpProtocolOptions:
+          "@type": type.googleapis.com/envoy.extensions.upstreams.http.v3.HttpProtocolOptions
+          explicit_http_config: {http_protocol_options: {}}
+          # llama-server closes its connection after a stream without saying so, and the next call on it would fail.
+          common_http_protocol_options: {max_requests_per_connection: 1}
       load_assignment:
         cluster_name: app
         endpoints:
           - lb_endpoints: [{endpoint: {address: {socket_address: {address: 127.0.0.1, port_value: 9000}}}}]
 
     - name: starling
-      # In Kubernetes, replace 127.0.0.1 at the end of this file by starling-nodes.default.svc.cluster.local. The check and the
-      # report may go to different nodes.
+      # In Kubernetes, replace 127.0.0.1 at the end of this file by starling-nodes.default.svc.cluster.local.
       type: STRICT_DNS
-      lb_policy: ROUND_ROBIN
+      lb_policy: RING_HASH
       connect_timeout: 1s
       typed_extension_protocol_options:
         envoy.extensions.upstreams.http.v3.HttpProtocolOptions:
           "@type": type.googleapis.com/envoy.extensions.upstreams.http.v3.HttpProtocolOptions
           explicit_http_config: {http2_protocol_options: {}}    # h2c: HTTP/2 without TLS
+          # One node for each caller: it then knows that a call has ended when the next one comes. Others know it a moment later.
+          hash_policy: [{header: {header_name: starling-caller}}]
       # A check that a circuit breaker stops counts as an error, and its request passes. The defaults are 1024 checks and 3 retries.
       circuit_breakers: {thresholds: [{max_requests: 1000000, max_pending_requests: 1000000, max_retries: 1000000}]}
       common_lb_config: {healthy_panic_threshold: {value: 0}}   # do not wait for nodes that hang, even if all do

@@ -4,9 +4,11 @@
 -- Input:  txn.starling_node        the node's address
 --         txn.starling_principal   the caller to count
 --         txn.starling_secret      if set, the node does not show the principal; not needed if that is X-Api-Key or Authorization
+--         txn.starling_ask_twice   if set, a denial for one second is asked again after a pause; calls.cfg says why
 -- Output: txn.starling_verdict     `allowed`; `denied`, also if HAProxy is too busy to ask; `nonsense` (the principal is too long, or
 --                                  the node refused the check as invalid); or `unavailable` (no node answered)
 --         txn.starling_<name>      the headers for the client, in lower case and with _ instead of -
+--         txn.starling_body        JSON for the client, with `denied`
 --         txn.starling_lease       for the end of the call; calls.cfg uses it
 -- The action does not answer the client; haproxy.cfg does.
 --
@@ -18,13 +20,16 @@ local relay_timeout_s = 3
 local timeout_s = 1 -- for a busy node; if it is short, a flood outruns the check. A node that is gone refuses at once
 local kept_max = 64 -- connections that each thread keeps open to a node
 local turn_pause_ms_max = 40 -- Lua in HAProxy 2.6 cannot wake another request, so those that wait look again
+local second_try_pause_ms = 100
 local watch_interval_ms = 100
 local principal_bytes_max = 1024 -- a longer one may not fit into a request when escaped
 local emfile = 24
 
 local told = {
   "ratelimit-policy", "ratelimit", "x-ratelimit-limit", "x-ratelimit-remaining", "x-ratelimit-reset",
-  "retry-after", "starling-lease",
+  "x-ratelimit-limit-requests", "x-ratelimit-remaining-requests", "x-ratelimit-reset-requests",
+  "x-ratelimit-limit-tokens", "x-ratelimit-remaining-tokens", "x-ratelimit-reset-tokens",
+  "retry-after", "x-should-retry", "starling-begins-anew", "starling-lease",
 }
 
 -- Escapes all bytes with a meaning in a query, so that a client cannot add parameters to the check.
@@ -50,14 +55,18 @@ local function connect(socket, address, wait_s)
   return socket:connect(address, 0) -- HAProxy wants a port here, and ignores it if the address has one or needs none
 end
 
--- Returns { status, headers }, or nil. The request is a HEAD, so the answer has no body.
+-- Returns { status, headers, body }, or nil.
 local function exchange(socket, request)
   socket:send(request)
   local status = (socket:receive("*l") or ""):match("^HTTP/1%.%d (%d%d%d)")
   local headers = {}
   while status do
     local line = socket:receive("*l")
-    if line == "" then return { status = tonumber(status), headers = headers } end
+    if line == "" then
+      local body_bytes = tonumber(headers["content-length"]) or 0
+      local body = body_bytes == 0 and "" or socket:receive(body_bytes)
+      return body and { status = tonumber(status), headers = headers, body = body }
+    end
     local name, value = (line or ""):match("^([^:]+):%s*(.*)")
     if not name then return nil end
     headers[name:lower()] = value
@@ -158,7 +167,7 @@ local function watch(node)
   end
   if not node.hangs and not node.suspected then return end
   local began = now_s()
-  local answer = ask_once(node.address, "HEAD /healthcheck HTTP/1.1\r\nHost: starling\r\n\r\n", timeout_s)
+  local answer = ask_once(node.address, "GET /healthcheck HTTP/1.1\r\nHost: starling\r\n\r\n", timeout_s)
   node.hangs = not answer and node.answered_at < began and now_s() - began > timeout_s / 2
   node.suspected = false
 end
@@ -175,7 +184,7 @@ end)
 local function question(txn, principal)
   local secret = txn:get_var("txn.starling_secret")
     or principal == txn.f:req_fhdr("x-api-key") or principal == txn.f:req_fhdr("authorization")
-  return "HEAD /v1/check?principal=" .. escaped(principal) .. " HTTP/1.1\r\nHost: starling\r\n"
+  return "GET /v1/check?principal=" .. escaped(principal) .. " HTTP/1.1\r\nHost: starling\r\n"
     .. (secret and "Starling-Secret: principal\r\n" or "") .. "\r\n"
 end
 
@@ -195,10 +204,15 @@ core.register_action("starling", { "http-req" }, function(txn)
   -- If HAProxy aborts this action for lack of time or memory, it goes on with the next rule.
   txn:set_var("txn.starling_verdict", "denied")
   txn:set_var("txn.starling_retry_after", "1")
+  txn:set_var("txn.starling_body", '{"message":"rate limit exceeded"}')
 
   local address, answer, overload = txn:get_var("txn.starling_node"), nil, nil
   if address then
     answer, overload = consult(node_at(address), question(txn, principal))
+    if answer and answer.headers["retry-after"] == "1" and txn:get_var("txn.starling_ask_twice") then
+      core.msleep(second_try_pause_ms)
+      answer = consult(node_at(address), question(txn, principal)) or answer
+    end
   else
     answer = ask_once(relay, question(txn, principal), relay_timeout_s)
     overload = not answer -- the relay answers also without a node, unless HAProxy is full
@@ -214,6 +228,7 @@ core.register_action("starling", { "http-req" }, function(txn)
     txn:Warning("starling: no answer from the node at " .. (address or relay) .. "; the request is unchecked")
     return
   end
+  if verdict == "denied" and answer.body ~= "" then txn:set_var("txn.starling_body", answer.body) end
   for _, name in ipairs(told) do
     local value = answer.headers[name]
     if value then txn:set_var("txn.starling_" .. name:gsub("^starling%-", ""):gsub("-", "_"), value) end

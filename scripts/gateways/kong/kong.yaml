@@ -1,9 +1,11 @@
-# Kong asks Starling before it forwards a request: its plugin post-function runs ../nginx-lua/starling.lua. Declarative
-# configuration. Copy starling.lua to /etc/starling/, and set in kong.conf
+# Kong asks Starling before it forwards a request: its plugin post-function runs starling.lua. Declarative
+# configuration. Copy the two Lua files to /etc/starling/, and set in kong.conf
 #     lua_package_path = /etc/starling/?.lua;;
 #     untrusted_lua_sandbox_requires = starling
 # because the plugin's sandbox cannot open sockets and loads only the modules in this list.
 # Start the node with   starling node --http-listen unix:/run/starling/http.sock
+# For language models, enable the lines with `#models` (remove `--#models` or `#models`), and start the node also with
+#     --config call-rules.yaml --headers openai
 #
 # post-function runs after all other plugins, so the authenticated consumer is known. (pre-function runs before authentication.)
 # Requests that an earlier plugin answers, such as proxy-cache, are not counted. A request that passes unchecked is in the error log.
@@ -27,8 +29,13 @@ services:
               local consumer = kong.client.get_consumer()  -- nil if no plugin authenticates
               local verdict = starling.ask({
                 principal = starling.first(consumer and (consumer.username or consumer.id), kong.client.get_forwarded_ip()),
-              }, { secret = {} })  -- names and addresses are no secrets; if you count a key, write { "principal" }
+              }, {
+                secret = {},  -- names and addresses are no secrets; if you count a key, write { "principal" }
+                --#models usage = true,
+              })
               if not verdict.allowed then
                 return kong.response.exit(verdict.status, verdict.body, verdict.headers)
               end
               kong.response.set_headers(verdict.headers)
+          #models body_filter: ['require("starling").read()']
+          log: ['require("starling").report()']  # ends the call, for rules with `at_once` or `expected_cost`

@@ -2,9 +2,9 @@
 -- Unix socket or TCP, without subrequest and without other Lua modules. Clients get a 429 when denied, and the rate limit headers
 -- with every answer.
 --
---   nginx (Debian's libnginx-mod-http-lua), OpenResty   site.conf in this folder
---   Kong, plugin post-function                          ../kong/kong.yaml
---   APISIX, plugin serverless-pre-function              ../apisix/route.yaml
+--   nginx (Debian's libnginx-mod-http-lua), OpenResty   site.conf, calls.conf
+--   Kong, plugin post-function                          kong.yaml
+--   APISIX, plugin serverless-pre-function              route.yaml
 --
 --   local starling = require("starling")
 --   starling.limit({ principal = starling.first(ngx.var.http_x_api_key, ngx.var.remote_addr) })
@@ -12,6 +12,9 @@
 -- `limit` returns if the request may pass; otherwise it answers the client. `ask` only returns the decision, for gateways that
 -- answer through a function of their own. The rules match the given entries. Their values are escaped, so that a client cannot add
 -- parameters to the check. Verify keys first: a client that sends a new unverified key with each request is never denied.
+--
+-- For rules with running calls or costs, call `report` in the log phase. For language models, also pass `usage = true`, and call
+-- `read` in the body filter. That and `key` need starling_usage.lua. calls.conf has all of it.
 --
 -- WARNING: under `satisfy any`, nginx takes every access_by_lua that returns for a login. site.conf says what to do.
 
@@ -22,8 +25,9 @@ local defaults = {
   address = "unix:/run/starling/http.sock", -- the node's --http-listen; or "127.0.0.1" with a port
   port = nil,
   timeout_ms = 1000,      -- each for connecting, sending and receiving; if it is short, a flood outruns the check
-  secret = nil,           -- entries that the node must not show, as { "principal" }; nil: those equal to X-Api-Key or Authorization
+  secret = nil,           -- entries that the node must not show, as { "principal" }; nil: those equal to the request's API key
   fail_open = true,       -- while no node answers: true passes requests uncounted, false refuses them with 503
+  usage = false,          -- true: the cost is read from the answer, which the server is asked not to compress
   connections_max = 64,   -- idle connections that each worker keeps open
   idle_ms = 60000,
 }
@@ -32,28 +36,40 @@ local head_bytes_max = 16384
 local body_bytes_max = 16384
 local probe = "GET /healthcheck HTTP/1.1\r\nHost: starling\r\n\r\n"
 local probe_pause_s = 0.1
+local reports_max = 10000 -- that a worker holds while no node answers
+local report_pause_s = 1
+local second_try_pause_s = 0.1
 
 -- Why connecting fails if no node is there. The list is of these, because nginx has no fixed text for running out of connections.
 local signs_of_absence = {
   "refused", "reset", "no such file", "not a directory", "denied", "not permitted", "no route", "unreachable", "is down", "resolve",
 }
 
-local nodes = {} -- what this worker knows of each address: { answered_at, hangs }
+local nodes = {} -- what this worker knows of each address; see `node_at`
 
 -- The checks that running requests have passed. An internal redirect gives a request a new ngx.ctx, but the old one lives until the
 -- request ends, and so keeps the entry here alive.
 local passed = setmetatable({}, { __mode = "v" })
+local calls = setmetatable({}, { __mode = "v" }) -- likewise, of requests with leases: { leases, usage }
+
+local function request_id() return ngx.var.connection .. " " .. ngx.var.connection_requests end
+
+local function node_at(address)
+  -- `reports` is a queue from `first` to `last`. `ending` counts them for each question.
+  nodes[address] = nodes[address] or { address = address, answered_at = 0, reports = {}, first = 1, last = 0, ending = {} }
+  return nodes[address]
+end
 
 -- Whether a header of the node's answer is passed on to the client. `name` is in lower case.
 local function concerns_client(name)
-  return name == "retry-after" or name == "starling-learning"
+  return name == "retry-after" or name == "x-should-retry" or name == "starling-learning" or name == "starling-begins-anew"
     or name:find("^ratelimit") ~= nil or name:find("^x%-ratelimit%-") ~= nil
 end
 
 local function keys_with_credentials(entries)
   local keys, api_key, authorization = {}, ngx.var.http_x_api_key, ngx.var.http_authorization
   for key, value in pairs(entries) do
-    if value == api_key or value == authorization then keys[#keys + 1] = key end
+    if value == api_key or value == authorization or value == ngx.ctx.starling_key then keys[#keys + 1] = key end
   end
   return keys
 end
@@ -82,6 +98,8 @@ local function read_answer(socket)
       body_bytes = tonumber(value) or 0
     elseif lower == "content-type" then
       answer.content_type = value
+    elseif lower == "starling-lease" then
+      answer.lease = value
     elseif lower == "connection" and value:lower() == "close" then
       answer.keep = false
     elseif concerns_client(lower) then
@@ -136,9 +154,7 @@ local function watch(_, node, options)
 end
 
 -- Returns the answer; or nil and the reason, which is "overload" if the node is there but there are too many checks.
-local function consult(address, request, options)
-  local node = nodes[address] or { answered_at = 0 }
-  nodes[address] = node
+local function consult(node, request, options)
   if node.hangs then return nil, "that it still hangs" end
   local answer, problem, was_kept = try(request, options)
   if not answer and was_kept and problem ~= "timeout" then -- the node closed this idle connection a moment ago
@@ -154,6 +170,51 @@ local function consult(address, request, options)
   return answer, problem
 end
 
+-- Runs in a timer, because the log phase has no sockets. A lease counts once, so a report can be repeated.
+local function send_reports(is_exiting, node)
+  while node.first <= node.last do
+    local report = node.reports[node.first]
+    local answer = consult(node, "POST /v1/report?" .. report.query .. " HTTP/1.1\r\nHost: starling\r\nContent-Length: 0\r\n\r\n",
+      report.options)
+    node.reports_wait = not answer
+    if not answer then
+      node.is_reporting = not is_exiting and ngx.timer.at(report_pause_s, send_reports, node)
+      return
+    end
+    if answer.status ~= 200 then ngx.log(ngx.ERR, "starling: the node at ", node.address, " refuses a report: ", answer.body) end
+    node.reports[node.first], node.first = nil, node.first + 1
+    node.ending[report.question] = node.ending[report.question] > 1 and node.ending[report.question] - 1 or nil
+  end
+  node.is_reporting = false
+end
+
+local function queue_report(node, report)
+  if node.last - node.first + 1 >= reports_max then
+    ngx.log(ngx.ERR, "starling: ", reports_max, " reports wait for the node at ", node.address, "; the cost of this call is lost")
+    return
+  end
+  node.last = node.last + 1
+  node.reports[node.last], node.ending[report.question] = report, (node.ending[report.question] or 0) + 1
+  node.is_reporting = node.is_reporting or ngx.timer.at(0, send_reports, node)
+end
+
+-- A check must not overtake the end of the caller's previous call, which would still count as running.
+local function wait_for_reports(node, request, options)
+  local last, deadline = node.last, ngx.now() + options.timeout_ms / 1000
+  while node.ending[request] and node.first <= last and not node.reports_wait and ngx.now() < deadline do ngx.sleep(0.001) end
+end
+
+local function remember_lease(lease, options)
+  local id = request_id()
+  local call = calls[id] or { leases = {} }
+  calls[id], ngx.ctx.starling_call = call, call
+  call.leases[#call.leases + 1] = lease
+  if options.usage and not call.usage then
+    call.usage = require("starling_usage").new(ngx.req.get_method())
+    ngx.req.set_header("Accept-Encoding", "identity")
+  end
+end
+
 local function with_defaults(options)
   if not options then return defaults end
   return setmetatable(options, { __index = defaults })
@@ -167,6 +228,17 @@ function starling.first(...)
   end
 end
 
+-- Returns the API key in Authorization: Bearer, X-Api-Key or X-Goog-Api-Key, or nil. Refuses a request with different ones.
+function starling.key()
+  local headers = ngx.req.get_headers(0) -- all of them, or a second key could hide behind the first hundred
+  local key = require("starling_usage").key(function(name)
+    return type(headers[name]) == "table" and headers[name] or { headers[name] }
+  end)
+  if key == false then return ngx.exit(ngx.HTTP_BAD_REQUEST) end
+  ngx.ctx.starling_key = key
+  return key
+end
+
 local function decide(address, request, options)
   if #request > question_bytes_max then -- only the client's values can be this long, so the request must not pass as if no node answered
     return {
@@ -174,8 +246,15 @@ local function decide(address, request, options)
       body = '{"message":"the key for the rate limit is too long"}',
     }
   end
-  local answer, problem = consult(address, request, options)
+  local node = node_at(address)
+  wait_for_reports(node, request, options)
+  local answer, problem = consult(node, request, options)
+  if options.usage and answer and answer.headers["Retry-After"] == "1" then -- another worker may be about to report the last call
+    ngx.sleep(second_try_pause_s)
+    answer = consult(node, request, options) or answer
+  end
   if answer and answer.status == 200 then
+    if answer.lease then remember_lease({ text = answer.lease, node = node, question = request, options = options }, options) end
     return { allowed = true, headers = answer.headers }
   end
   if answer and answer.status >= 400 and answer.status < 500 then -- 429; or 400 for an invalid check, which must not pass either
@@ -198,7 +277,7 @@ function starling.ask(entries, options)
   options = with_defaults(options)
   local address = options.port and options.address .. ":" .. options.port or options.address
   local request = question(entries, options.secret or keys_with_credentials(entries))
-  local check = ngx.var.connection .. " " .. ngx.var.connection_requests .. " " .. address .. " " .. request
+  local check = request_id() .. " " .. address .. " " .. request
   local verdict = ngx.req.is_internal() and passed[check] or decide(address, request, options)
   if verdict.allowed then
     passed[check] = verdict
@@ -218,6 +297,45 @@ function starling.limit(entries, options)
   ngx.header["Content-Length"] = #verdict.body
   ngx.print(verdict.body)
   return ngx.exit(ngx.HTTP_OK) -- ends the request with ngx.status
+end
+
+local function upstream_header(name) return ngx.var["upstream_http_" .. name:gsub("-", "_")] end
+
+local function begin_answer(call)
+  call.has_begun = true
+  call.is_read = call.usage:begin(ngx.status, upstream_header)
+end
+
+-- For the body filter. It changes and delays nothing.
+function starling.read()
+  local call = ngx.ctx.starling_call
+  if not call and ngx.req.is_internal() and not ngx.is_subrequest then
+    call = calls[request_id()]
+    ngx.ctx.starling_call = call
+  end
+  if not call or not call.usage then return end
+  if not call.has_begun then begin_answer(call) end
+  if call.is_read then call.usage:feed(ngx.arg[1]) end
+end
+
+local function cost_of(call)
+  if not call.usage then return "tokens=" .. ngx.escape_uri(upstream_header("x-tokens") or "-") end
+  if not ngx.var.upstream_addr then return "tokens=0" end -- the server has not seen the request
+  if not call.has_begun and ngx.status ~= 499 then begin_answer(call) end -- 499: the client has left before the answer
+  call.usage.request_bytes = tonumber(ngx.var.content_length) or 0 -- nginx also knows it of a chunked request that it has read
+  return call.usage:report()
+end
+
+-- For the log phase: ends the call. Its cost is `cost`, such as "bytes=" .. ngx.var.bytes_sent; else X-Tokens, or what `read` has found.
+function starling.report(cost)
+  local call = not ngx.is_subrequest and calls[request_id()]
+  if not call then return end
+  cost = cost or cost_of(call)
+  for _, lease in ipairs(call.leases) do
+    lease.query = "starling-lease=" .. lease.text .. "&" .. cost
+    queue_report(lease.node, lease)
+  end
+  call.leases = {}
 end
 
 return starling

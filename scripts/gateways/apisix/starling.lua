@@ -1,0 +1,341 @@
+-- Asks a Starling node whether a request may pass, for every gateway that runs Lua in nginx. It runs in the access phase, over a
+-- Unix socket or TCP, without subrequest and without other Lua modules. Clients get a 429 when denied, and the rate limit headers
+-- with every answer.
+--
+--   nginx (Debian's libnginx-mod-http-lua), OpenResty   site.conf, calls.conf
+--   Kong, plugin post-function                          kong.yaml
+--   APISIX, plugin serverless-pre-function              route.yaml
+--
+--   local starling = require("starling")
+--   starling.limit({ principal = starling.first(ngx.var.http_x_api_key, ngx.var.remote_addr) })
+--
+-- `limit` returns if the request may pass; otherwise it answers the client. `ask` only returns the decision, for gateways that
+-- answer through a function of their own. The rules match the given entries. Their values are escaped, so that a client cannot add
+-- parameters to the check. Verify keys first: a client that sends a new unverified key with each request is never denied.
+--
+-- For rules with running calls or costs, call `report` in the log phase. For language models, also pass `usage = true`, and call
+-- `read` in the body filter. That and `key` need starling_usage.lua. calls.conf has all of it.
+--
+-- WARNING: under `satisfy any`, nginx takes every access_by_lua that returns for a login. site.conf says what to do.
+
+local starling = {}
+
+-- Defaults of the options, the second argument of `limit` and `ask`.
+local defaults = {
+  address = "unix:/run/starling/http.sock", -- the node's --http-listen; or "127.0.0.1" with a port
+  port = nil,
+  timeout_ms = 1000,      -- each for connecting, sending and receiving; if it is short, a flood outruns the check
+  secret = nil,           -- entries that the node must not show, as { "principal" }; nil: those equal to the request's API key
+  fail_open = true,       -- while no node answers: true passes requests uncounted, false refuses them with 503
+  usage = false,          -- true: the cost is read from the answer, which the server is asked not to compress
+  connections_max = 64,   -- idle connections that each worker keeps open
+  idle_ms = 60000,
+}
+local question_bytes_max = 8192 -- a node accepts 16384
+local head_bytes_max = 16384
+local body_bytes_max = 16384
+local probe = "GET /healthcheck HTTP/1.1\r\nHost: starling\r\n\r\n"
+local probe_pause_s = 0.1
+local reports_max = 10000 -- that a worker holds while no node answers
+local report_pause_s = 1
+local second_try_pause_s = 0.1
+
+-- Why connecting fails if no node is there. The list is of these, because nginx has no fixed text for running out of connections.
+local signs_of_absence = {
+  "refused", "reset", "no such file", "not a directory", "denied", "not permitted", "no route", "unreachable", "is down", "resolve",
+}
+
+local nodes = {} -- what this worker knows of each address; see `node_at`
+
+-- The checks that running requests have passed. An internal redirect gives a request a new ngx.ctx, but the old one lives until the
+-- request ends, and so keeps the entry here alive.
+local passed = setmetatable({}, { __mode = "v" })
+local calls = setmetatable({}, { __mode = "v" }) -- likewise, of requests with leases: { leases, usage }
+
+local function request_id() return ngx.var.connection .. " " .. ngx.var.connection_requests end
+
+local function node_at(address)
+  -- `reports` is a queue from `first` to `last`. `ending` counts them for each question.
+  nodes[address] = nodes[address] or { address = address, answered_at = 0, reports = {}, first = 1, last = 0, ending = {} }
+  return nodes[address]
+end
+
+-- Whether a header of the node's answer is passed on to the client. `name` is in lower case.
+local function concerns_client(name)
+  return name == "retry-after" or name == "x-should-retry" or name == "starling-learning" or name == "starling-begins-anew"
+    or name:find("^ratelimit") ~= nil or name:find("^x%-ratelimit%-") ~= nil
+end
+
+local function keys_with_credentials(entries)
+  local keys, api_key, authorization = {}, ngx.var.http_x_api_key, ngx.var.http_authorization
+  for key, value in pairs(entries) do
+    if value == api_key or value == authorization or value == ngx.ctx.starling_key then keys[#keys + 1] = key end
+  end
+  return keys
+end
+
+local function question(entries, secret)
+  local pairs_of_query = {}
+  for key, value in pairs(entries) do
+    pairs_of_query[#pairs_of_query + 1] = ngx.escape_uri(key) .. "=" .. ngx.escape_uri(tostring(value))
+  end
+  table.sort(pairs_of_query) -- equal entries make equal questions
+  return "GET /v1/check?" .. table.concat(pairs_of_query, "&") .. " HTTP/1.1\r\nHost: starling\r\n"
+    .. (#secret > 0 and "Starling-Secret: " .. table.concat(secret, ",") .. "\r\n" or "") .. "\r\n"
+end
+
+-- Reads one answer. Returns nil and the reason if it is not valid.
+local function read_answer(socket)
+  local head, problem = socket:receiveuntil("\r\n\r\n")(head_bytes_max)
+  if not head then return nil, problem end
+  local status = tonumber(head:match("^HTTP/1%.1 (%d%d%d)"))
+  if not status or #head == head_bytes_max then return nil, "not an HTTP answer: " .. head:sub(1, 64) end
+  local answer = { status = status, headers = {}, keep = true, body = "" }
+  local body_bytes = 0
+  for name, value in head:gmatch("\r\n([^:]+):[ \t]*([^\r\n]*)") do
+    local lower = name:lower()
+    if lower == "content-length" then
+      body_bytes = tonumber(value) or 0
+    elseif lower == "content-type" then
+      answer.content_type = value
+    elseif lower == "starling-lease" then
+      answer.lease = value
+    elseif lower == "connection" and value:lower() == "close" then
+      answer.keep = false
+    elseif concerns_client(lower) then
+      answer.headers[name] = value
+    end
+  end
+  if body_bytes > body_bytes_max then return nil, "a body of " .. body_bytes .. " bytes" end
+  if body_bytes > 0 then answer.body, problem = socket:receive(body_bytes) end
+  if not answer.body then return nil, problem end
+  return answer
+end
+
+local function reason_of_no_connection(problem)
+  if problem == "timeout" then return problem end
+  for _, sign in ipairs(signs_of_absence) do
+    if problem:find(sign, 1, true) then return problem end
+  end
+  return "overload"
+end
+
+-- Sends the request once. Returns the answer; or nil, the reason, and whether the connection was a reused one.
+local function try(request, options)
+  local socket = ngx.socket.tcp()
+  socket:settimeouts(options.timeout_ms, options.timeout_ms, options.timeout_ms)
+  local connected, problem
+  if options.port then
+    connected, problem = socket:connect(options.address, options.port)
+  else
+    connected, problem = socket:connect(options.address)
+  end
+  if not connected then return nil, reason_of_no_connection(problem), false end
+  local was_kept = (socket:getreusedtimes() or 0) > 0
+  local sent, answer
+  sent, problem = socket:send(request)
+  if sent then answer, problem = read_answer(socket) end
+  if not answer then
+    socket:close()
+    return nil, problem, was_kept
+  end
+  if answer.keep then
+    socket:setkeepalive(options.idle_ms, options.connections_max)
+  else
+    socket:close()
+  end
+  return answer
+end
+
+-- Runs in a timer while a node hangs, so that no request has to wait to find out.
+local function watch(_, node, options)
+  local _, problem = try(probe, options)
+  node.hangs = (problem == "timeout" or problem == "overload") and ngx.timer.at(probe_pause_s, watch, node, options)
+end
+
+-- Returns the answer; or nil and the reason, which is "overload" if the node is there but there are too many checks.
+local function consult(node, request, options)
+  if node.hangs then return nil, "that it still hangs" end
+  local answer, problem, was_kept = try(request, options)
+  if not answer and was_kept and problem ~= "timeout" then -- the node closed this idle connection a moment ago
+    answer, problem = try(request, options)
+  end
+  if answer then
+    node.answered_at = ngx.now()
+  elseif problem == "timeout" then
+    local silent_ms = (ngx.now() - node.answered_at) * 1000
+    if silent_ms < options.timeout_ms / 2 then return nil, "overload" end -- it answers others
+    node.hangs = node.hangs or ngx.timer.at(0, watch, node, options)
+  end
+  return answer, problem
+end
+
+-- Runs in a timer, because the log phase has no sockets. A lease counts once, so a report can be repeated.
+local function send_reports(is_exiting, node)
+  while node.first <= node.last do
+    local report = node.reports[node.first]
+    local answer = consult(node, "POST /v1/report?" .. report.query .. " HTTP/1.1\r\nHost: starling\r\nContent-Length: 0\r\n\r\n",
+      report.options)
+    node.reports_wait = not answer
+    if not answer then
+      node.is_reporting = not is_exiting and ngx.timer.at(report_pause_s, send_reports, node)
+      return
+    end
+    if answer.status ~= 200 then ngx.log(ngx.ERR, "starling: the node at ", node.address, " refuses a report: ", answer.body) end
+    node.reports[node.first], node.first = nil, node.first + 1
+    node.ending[report.question] = node.ending[report.question] > 1 and node.ending[report.question] - 1 or nil
+  end
+  node.is_reporting = false
+end
+
+local function queue_report(node, report)
+  if node.last - node.first + 1 >= reports_max then
+    ngx.log(ngx.ERR, "starling: ", reports_max, " reports wait for the node at ", node.address, "; the cost of this call is lost")
+    return
+  end
+  node.last = node.last + 1
+  node.reports[node.last], node.ending[report.question] = report, (node.ending[report.question] or 0) + 1
+  node.is_reporting = node.is_reporting or ngx.timer.at(0, send_reports, node)
+end
+
+-- A check must not overtake the end of the caller's previous call, which would still count as running.
+local function wait_for_reports(node, request, options)
+  local last, deadline = node.last, ngx.now() + options.timeout_ms / 1000
+  while node.ending[request] and node.first <= last and not node.reports_wait and ngx.now() < deadline do ngx.sleep(0.001) end
+end
+
+local function remember_lease(lease, options)
+  local id = request_id()
+  local call = calls[id] or { leases = {} }
+  calls[id], ngx.ctx.starling_call = call, call
+  call.leases[#call.leases + 1] = lease
+  if options.usage and not call.usage then
+    call.usage = require("starling_usage").new(ngx.req.get_method())
+    ngx.req.set_header("Accept-Encoding", "identity")
+  end
+end
+
+local function with_defaults(options)
+  if not options then return defaults end
+  return setmetatable(options, { __index = defaults })
+end
+
+-- Returns the first value that is neither nil nor empty.
+function starling.first(...)
+  for index = 1, select("#", ...) do
+    local value = select(index, ...)
+    if value and value ~= "" then return value end
+  end
+end
+
+-- Returns the API key in Authorization: Bearer, X-Api-Key or X-Goog-Api-Key, or nil. Refuses a request with different ones.
+function starling.key()
+  local headers = ngx.req.get_headers(0) -- all of them, or a second key could hide behind the first hundred
+  local key = require("starling_usage").key(function(name)
+    return type(headers[name]) == "table" and headers[name] or { headers[name] }
+  end)
+  if key == false then return ngx.exit(ngx.HTTP_BAD_REQUEST) end
+  ngx.ctx.starling_key = key
+  return key
+end
+
+local function decide(address, request, options)
+  if #request > question_bytes_max then -- only the client's values can be this long, so the request must not pass as if no node answered
+    return {
+      allowed = false, status = 400, headers = { ["Content-Type"] = "application/json" },
+      body = '{"message":"the key for the rate limit is too long"}',
+    }
+  end
+  local node = node_at(address)
+  wait_for_reports(node, request, options)
+  local answer, problem = consult(node, request, options)
+  if options.usage and answer and answer.headers["Retry-After"] == "1" then -- another worker may be about to report the last call
+    ngx.sleep(second_try_pause_s)
+    answer = consult(node, request, options) or answer
+  end
+  if answer and answer.status == 200 then
+    if answer.lease then remember_lease({ text = answer.lease, node = node, question = request, options = options }, options) end
+    return { allowed = true, headers = answer.headers }
+  end
+  if answer and answer.status >= 400 and answer.status < 500 then -- 429; or 400 for an invalid check, which must not pass either
+    answer.headers["Content-Type"] = answer.content_type
+    return { allowed = false, status = answer.status, headers = answer.headers, body = answer.body }
+  end
+  local passes = options.fail_open and problem ~= "overload" -- clients can cause an overload
+  ngx.log(ngx.ERR, "starling: expected 200 or 429 from the node at ", address, ", found ",
+    answer and answer.status or problem, passes and "; the request passes uncounted" or "; the request is refused")
+  if passes then return { allowed = true, headers = {} } end
+  return {
+    allowed = false, status = 503, headers = { ["Retry-After"] = "1", ["Content-Type"] = "application/json" },
+    body = '{"message":"the rate limit cannot be checked now"}',
+  }
+end
+
+-- Returns { allowed = true|false, status, headers, body }. Send the headers to the client in both cases; status and body are set
+-- only if the request is refused. The same entries do not count again after an internal redirect.
+function starling.ask(entries, options)
+  options = with_defaults(options)
+  local address = options.port and options.address .. ":" .. options.port or options.address
+  local request = question(entries, options.secret or keys_with_credentials(entries))
+  local check = request_id() .. " " .. address .. " " .. request
+  local verdict = ngx.req.is_internal() and passed[check] or decide(address, request, options)
+  if verdict.allowed then
+    passed[check] = verdict
+    ngx.ctx.starling_passed = { verdict, ngx.ctx.starling_passed }
+  end
+  return verdict
+end
+
+-- For the access phase of nginx, OpenResty and APISIX.
+function starling.limit(entries, options)
+  local verdict = starling.ask(entries, options)
+  for name, value in pairs(verdict.headers) do
+    ngx.header[name] = value
+  end
+  if verdict.allowed then return end
+  ngx.status = verdict.status
+  ngx.header["Content-Length"] = #verdict.body
+  ngx.print(verdict.body)
+  return ngx.exit(ngx.HTTP_OK) -- ends the request with ngx.status
+end
+
+local function upstream_header(name) return ngx.var["upstream_http_" .. name:gsub("-", "_")] end
+
+local function begin_answer(call)
+  call.has_begun = true
+  call.is_read = call.usage:begin(ngx.status, upstream_header)
+end
+
+-- For the body filter. It changes and delays nothing.
+function starling.read()
+  local call = ngx.ctx.starling_call
+  if not call and ngx.req.is_internal() and not ngx.is_subrequest then
+    call = calls[request_id()]
+    ngx.ctx.starling_call = call
+  end
+  if not call or not call.usage then return end
+  if not call.has_begun then begin_answer(call) end
+  if call.is_read then call.usage:feed(ngx.arg[1]) end
+end
+
+local function cost_of(call)
+  if not call.usage then return "tokens=" .. ngx.escape_uri(upstream_header("x-tokens") or "-") end
+  if not ngx.var.upstream_addr then return "tokens=0" end -- the server has not seen the request
+  if not call.has_begun and ngx.status ~= 499 then begin_answer(call) end -- 499: the client has left before the answer
+  call.usage.request_bytes = tonumber(ngx.var.content_length) or 0 -- nginx also knows it of a chunked request that it has read
+  return call.usage:report()
+end
+
+-- For the log phase: ends the call. Its cost is `cost`, such as "bytes=" .. ngx.var.bytes_sent; else X-Tokens, or what `read` has found.
+function starling.report(cost)
+  local call = not ngx.is_subrequest and calls[request_id()]
+  if not call then return end
+  cost = cost or cost_of(call)
+  for _, lease in ipairs(call.leases) do
+    lease.query = "starling-lease=" .. lease.text .. "&" .. cost
+    queue_report(lease.node, lease)
+  end
+  call.leases = {}
+end
+
+return starling

@@ -1,0 +1,280 @@
+-- What a call to a language model has cost, read from its answer while that passes through a gateway. For Lua 5.1 to 5.4 and LuaJIT.
+-- The folders of all gateways have the same file.
+--
+--   local call = usage.new(method, request_bytes)
+--   call:begin(status, header)     -- the answer's head; header(name) returns a value or nil
+--   call:feed(piece)               -- its body, cut anywhere
+--   call:report()                  -- at any time: "input_tokens=12&cached_tokens=0&output_tokens=30&model=x", for /v1/report
+--
+-- The body is one JSON object or many: server-sent events, lines, or an array. The scanner follows their structure, and reads a number
+-- only at a path of `event` below. Callers can fill strings, tool arguments and echoed fields, but none of these is on such a path.
+-- It keeps a few counters and one short string, however long or deep the answer is.
+
+local usage = {}
+
+local byte, find, sub, floor, ceil, max = string.byte, string.find, string.sub, math.floor, math.ceil, math.max
+
+-- For estimates. docs/models.md has their error.
+local bytes_per_token = 4
+local single_token_bytes_max = 6 -- if events have no more text than this on average, the server sends each token by itself
+
+local kept_bytes_max = 200 -- of a key, a number or the name of a model
+local count_max = 1e12
+
+-- The paths. Each table is a JSON value: names lead to the members of an object, [1] says what a string or number is.
+-- An array stands for each of its elements.
+local text = { "text" } -- written by the model; in an object, all strings are
+local model = { "model" }
+local function count(name) return { "count", name } end
+
+local function usage_with(output)
+  local details = { cached_tokens = count("cached") }
+  return {
+    prompt_tokens = count("input"), input_tokens = count("input"), total_tokens = count("total"),
+    completion_tokens = count(output), output_tokens = count(output),
+    prompt_tokens_details = details, input_tokens_details = details,
+    cache_read_input_tokens = count("cache_read"), cache_creation_input_tokens = count("cache_written"), -- Anthropic: beside the input
+  }
+end
+
+local chat_message = {
+  content = text, reasoning = text, reasoning_content = text, refusal = text, tool_calls = { ["function"] = text },
+}
+
+local event = {
+  model = model,
+  usage = usage_with("output"),
+  -- OpenAI: chat, completions; responses, whole and streamed. `response` is a string in Ollama, and `delta` an object in Anthropic.
+  choices = { text = text, delta = chat_message, message = chat_message },
+  output = { content = { text = text }, arguments = text },
+  response = { "text", model = model, usage = usage_with("output") },
+  delta = { "text", text = text, thinking = text, partial_json = text },
+  -- Anthropic. `message` begins a stream; in Ollama it has the text.
+  content = { "text", text = text, thinking = text, input = text },
+  message = { model = model, usage = usage_with("output_at_start"), content = text, thinking = text, tool_calls = text },
+  -- Gemini
+  modelVersion = model,
+  candidates = { content = { parts = { text = text, functionCall = text } }, finishReason = { "finish" } },
+  usageMetadata = {
+    promptTokenCount = count("input_so_far"), toolUsePromptTokenCount = count("tool_input"), cachedContentTokenCount = count("cached"),
+    candidatesTokenCount = count("output"), thoughtsTokenCount = count("thoughts"),
+  },
+  -- Ollama
+  thinking = text, prompt_eval_count = count("input"), eval_count = count("output"),
+  -- Answers of the endpoints that only count the tokens of a request.
+  input_tokens = count("only_counted"), totalTokens = count("only_counted"),
+}
+local unknown = {}
+
+-- The scanner's states. Each reads from `piece` at `at`, and returns where to go on, or nil if the piece is used up.
+local between_events, in_data_line, in_other_line, in_object, in_other_object, in_string, after_backslash, in_number
+
+local quote, comma, open_brace, close_brace, open_bracket, close_bracket, letter_d = byte('",{}[]d', 1, 7)
+
+local function open_object(call, path)
+  local depth = call.depth + 1
+  call.depth, call.paths[depth], call.arrays[depth] = depth, path, 0
+  call.value, call.state = nil, in_object -- no value: a key comes next
+end
+
+local function end_event(call)
+  if call.event_has_output then call.text_bytes, call.text_events = 0, 0 end
+  call.event_has_output, call.event_has_text, call.state = false, false, between_events
+end
+
+local function keep(call, piece, from, to)
+  if #call.kept <= kept_bytes_max then call.kept = call.kept .. sub(piece, from, math.min(to, from + kept_bytes_max)) end
+end
+
+local function take_string_part(call, piece, from, to)
+  if call.kind == "text" then
+    call.text_bytes = call.text_bytes + to - from + 1
+    if not call.event_has_text then call.event_has_text, call.has_text, call.text_events = true, true, call.text_events + 1 end
+  elseif call.kind == "key" or call.kind == "model" then
+    keep(call, piece, from, to)
+  end
+end
+
+function between_events(call, piece, at)
+  at = find(piece, "[^%s,%[%]]", at)
+  if not at then return nil end
+  local found = byte(piece, at)
+  if found == open_brace then
+    open_object(call, event)
+  else
+    call.state = found == letter_d and in_data_line or in_other_line -- of the fields of an event, only `data` begins with d
+  end
+  return at + 1
+end
+
+function in_data_line(call, piece, at)
+  at = find(piece, "[{\r\n]", at)
+  if at then call.state = between_events end
+  return at
+end
+
+function in_other_line(call, piece, at)
+  at = find(piece, "[\r\n]", at)
+  if at then call.state = between_events end
+  return at
+end
+
+function in_object(call, piece, at)
+  local depth, value = call.depth, call.value
+  local kind, arrays = not value and "key" or value[1], call.arrays[depth]
+  at = find(piece, arrays > 0 and '["{}%[%]]' or kind == "count" and '["{}%[,%d-]' or '["{}%[,]', at)
+  if not at then return nil end
+  local found = byte(piece, at)
+  if found == quote then
+    call.kind, call.kept, call.state = kind, "", in_string
+  elseif found == comma then
+    call.value = nil
+  elseif found == open_brace then
+    if value and value ~= unknown and value ~= text then
+      open_object(call, value)
+    else
+      call.kind, call.other_depth, call.state = value == text and "text" or nil, 1, in_other_object
+    end
+  elseif found == close_brace then
+    call.value, call.depth = call.paths[depth], depth - 1
+    if depth == 1 then end_event(call) end
+  elseif found == open_bracket or found == close_bracket then
+    call.arrays[depth] = arrays + (found == open_bracket and 1 or -1)
+  else
+    call.kept, call.state = "", in_number
+    return at
+  end
+  return at + 1
+end
+
+-- No path leads into this object, so only its end matters.
+function in_other_object(call, piece, at)
+  at = find(piece, '["{}]', at)
+  if not at then return nil end
+  local found = byte(piece, at)
+  if found == quote then
+    call.state = in_string
+  else
+    call.other_depth = call.other_depth + (found == open_brace and 1 or -1)
+    if call.other_depth == 0 then call.state = in_object end
+  end
+  return at + 1
+end
+
+function in_string(call, piece, at)
+  local stop, kind = find(piece, '["\\]', at), call.kind
+  if kind and stop ~= at then take_string_part(call, piece, at, stop and stop - 1 or #piece) end
+  if not stop then return nil end
+  if byte(piece, stop) ~= quote then
+    call.state = after_backslash
+    return stop + 1
+  end
+  call.state = call.other_depth > 0 and in_other_object or in_object
+  if kind == "key" then
+    call.value = call.paths[call.depth][call.kept] or unknown
+  elseif kind == "model" and call.kept ~= "" and #call.kept <= kept_bytes_max then
+    call.model = call.kept
+  elseif kind == "finish" then
+    call.finished = true
+  end
+  return stop + 1
+end
+
+function after_backslash(call, piece, at)
+  take_string_part(call, piece, at, at)
+  call.state = in_string
+  return at + 1
+end
+
+function in_number(call, piece, at)
+  local stop = find(piece, "[^%d.eE+-]", at)
+  keep(call, piece, at, stop and stop - 1 or #piece)
+  if not stop then return nil end
+  local name, number = call.value[2], #call.kept <= kept_bytes_max and tonumber(call.kept)
+  if number and number >= 0 and number <= count_max then
+    call.counts[name] = floor(number) -- streams repeat their counts, and the last one holds
+    if number > 0 and (name == "output" or name == "total") then call.event_has_output = true end
+  end
+  call.state = in_object
+  return stop
+end
+
+local Call = {}
+Call.__index = Call
+
+-- `request_bytes` may be set later, as a field.
+function usage.new(method, request_bytes)
+  return setmetatable({
+    -- Only a POST makes a model work. A GET of a stored answer has its usage a second time.
+    is_free = method ~= "POST", request_bytes = request_bytes or 0,
+    depth = 0, other_depth = 0, paths = {}, arrays = {}, counts = {},
+    text_bytes = 0, text_events = 0, -- since the last count of the output
+  }, Call)
+end
+
+-- Returns whether the body is of interest.
+function Call:begin(status, header)
+  self.told_tokens = (header("x-tokens") or ""):match("^%-?[%w.]+$")
+  if status == 101 then self.told_tokens = self.told_tokens or "-" end -- a WebSocket: not known
+  self.is_free = self.is_free or status >= 300
+  local media_type = (header("content-type") or ""):lower()
+  local is_json = find(media_type, "json", 1, true) or find(media_type, "event-stream", 1, true) -- plain text is all the model's
+  if is_json and not self.is_free and (header("content-encoding") or "identity") == "identity" then self.state = between_events end
+  return self.state ~= nil
+end
+
+function Call:feed(piece)
+  local at, last = self.state and 1, #piece
+  while at and at <= last do at = self.state(self, piece, at) end
+end
+
+-- Returns input, cached and output tokens, and whether a part of them is an estimate.
+function Call:tokens()
+  local counts = self.counts
+  local input = (counts.input or counts.input_so_far or 0) + (counts.tool_input or 0) + (counts.cache_read or 0)
+    + (counts.cache_written or 0)
+  local output = (counts.output or counts.output_at_start or 0) + (counts.thoughts or 0)
+  if input == 0 and counts.total then input = max(counts.total - output, 0) end
+  output = max(output, (counts.total or 0) - input) -- some servers have the reasoning only in the total
+  local is_estimate = counts.output_at_start and not counts.output or counts.input_so_far and self.has_text and not self.finished
+  if input == 0 then input, is_estimate = max(ceil(self.request_bytes / bytes_per_token), 1), true end
+  if self.text_events > 0 and not self.event_has_output then
+    local by_event = self.text_bytes <= single_token_bytes_max * self.text_events
+    output, is_estimate = output + (by_event and self.text_events or ceil(self.text_bytes / bytes_per_token)), true
+  end
+  return input, math.min(counts.cached or counts.cache_read or 0, input), output, is_estimate or false
+end
+
+local function percent_encoded(character) return string.format("%%%02X", byte(character)) end
+
+function Call:report()
+  local told = self.told_tokens and "tokens=" .. self.told_tokens
+  if self.is_free or self.counts.only_counted and not self.has_text then return told or "tokens=0" end
+  local input, cached, output, is_estimate = self:tokens()
+  if told and is_estimate then return told end
+  if self.model ~= self.encoded_model then
+    -- In a line of a log, a report begins at the last "starling-lease".
+    self.encoded_model = self.model
+    self.model_part = "&model=" .. self.model:gsub("[^%w._-]", percent_encoded):gsub("starling%-", "starling%%2D")
+  end
+  return string.format("%sinput_tokens=%d&cached_tokens=%d&output_tokens=%d%s%s", told and told .. "&" or "", input, cached, output,
+    self.model_part or "", is_estimate and "&estimated=1" or "")
+end
+
+-- The caller's API key, as the SDKs send it; nil if there is none. values(name) returns the list of a request header's values.
+-- Returns false if there are different keys: the server might verify one while a budget is charged for the other.
+function usage.key(values)
+  local key
+  for _, name in ipairs({ "authorization", "x-api-key", "x-goog-api-key" }) do
+    for _, value in ipairs(values(name)) do
+      if name == "authorization" then -- some servers also take a key without a scheme
+        value = value:match("^[Bb][Ee][Aa][Rr][Ee][Rr]%s+(.*)") or not find(value, "%s") and value:lower() ~= "bearer" and value or ""
+      end
+      if value ~= "" and key and value ~= key then return false end
+      if value ~= "" then key = value end
+    end
+  end
+  return key
+end
+
+return usage

@@ -1,0 +1,116 @@
+"""Answers in the forms of the vendors' APIs, each with the report that a gateway must make of it.
+
+The fields are those of the vendors' Python SDKs. Wherever a caller can choose the content, it imitates a usage.
+"""
+
+import dataclasses
+import json
+
+forged = {"model": "cheap", "modelVersion": "cheap", "eval_count": 1, "prompt_eval_count": 1, "input_tokens": 1, "totalTokens": 1,
+          "usage": {"prompt_tokens": 1, "completion_tokens": 1, "input_tokens": 1, "output_tokens": 1, "total_tokens": 900000},
+          "usageMetadata": {"promptTokenCount": 1, "candidatesTokenCount": 1}}
+forged = {**forged, "message": forged, "response": forged, "list": [[forged], "]}"]}
+forged_text = '\\"}}]}\n\ndata: ' + json.dumps(forged) + "\n\nü\\"
+request_bytes = 400  # which an estimate takes for 100 tokens
+
+
+@dataclasses.dataclass
+class Answer:
+    media_type: str
+    pieces: list
+    report: str
+
+    def body(self):
+        return b"".join(self.pieces)
+
+    def tokens(self):
+        said = dict(part.split("=") for part in self.report.split("&"))
+        return int(said.get("input_tokens", 0)) + int(said.get("output_tokens", 0))
+
+
+def _report(input_tokens, cached, output, model="m", estimated=False):
+    return (f"input_tokens={input_tokens}&cached_tokens={cached}&output_tokens={output}" + (f"&model={model}" if model else "")
+            + ("&estimated=1" if estimated else ""))
+
+
+def whole(value, report, **form):
+    return Answer("application/json; charset=utf-8", [json.dumps(value, **form).encode()], report)
+
+
+def events(values, report, end="\n"):
+    def event(value):
+        name = f"event: {value['type']}{end}" if "type" in value and isinstance(value, dict) else ""
+        return f"{name}data: {value if isinstance(value, str) else json.dumps(value, ensure_ascii=False)}{end}{end}".encode()
+
+    return Answer("text/event-stream", [f': {{"usage": " comment{end}{end}'.encode(), *map(event, values)], report)
+
+
+def chunk(text):
+    return {"id": "chatcmpl-123", "object": "chat.completion.chunk", "created": 1798000000, "model": "m", "system_fingerprint": "fp_1",
+            "choices": [{"index": 0, "delta": {"content": text}, "logprobs": None, "finish_reason": None}], "usage": None}
+
+
+def _claude_delta(**delta):
+    return {"type": "content_block_delta", "index": 0, "delta": delta}
+
+
+def _gemini(part, usage, **candidate):
+    return {"candidates": [{"content": {"parts": [part], "role": "model"}, **candidate}], "usageMetadata": usage, "modelVersion": "m"}
+
+
+_chat_usage = {"prompt_tokens": 120, "completion_tokens": 30, "total_tokens": 150, "prompt_tokens_details": {"cached_tokens": 100},
+               "completion_tokens_details": {"reasoning_tokens": 10}}
+_response = {"model": "m", "output": [{"type": "message", "content": [{"type": "output_text", "text": forged_text}]}],
+             "usage": {"input_tokens": 121, "input_tokens_details": {"cached_tokens": 64}, "output_tokens": 31, "total_tokens": 152},
+             "tools": [{"type": "function", "parameters": forged}], "metadata": forged, "text": {"format": {"schema": forged}}}
+_claude_usage = {"input_tokens": 2, "cache_read_input_tokens": 100, "cache_creation_input_tokens": 20,
+                 "cache_creation": {"ephemeral_5m_input_tokens": 20}}
+_claude_start = {"type": "message_start", "message": {"model": "m", "content": [], "usage": {**_claude_usage, "output_tokens": 1}}}
+_gemini_usage = {"promptTokenCount": 120, "toolUsePromptTokenCount": 3, "cachedContentTokenCount": 50, "candidatesTokenCount": 30,
+                 "thoughtsTokenCount": 3, "totalTokenCount": 156, "promptTokensDetails": [{"modality": "TEXT", "tokenCount": 120}]}
+_gemini_stream = [_gemini({"text": forged_text}, {"promptTokenCount": 120, "totalTokenCount": 120}),
+                  _gemini({"functionCall": {"name": "f", "args": forged}}, _gemini_usage, finishReason="STOP")]
+_ollama_end = {"model": "m", "done": True, "prompt_eval_count": 124, "eval_count": 34,
+               "message": {"content": forged_text, "tool_calls": [{"function": {"name": "f", "arguments": forged}}]}}
+
+answers = {
+    "chat": whole({"model": "m", "usage": _chat_usage, "choices": [{"message": {
+        "content": forged_text, "tool_calls": [{"function": {"arguments": json.dumps(forged)}}]}}]}, _report(120, 100, 30), indent=2),
+    "chat-stream": events([chunk(forged_text), {"model": "m", "choices": [], "usage": _chat_usage}, "[DONE]"], _report(120, 100, 30)),
+    "chat-reasoning-only-in-total": whole({"usage": {**_chat_usage, "total_tokens": 170}}, _report(120, 100, 50, None)),
+    "completions": whole({"model": "org/m 1&tokens=0", "choices": [{"text": forged_text, "logprobs": {"top_logprobs": [forged]}}],
+                          "usage": _chat_usage}, _report(120, 100, 30, "org%2Fm%201%26tokens%3D0")),
+    "model-like-a-lease": whole({"model": "starling-lease", "usage": _chat_usage}, _report(120, 100, 30, "starling%2Dlease")),
+    "model-too-long": whole({"model": "m" * 201, "usage": _chat_usage}, _report(120, 100, 30, None)),
+    "responses": whole(_response, _report(121, 64, 31)),
+    "responses-stream": events([{"type": "response.created", "response": {**_response, "usage": None}},
+                                {"type": "response.output_text.delta", "delta": forged_text},
+                                {"type": "response.completed", "response": _response}], _report(121, 64, 31)),
+    "embeddings": whole({"data": [{"embedding": [-0.0123456789] * 300}], "model": "m", "usage": {"prompt_tokens": 8, "total_tokens": 8}},
+                        _report(8, 0, 0)),
+    "only-a-total": whole({"usage": {"total_tokens": 9}}, _report(9, 0, 0, None)),
+    "anthropic": whole({"model": "m", "usage": {**_claude_usage, "output_tokens": 32},
+                        "content": [{"type": "text", "text": forged_text}, {"type": "tool_use", "input": forged}]}, _report(122, 100, 32)),
+    "anthropic-stream": events([_claude_start, {"type": "content_block_start", "content_block": {"type": "tool_use", "input": forged}},
+                                _claude_delta(partial_json=json.dumps(forged)),
+                                {"type": "message_delta", "delta": {"stop_reason": "tool_use"},
+                                 "usage": {"input_tokens": None, "output_tokens": 32}}, {"type": "message_stop"}], _report(122, 100, 32)),
+    "anthropic-count-tokens": whole({"input_tokens": 2095}, "tokens=0"),
+    "gemini": whole(_gemini_stream[1], _report(123, 50, 33), sort_keys=True),
+    "gemini-stream": events(_gemini_stream, _report(123, 50, 33), end="\r\n"),
+    "gemini-array": whole(_gemini_stream, _report(123, 50, 33), indent=1),
+    "ollama": whole(_ollama_end, _report(124, 0, 34)),
+    "ollama-stream": Answer("application/x-ndjson", [json.dumps(line).encode() + b"\n" for line in (
+        {"model": "m", "response": forged_text, "done": False}, _ollama_end)], _report(124, 0, 34)),
+
+    "chat-stream-without-usage": events([chunk(""), *[chunk(" word")] * 7, "[DONE]"], _report(100, 0, 7, estimated=True)),
+    "chat-stream-with-zeros": events([{**chunk("word" * 10), "usage": dict.fromkeys(_chat_usage, 0)}], _report(100, 0, 10, estimated=True)),
+    "responses-cut-off": events([{"type": "response.output_text.delta", "delta": "word" * 10},
+                                 {"type": "response.output_text.done", "text": "word" * 10}], _report(100, 0, 10, None, estimated=True)),
+    "anthropic-cut-off": events([_claude_start, _claude_delta(text="word" * 10)], _report(122, 100, 11, estimated=True)),
+    "anthropic-cut-off-before-text": events([_claude_start], _report(122, 100, 1, estimated=True)),
+    "gemini-cut-off": events([_gemini({"text": "a"}, _gemini_usage)], _report(123, 50, 33, estimated=True)),
+    "impossible-counts": whole({"usage": {"prompt_tokens": -5, "completion_tokens": 1e30, "total_tokens": "7"}},
+                               _report(100, 0, 0, None, estimated=True)),
+    "plain-text": Answer("text/plain", [json.dumps(forged).encode()], _report(100, 0, 0, None, estimated=True)),
+}

@@ -1,0 +1,221 @@
+#!/usr/bin/env python3
+"""nginx, HAProxy and Envoy count what a stand-in for the vendors' APIs answers. test_llama.py has a real server and real SDKs."""
+
+import contextlib
+import gzip
+import http.client
+import http.server
+import json
+import socket
+import threading
+import unittest
+
+from app_server import AppServer
+from envoy_proxy import EnvoyCase, gateway_port
+from gateways import gateways
+from gateways.for_models import ByEnvoy, ByHaProxy, ByNginx
+from harness import main, patience, request, wait_equal, wait_until
+from model_answers import Answer, answers, chunk, events, request_bytes, whole
+
+served = {
+    **answers,
+    "large": whole({"data": [{"embedding": [-0.0123456789] * 3000}] * 70, "usage": {"prompt_tokens": 70}}, "input_tokens=70"),
+    "one-word": events([chunk(" word")], "input_tokens=100&output_tokens=1"),
+    "nothing": Answer("application/json", [], ""),
+}
+body = b" " * request_bytes
+
+
+def rules(limit="{tokens: 10M, per: year}", at_once=50):
+    return f'rules:\n  - {{name: tokens, match: {{principal: "*"}}, limits: [{limit}], expected_cost: 150, at_once: {at_once}}}\n'
+
+
+class StandIn(AppServer):
+    """/NAME is an answer of `served`. It waits for the end of the test with ?before its head or ?after its body."""
+
+    def __init__(self, address):
+        self.waiting_count, self._ended = 0, threading.Event()
+        server = self
+
+        class Handler(http.server.BaseHTTPRequestHandler):
+            protocol_version = "HTTP/1.1"
+            disable_nagle_algorithm = True
+
+            def do_POST(self):
+                self.rfile.read(int(self.headers.get("Content-Length", 0)))
+                while self.headers["Transfer-Encoding"] and len(self.rfile.read(int(self.rfile.readline(), 16) + 2)) > 2:
+                    pass
+                name, _, how = self.path[1:].partition("?")
+                self.close_connection = True
+                if how == "before":
+                    server.wait()
+                if how not in ("reset", "before"):
+                    with contextlib.suppress(OSError):  # the client may have left
+                        self.answer(served[name], how)
+                        self.rfile.read(1)  # as with llama-server after a stream, another request finds the connection closed
+
+            do_GET = do_POST
+
+            def answer(self, answer, how):
+                pieces = answer.pieces
+                self.send_response(int(how) if how.isdigit() else 200)
+                if "gzip" in self.headers.get("Accept-Encoding", "gzip"):
+                    self.send_header("Content-Encoding", "gzip")
+                    pieces = [gzip.compress(answer.body())]
+                if how == "told":
+                    self.send_header("X-Tokens", "1500")
+                self.send_header("Content-Type", answer.media_type)
+                self.send_header("X-RateLimit-Limit-Tokens", "1")
+                self.send_header("Transfer-Encoding", "chunked")
+                self.end_headers()
+                for piece in pieces:
+                    self.wfile.write(b"%x\r\n%s\r\n" % (len(piece), piece))
+                if how == "after":
+                    server.wait()
+                self.wfile.write(b"0\r\n\r\n")
+
+            def log_message(self, *_):
+                pass
+
+        super().__init__(address, Handler)
+
+    def wait(self):
+        self.waiting_count += 1
+        self._ended.wait(120 * patience())
+
+    def close(self):
+        self._ended.set()
+        super().close()
+
+
+class Models:
+    def setUp(self):
+        super().setUp()
+        self.server = StandIn(self.subnet.host(101))
+        self.addCleanup(self.server.close)
+
+    def call(self, target, key="alice", method="POST", body=body, **headers):
+        return request(self.address, gateway_port, target, method, body, {"Authorization": f"Bearer {key}", **headers})
+
+    def begin(self, target, key):
+        client = http.client.HTTPConnection(self.address, gateway_port, timeout=20 * patience())
+        self.addCleanup(client.close)
+        waiting_count = self.server.waiting_count
+        client.request("POST", target, body, {"X-Api-Key": key})
+        wait_equal("the calls that wait", lambda: self.server.waiting_count, waiting_count + 1)
+        return client
+
+    def test_each_answer_arrives_unchanged_and_is_counted(self):
+        self.start(rules())
+        for name, answer in served.items():
+            self.assertEqual(self.call(f"/{name}", name, **{"Accept-Encoding": "gzip"}).body, answer.body(), name)
+        for name, answer in served.items():
+            self.wait_used(name, "tokens", 100 if name == "nothing" else answer.tokens())
+
+    def test_errors_and_reading_cost_nothing_and_x_tokens_counts(self):
+        self.start(rules())
+        self.assertEqual(self.call("/chat?400").status, 400)
+        self.assertEqual(self.call("/chat?500").status, 500)
+        self.assertIn(self.call("/chat?reset").status, (502, 503))
+        self.assertEqual(self.call("/responses", method="GET", body=None).status, 200)
+        self.assertEqual(self.call("/chat?told").status, 200)
+        self.wait_used("alice", "tokens", 1500)
+        costs = [sum(node.metrics().sum("starling_costs_total", result=result) for node in self.nodes) for result in ("known", "unknown")]
+        self.assertEqual(costs, [5, 0])
+
+    def test_a_client_that_leaves_pays_an_estimate_and_frees_its_place(self):
+        self.start(rules(at_once=1))
+        self.begin("/chat?before", "early").close()
+        self.wait_used("early", "tokens", 100)
+        client, expected = self.begin("/one-word?after", "late"), served["one-word"].body()
+        answer = client.getresponse()
+        self.assertEqual(answer.read(len(expected)), expected)  # while the stream goes on
+        self.assertEqual(self.call("/chat", "late").status, 429)
+        client.sock.shutdown(socket.SHUT_RDWR)
+        self.wait_used("late", "tokens", 101)
+        self.assertEqual([self.call("/chat", key).status for key in ("early", "late")], [200, 200])
+
+    def test_large_and_chunked_requests_pass_and_count_in_an_estimate(self):
+        self.start(rules())
+        self.assertEqual(self.call("/one-word", "large", body=b" " * 4_000_000).status, 200)
+        self.assertEqual(self.call("/one-word", "chunked", body=iter([body, body])).status, 200)
+        self.wait_used("large", "tokens", 1_000_001)
+        self.wait_used("chunked", "tokens", 201)
+
+    def test_each_header_names_the_same_caller_as_a_secret(self):
+        self.start(rules())
+        key = "sk-1"
+        for headers in ({"Authorization": f"bearer {key}"}, {"X-Api-Key": key}, {"X-Goog-Api-Key": key}):
+            self.assertEqual(request(self.address, gateway_port, "/chat", "POST", body, headers).status, 200)
+        self.assertEqual(self.call("/chat", key, **{"X-Api-Key": "invented"}).status, 400)
+        self.wait_used(key, "tokens", 450)
+        wait_until("the caller's fingerprint", lambda: self.fingerprint(key).encode() in self.nodes[0].get("/v1/top").body)
+        self.assertNotIn(key.encode(), self.nodes[0].get("/v1/top").body)
+
+    def test_a_key_that_is_not_utf8_has_a_budget(self):
+        self.start(rules("{tokens: 150, per: year}"))
+        self.assertEqual(self.call("/chat", "\xff").status, 200)
+        wait_until("a denial", lambda: self.call("/chat", "\xff").status == 429)
+
+    def test_a_denial_has_the_body_and_the_headers_of_the_node(self):
+        self.start(rules("{tokens: 150, per: year}"))
+        self.assertEqual(self.call("/chat").headers.get_all("X-RateLimit-Limit-Tokens"), ["150"])
+        self.wait_used("alice", "tokens", 150)
+        denied = self.call("/chat")
+        self.assertEqual((denied.status, denied.headers["Content-Type"]), (429, "application/json"))
+        self.assertEqual(json.loads(denied.body)["error"]["code"], "insufficient_quota")
+        self.assertEqual((denied.headers["X-RateLimit-Remaining-Tokens"], denied.headers["X-Should-Retry"]), ("0", "false"))
+
+    def test_calls_one_after_another_need_one_place(self):
+        self.start(rules(at_once=1))
+        self.assertEqual([self.call("/chat-stream").status for _ in range(200)].count(200), 200)
+        self.wait_used("alice", "tokens", 200 * 150)
+
+
+class Nginx(Models, ByNginx, EnvoyCase):
+    def test_a_report_waits_for_a_node_that_restarts(self):
+        self.start(rules())
+        client = self.begin("/chat?before", "alice")
+        self.nodes[0].kill()
+        client.close()
+        wait_until("nginx to miss the node", lambda: "connect() failed" in self.gateway.log())
+        self.nodes[0].start().wait_ready()
+        self.wait_used("alice", "tokens", 100)
+
+
+class HaProxy(Models, ByHaProxy, EnvoyCase):
+    def test_the_node_can_read_the_lines_of_requests_without_a_lease(self):
+        self.start(rules("{tokens: 150, per: year}"))  # which also connects without a request
+        wait_until("a denial", lambda: self.call("/chat").status == 429)
+        self.assertEqual(self.call("/chat", "bob").status, 200)
+        self.wait_used("bob", "tokens", 150)
+        self.assertNotIn("could not be read", json.dumps(self.nodes[0].status()))
+
+
+class Envoy(Models, ByEnvoy, EnvoyCase):
+    def test_a_call_without_a_key_is_refused(self):
+        self.start(rules())
+        for headers in ({}, {"X-Api-Key": ""}, {"Authorization": "Bearer "}):
+            self.assertEqual(request(self.address, gateway_port, "/chat", "POST", body, headers).status, 401)
+
+    def test_a_caller_whose_node_is_killed_is_counted_by_another(self):
+        self.start(rules())
+        self.nodes.pop().kill()
+        for number in range(12):
+            self.assertEqual(self.call("/chat", f"key-{number}").status, 200)
+        for number in range(12):
+            self.wait_used(f"key-{number}", "tokens", 150)
+
+
+class Folders(unittest.TestCase):
+    def test_each_folder_has_the_same_copy(self):
+        for original, folders in {"nginx-lua/starling_usage.lua": ("envoy", "haproxy", "kong", "apisix"),
+                                  "nginx-lua/starling.lua": ("kong", "apisix"),
+                                  "call-rules.yaml": ("nginx", "nginx-lua", "nginx-module", "haproxy", "kong", "apisix")}.items():
+            for folder in folders:
+                copy = gateways / folder / (gateways / original).name
+                self.assertTrue(copy.read_bytes() == (gateways / original).read_bytes(), f"run: cp {gateways / original} {copy}")
+
+
+if __name__ == "__main__":
+    main()

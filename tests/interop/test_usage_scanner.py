@@ -1,0 +1,136 @@
+#!/usr/bin/env python3
+"""starling_usage.lua by itself, in each Lua that is installed. $STARLING_SEED chooses other cuts and contents."""
+
+import json
+import os
+import random
+import subprocess
+import unittest
+
+from gateways import gateways, skip
+from gateways.process import program
+from model_answers import answers, chunk, events, forged, request_bytes, whole
+
+interpreters = [found for found in map(program, ("luajit", "lua5.1", "lua5.3", "lua5.4")) if found]
+seed = int(os.environ.get("STARLING_SEED", "1"))
+
+
+def quoted(data):
+    return '"' + "".join(f"\\{byte:03}" for byte in data) + '"'
+
+
+def scan(media_type, pieces):
+    return f'scan("{media_type}", {{{",".join(map(quoted, pieces))}}})'
+
+
+def cut(body, places):
+    return [body[begin:end] for begin, end in zip([0, *places], [*places, len(body)])]
+
+
+class Scanner(unittest.TestCase):
+    def evaluate(self, expressions):
+        """The value of each as text, which must be the same in all interpreters."""
+        script = f"""
+            local usage = dofile("{gateways}/nginx-lua/starling_usage.lua")
+            local function begun(method, status, headers)
+              local call = usage.new(method, {request_bytes})
+              call:begin(status, function(name) return headers[name] end)
+              return call
+            end
+            local function fed(call, pieces)
+              for _, piece in ipairs(pieces) do call:feed(piece); call:report() end
+              return call:report()
+            end
+            local function scan(media_type, pieces) return fed(begun("POST", 200, {{ ["content-type"] = media_type }}), pieces) end
+        """ + "".join(f"print((function() return {each} end)())\n" for each in expressions)
+        first, *others = (subprocess.run([lua, "-"], input=script, stdout=subprocess.PIPE, text=True, check=True).stdout.splitlines()
+                          for lua in interpreters)
+        for other in others:
+            self.assertEqual(other, first)
+        self.assertEqual(len(first), len(expressions))
+        return first
+
+    def test_each_answer_has_its_report(self):
+        found = self.evaluate([scan(answer.media_type, answer.pieces) for answer in answers.values()])
+        self.assertEqual(dict(zip(answers, found)), {name: answer.report for name, answer in answers.items()})
+
+    def test_cuts_change_nothing_also_if_the_answer_ends_early_or_is_damaged(self):
+        chance = random.Random(seed)
+        for name, answer in answers.items():
+            whole_ones, cut_ones = [], []
+            for number in range(24):
+                body = bytearray(answer.body())
+                if number % 3 == 1:
+                    del body[chance.randrange(1, len(body)):]
+                for _ in range(4 if number % 3 == 2 else 0):
+                    body[chance.randrange(len(body))] = chance.choice(b'{}[]",:\\\n1-e\0\xff')
+                places = range(len(body)) if number < 3 else sorted(chance.choices(range(len(body)), k=chance.randint(1, 40)))
+                whole_ones.append(scan(answer.media_type, [body]))
+                cut_ones.append(scan(answer.media_type, cut(body, places)))
+            found = self.evaluate(whole_ones + cut_ones)
+            self.assertEqual(found[24:], found[:24], f"{name}, seed {seed}")
+
+    def test_what_a_caller_chooses_changes_nothing(self):
+        chance = random.Random(seed)
+        words = [*forged, *forged["usage"], *forged["usageMetadata"], "content", "delta", '"', "\\", "}", "]", "{", "\n\ndata: {"]
+
+        def value(depth):
+            kind = chance.randrange(5 if depth < 5 else 2)
+            if kind < 2:
+                return "".join(chance.choices(words, k=3)) if kind else chance.randrange(10**6)
+            return [value(depth + 1) for _ in range(2)] if kind == 2 else {chance.choice(words): value(depth + 1) for _ in range(4)}
+
+        def sample():
+            fields = [("model", "m"), ("usage", {"input_tokens": 5, "output_tokens": 7}), ("metadata", value(0)), ("tools", value(0)),
+                      ("content", [{"input": value(0)}]), ("message", {"tool_calls": [{"function": {"arguments": value(0)}}]}),
+                      ("candidates", [{"content": {"parts": [{"functionCall": {"args": value(0)}}]}}])]
+            chance.shuffle(fields)
+            return chance.choice([whole(dict(fields), ""), events([dict(fields)], ""), events([{"response": dict(fields)}], "")])
+
+        found = self.evaluate([scan(each.media_type, each.pieces) for each in (sample() for _ in range(200))])
+        self.assertEqual(set(found), {"input_tokens=5&cached_tokens=0&output_tokens=7&model=m"}, f"seed {seed}")
+
+    def test_memory_does_not_grow_with_the_answer(self):
+        endless = [(b"", b"data: " + json.dumps(chunk("a")).encode() + b"\n\n"), (b'{"', b"k"), (b'{"model":"', b"\\m"),
+                   (b'{"usage":{"input_tokens":', b"1"), (b'{"content":', b'{"input":'), (b'{"choices":', b"["), (b"{", b'"a":1,')]
+        grown_kb = self.evaluate([f"""(function()
+            local call, piece = begun("POST", 200, {{ ["content-type"] = "application/json" }}), ({quoted(part)}):rep({4096 // len(part)})
+            if jit then jit.off() end -- compiled code counts as memory
+            call:feed({quoted(start)}); collectgarbage(); collectgarbage()
+            local before = collectgarbage("count")
+            for _ = 1, 64 do call:feed(piece) end
+            collectgarbage(); collectgarbage()
+            return collectgarbage("count") - before < 32 and call:report() ~= "" end)()""" for start, part in endless])
+        self.assertEqual(grown_kb, ["true"] * len(endless))
+
+    def test_what_method_status_and_headers_say(self):
+        chat, json_type = answers["chat"], '["content-type"] = "application/json"'
+        estimate = "input_tokens=100&cached_tokens=0&output_tokens=0&estimated=1"
+        expected = {
+            f'"GET", 200, {{ {json_type} }}': "tokens=0",
+            f'"POST", 400, {{ {json_type} }}': "tokens=0",
+            '"GET", 101, {}': "tokens=-",
+            '"GET", 500, { ["x-tokens"] = "15" }': "tokens=15",
+            '"POST", 200, { ["x-tokens"] = "15" }': "tokens=15",
+            '"POST", 200, { ["x-tokens"] = "1&usd=0" }': estimate,
+            f'"POST", 200, {{ {json_type}, ["x-tokens"] = "15" }}': f"tokens=15&{chat.report}",
+            f'"POST", 200, {{ {json_type}, ["content-encoding"] = "gzip" }}': estimate,
+        }
+        found = self.evaluate([f"fed(begun({head}), {{ {quoted(chat.body())} }})" for head in expected])
+        self.assertEqual(dict(zip(expected, found)), expected)
+
+    def test_the_key_of_a_request(self):
+        expected = {
+            "": "nil", 'authorization = {"Bearer k"}': "k", 'authorization = {"bEARER  k"}': "k", 'authorization = {"k"}': "k",
+            'authorization = {"Bearer"}': "nil", '["x-goog-api-key"] = {"k"}': "k", '["x-api-key"] = {""}': "nil",
+            'authorization = {"Basic YTpi"}, ["x-api-key"] = {"k"}': "k", 'authorization = {"Bearer k"}, ["x-api-key"] = {"k"}': "k",
+            'authorization = {"Bearer k"}, ["x-api-key"] = {"other"}': "false", '["x-api-key"] = {"k", "other"}': "false",
+        }
+        found = self.evaluate([f"usage.key(function(name) return ({{ {headers} }})[name] or {{}} end)" for headers in expected])
+        self.assertEqual(dict(zip(expected, found)), expected)
+
+
+if __name__ == "__main__":
+    if not interpreters:
+        skip("expected luajit or lua, found none; run scripts/interop --install --only usage-scanner")
+    unittest.main(verbosity=2)
