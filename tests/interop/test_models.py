@@ -20,6 +20,7 @@ from model_answers import Answer, answers, chunk, events, request_bytes, whole
 served = {
     **answers,
     "large": whole({"data": [{"embedding": [-0.0123456789] * 3000}] * 70, "usage": {"prompt_tokens": 70}}, "input_tokens=70"),
+    "many-events": events([chunk(" word")] * 5000, "input_tokens=100&output_tokens=5000"),
     "one-word": events([chunk(" word")], "input_tokens=100&output_tokens=1"),
     "nothing": Answer("application/json", [], ""),
 }
