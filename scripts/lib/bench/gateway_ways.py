@@ -28,10 +28,10 @@ def _program(name: str) -> str:
     return shutil.which(name, path=f"{os.environ.get('PATH', '')}:/usr/sbin") or name
 
 
-def _version(program: str) -> str:
-    said = subprocess.run([program, "-v"], capture_output=True, text=True, check=False)
-    found = re.search(r"\d+\.\d+", said.stdout + said.stderr)
-    return found[0] if found else "?"
+def _version(program: str, flag: str = "-v") -> str:
+    said = subprocess.run([program, flag], capture_output=True, text=True, check=False)
+    found = re.search(r"[ /](\d+\.\d+)", said.stdout + said.stderr)
+    return found[1] if found else "?"
 
 
 class Ways:
@@ -49,9 +49,9 @@ class Ways:
             self._released = self._adapt(folder / "old")
 
     def _adapt(self, files: pathlib.Path) -> pathlib.Path:
-        for path in (*files.glob("nginx*/*"), *files.glob("haproxy/*")):
+        for path in (*files.glob("nginx*/*"), *files.glob("haproxy/*"), *files.glob("envoy/*")):
             text = path.read_text(encoding="utf-8").replace("127.0.0.1", self._address).replace("abns@", f"abns@{self._address}")
-            path.write_text(re.sub("/etc/nginx/starling|/etc/haproxy", str(path.parent), text), encoding="utf-8")
+            path.write_text(re.sub("/etc/nginx/starling|/etc/haproxy|/etc/envoy", str(path.parent), text), encoding="utf-8")
         return files
 
     def _write(self, text: str) -> pathlib.Path:
@@ -83,6 +83,23 @@ class Ways:
         load = f'load_module "{built.stdout.strip()}";'
         return [Way(f"nginx {_version(_program('nginx'))}", name, self.nginx_command(text, load if "module" in name else ""))
                 for name, text in sites.items()]
+
+    def for_models(self) -> list[Way]:
+        """nginx and Envoy are left out if they are not installed with Lua."""
+        ways = []
+        modules = [pathlib.Path("/usr/lib/nginx/modules") / name for name in ("ndk_http_module.so", "ngx_http_lua_module.so")]
+        if modules[1].exists():
+            ways.append(Way(f"nginx {_version(_program('nginx'))}", "Lua", self.nginx_command(
+                f"include {self._today}/nginx-lua/calls.conf;", "".join(f"load_module {module};" for module in modules))))
+        calls = self._write("global\n nbthread 1\n maxconn 100\n" + (self._today / "haproxy/calls.cfg").read_text(encoding="utf-8"))
+        for program in map(_program, filter(None, ("haproxy", os.environ.get("STARLING_HAPROXY")))):
+            ways.append(Way(f"HAProxy {_version(program)}", "Lua", [program, "-db", "-f", calls]))
+        envoy = shutil.which(os.environ.get("STARLING_ENVOY", "envoy"), path=f"{os.environ.get('PATH', '')}:{self._build_dir}/interop/venv/bin")
+        if envoy:
+            config = self._today / "envoy/token-budget.yaml"
+            config.write_text(config.read_text(encoding="utf-8").replace("domain: ai", "domain: default"), encoding="utf-8")
+            ways.append(Way(f"Envoy {_version(envoy, '--version')}", "Lua", [envoy, "-c", config, "--concurrency", "1", "--disable-hot-restart"]))
+        return ways
 
     def of_haproxy(self, program: str) -> list[Way]:
         spoe = (self._today / "haproxy/spoe.cfg").read_text(encoding="utf-8")

@@ -1,4 +1,5 @@
 """`scripts/bench gateways`: what a limited request costs nginx or HAProxy and the node together, and what a flood gets through.
+events.py adds the streams of language models.
 
 STARLING_HAPROXY names a second HAProxy, which is measured beside the installed one.
 """
@@ -12,6 +13,7 @@ import time
 from collections.abc import Callable
 from typing import Any
 
+from bench import events
 from bench.figures import between, figure, spread, table
 from bench.flood import allow_many_files, flood
 from bench.gateway_ways import Way, Ways, no_limit, released_files
@@ -64,16 +66,17 @@ def measure(options: argparse.Namespace, folder: pathlib.Path, progress: Callabl
     ways = maker.of_nginx()
     for program in filter(None, ("haproxy", os.environ.get("STARLING_HAPROXY"))):
         ways += maker.of_haproxy(program)
-    (folder / "rules.yaml").write_text(rules, encoding="utf-8")
+    (folder / "rules.yaml").write_text(f"{rules}  - {events.rule}\n", encoding="utf-8")
     raw: dict[str, Any] = {}
     with contextlib.ExitStack() as running:
-        service = maker.nginx_command(f"server {{ listen {address}:9000; return 200 hello; }}")
-        running.callback(Server(service, 1, (address, 9000), folder / "service.log").stop)
         node = Node(options.build_dir / "src/app/starling", address, folder, config=folder / "rules.yaml", spoe_port=8082,
                     http_listen=f"unix:{folder}/http.sock", spoe_listen=f"unix:{folder}/spoe.sock",
-                    attributes="principal=X-Api-Key|@client_ip", trusted_hops=1)
+                    attributes="principal=X-Api-Key|@client_ip", trusted_hops=1, report_port=4292)
         running.callback(node.kill)
         node.wait("readiness", Node.ready, 60)
+        raw["events"] = events.measure(maker.for_models(), node, rounds, requests_count // 4, progress)
+        service = maker.nginx_command(f"server {{ listen {address}:9000; return 200 hello; }}")
+        running.callback(Server(service, 1, (address, 9000), folder / "service.log").stop)
         for number in range(rounds):
             for way in ways if number % 2 == 0 else reversed(ways):
                 progress(f"gateways: round {number + 1} of {rounds}, {way.gateway}, {way.name}")
@@ -85,6 +88,8 @@ def measure(options: argparse.Namespace, folder: pathlib.Path, progress: Callabl
 def summarize(raw: dict[str, Any]) -> dict[str, Any]:
     figures, rows = [], []
     for gateway, ways in raw.items():
+        if gateway == "events":
+            continue
         ours, other, goal = ("module", no_limit, 1.5) if "nginx" in gateway else ("SPOE", released_files, 0.45 if " 2." in gateway else 0.6)
         if other in ways:
             figures.append(figure(f"{gateway}, {ours}: CPU a request", "us", ways[ours]["cpu_us"], other=other,
@@ -100,4 +105,5 @@ def summarize(raw: dict[str, Any]) -> dict[str, Any]:
 CPU of gateway plus node, for allowed requests of one key on {connections_count} connections. The gateway has one worker on one core; h2load
 and the service have the other, and the node may use both. The gateways' own limiters send no rate-limit headers. A flood is 3,000
 requests on 1,000 connections against a limit of 5.
-"""}
+
+{events.text(raw.get("events", {}))}"""}
