@@ -354,9 +354,7 @@ class Copies(ManifestCase):
         ours = envoy_config(self.sets["overlays/envoy-ratelimit"])
         theirs = (gateways / "envoy/ratelimit.yaml").read_text(encoding="utf-8")
         ours = ours.replace("0.0.0.0", "127.0.0.1").replace("address: starling-nodes", "address: 127.0.0.1")
-        quick_retries = "retry_back_off: {base_interval: 0.01s, max_interval: 3s}"  # needed where stopped nodes are silent, as pods are
-        self.assertIn(quick_retries, ours)
-        ours, theirs = ours.replace(quick_retries, ""), theirs.replace(quick_retries, "")
+        self.assertIn("retry_back_off: {base_interval: 0.01s, max_interval: 3s}", ours)  # stopped pods are silent
         backend = ours[ours.index("    - name: backend\n"):ours.index("  clusters:\n")]
         self.assertEqual(self.instructions(ours.replace(backend, "")), self.instructions(theirs))
         self.assertEqual(self.data("overlays/envoy-ratelimit", "starling-rules")["rules.yaml"],

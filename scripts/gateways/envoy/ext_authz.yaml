@@ -50,6 +50,7 @@ static_resources:
                         retry_policy:
                           retry_on: connect-failure,reset
                           num_retries: 2
+                          retry_back_off: {base_interval: 0.01s, max_interval: 3s}
                           retry_host_predicate:
                             - name: envoy.retry_host_predicates.previous_hosts
                               typed_config:

@@ -66,6 +66,9 @@ static_resources:
                           retry_policy:
                             retry_on: connect-failure,refused-stream,reset,unavailable
                             num_retries: 2
+                            # A stopped pod is silent, so a try costs the whole connect_timeout. Envoy's default pause of seconds would
+                            # use up the timeout. max_interval also limits each try.
+                            retry_back_off: {base_interval: 0.01s, max_interval: 3s}
                             # Do not retry on the same node, even if it is next in the round robin.
                             retry_host_predicate:
                               - name: envoy.retry_host_predicates.previous_hosts

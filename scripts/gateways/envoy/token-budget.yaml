@@ -100,6 +100,7 @@ static_resources:
                           retry_policy:
                             retry_on: "connect-failure,refused-stream,reset,unavailable"
                             num_retries: 2
+                            retry_back_off: {base_interval: 0.01s, max_interval: 3s}
                             host_selection_retry_max_attempts: 10
                             retry_host_predicate:
                               - name: envoy.retry_host_predicates.previous_hosts
