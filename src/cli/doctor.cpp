@@ -64,7 +64,7 @@ bool Doctor::fails(std::string_view name, std::initializer_list<std::string_view
   const std::set<std::string_view> unfinished{"rules_changing",     "mixed_versions",
                                               "built_in_rule",      "only_learning",
                                               "peers_unlisted",     "callers_named_differently",
-                                              "unlimited_override", "counts_in_memory"};
+                                              "unlimited_override", "month_in_memory"};
   for (const Json& item : member_of(status_, "advice_items")) {
     const std::string code = text_of(item, "code");
     if (text_of(item, "kind") == "note" && !unfinished.contains(code)) continue;
@@ -206,7 +206,7 @@ Json Doctor::checks() && {
   check_other_nodes();
   compare("versions", {"mixed_versions"}, "all " + text_of(member_of(status_, "node"), "version"));
   if (!fails("enforcing", {"built_in_rule", "only_learning", "unlimited_override",
-                           "callers_named_differently", "counts_in_memory"}))
+                           "callers_named_differently", "month_in_memory"}))
     add("enforcing", "ok", "requests above a limit are denied");
   return std::move(checks_);
 }

@@ -55,6 +55,27 @@ void advise_on_unlisted(const NodeStatus& status, AdviceList& out) {
         status.neighborhood.host, unlisted.count(), unlisted.text());
 }
 
+template <class Test>
+bool has_limit_that(const Rule& rule, const Test& test) {
+  const auto has = [&](const auto& terms) { return std::ranges::any_of(terms.limits, test); };
+  return has(rule) || std::ranges::any_of(rule.overrides, has);
+}
+
+bool is_monthly(const Limit& limit) {
+  return limit.window_s >= 28 * 86'400 && limit.window_s <= envelope_s_of(Period::month);
+}
+
+void advise_on_memory(const NodeStatus& status, AdviceList& out) {
+  if (status.long_rule.empty() || !status.saved.directory.empty() || status.counts.known_count > 1) return;
+  // Months are what callers are billed by, so `doctor` fails on them.
+  const auto rule = std::ranges::find(status.rules->rules, status.long_rule, &Rule::name);
+  const bool is_month = rule != status.rules->rules.end() && has_limit_that(*rule, is_monthly);
+  out.note(is_month ? "month_in_memory" : "counts_in_memory",
+           "The counts of rule {} are only in the memory of this one node, so a restart gives each caller "
+           "a new budget. Set --state-dir.",
+           in_quotes(status.long_rule));
+}
+
 }  // namespace
 
 std::vector<NodeStatus::Lifted> lifted_rules(const OverrideTable& overrides, WallTime wall) {
@@ -72,21 +93,19 @@ std::vector<NodeStatus::Lifted> lifted_rules(const OverrideTable& overrides, Wal
 
 std::string rule_with_long_window(const RuleSet& rules) {
   const auto is_long = [](const Limit& limit) { return limit.window_s > envelope_s_of(Period::day); };
-  const auto has_long = [&](const auto& terms) { return std::ranges::any_of(terms.limits, is_long); };
-  for (const Rule& rule : rules.rules)
-    if (has_long(rule) || std::ranges::any_of(rule.overrides, has_long)) return rule.name;
-  return {};
+  const Rule* found = nullptr;
+  for (const Rule& rule : rules.rules) {
+    if (has_limit_that(rule, is_monthly)) return rule.name;
+    if (found == nullptr && has_limit_that(rule, is_long)) found = &rule;
+  }
+  return found == nullptr ? std::string() : found->name;
 }
 
 void advise_on_setup(const NodeStatus& status, AdviceList& out) {
   advise_on_naming(status, out);
   advise_on_lifted(status, out);
   advise_on_unlisted(status, out);
-  if (!status.long_rule.empty() && status.saved.directory.empty() && status.counts.known_count == 1)
-    out.note("counts_in_memory",
-             "The counts of rule {} are only in the memory of this one node, so a restart gives each caller "
-             "a new budget. Set --state-dir.",
-             in_quotes(status.long_rule));
+  advise_on_memory(status, out);
 }
 
 }  // namespace starling
