@@ -49,7 +49,6 @@ def path(text: str) -> pathlib.Path:
 def parse_arguments() -> argparse.Namespace:
     listing = "\n".join(f"  {name:17} {' '.join(each.workloads)}\n      {each.play.__doc__}" for name, each in plan.scenarios.items())
     parser = command_line.Parser(prog="scripts/check kubernetes --", description=__doc__, epilog=f"scenarios and their workloads:\n{listing}")
-    parser.script = "check kubernetes --"
     add = parser.add_argument
     add("--scenarios", type=names_of(plan.scenarios), default=list(plan.scenarios), metavar="A,B", help="default: all")
     add("--workloads", type=names_of(workloads), default=list(workloads), metavar="A,B", help="default: all")
