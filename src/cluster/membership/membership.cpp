@@ -270,7 +270,7 @@ Membership::Heard Membership::on_answer(const Endpoint& from, Candidate& candida
   for (const Endpoint& endpoint : heartbeat.peers)
     if (Candidate* suggested = learn_alive(addresses_, endpoint, now, census_stale_)) {
       suggested->suggested = true;
-      suggested->suggested_at = now;
+      if (heartbeat.clues != 0) suggested->suggested_at = now;  // 0.2.0 takes any foreigner for a peer
       census_stale_ = suggested->absence.on_heard(now) || census_stale_;
     }
   on_vacancies(heartbeat, now);
