@@ -122,7 +122,7 @@ class BadInput(ClusterCase):
 
     def test_an_unresolvable_name_is_no_reason_to_end(self):
         node = self.node(1, neighborhood_host="nowhere.test.svc.cluster.local.", dns_servers=self.dns().server,
-                         resolve_interval="200ms").wait_ready()
+                         resolve_interval="200ms", unlisted_timeout="3s").wait_ready()
         status = node.status()
         self.assertIn("nowhere.test.svc.cluster.local", status["neighborhood"]["error"])
         self.assertTrue(status["advice"])
@@ -130,7 +130,7 @@ class BadInput(ClusterCase):
 
     def test_a_dns_server_that_does_not_answer_is_no_reason_to_end(self):
         node = self.node(1, neighborhood_host="nowhere.test.svc.cluster.local.",
-                         dns_servers=f"{self.subnet.host(9)}:5391", resolve_interval="200ms").wait_ready()
+                         dns_servers=f"{self.subnet.host(9)}:5391", resolve_interval="200ms", unlisted_timeout="3s").wait_ready()
         self.assertEqual(node.check(principal="alice").status, 200)
 
     def test_a_bad_query_is_explained(self):

@@ -102,7 +102,7 @@ class Settings(BreakageCase):
         self.five_nodes()
         self.subnet.add_host(6)
         self.dns().set(service, [*self.hosts, self.subnet.host(6)])
-        self.says(self.n1, "never_answered", "10.77.0.6. If no node should run there, correct what")
+        self.says(self.n1, "never_answered", "10.77.0.6 (port closed). If no node should run there, correct what")
         self.dns().set(service, self.hosts)
         self.all_is_well()
 

@@ -25,7 +25,7 @@ from collections import Counter
 from collections.abc import Iterator
 
 # Names to ignore, each with the reason. Prefer to change the text.
-EXCEPTIONS: dict[str, str] = {}
+EXCEPTIONS: dict[str, str] = {"llama.cpp": "a server for language models"}
 
 LINE_COMMENT = {
     **dict.fromkeys((".cpp", ".hpp", ".c", ".js", ".proto", ".fbs"), re.compile(r"(?<!:)//.*|/\*.*|^\s*\*.*")),

@@ -125,13 +125,17 @@ TEST_SUITE("sim.strict") {
     CHECK(cluster.burst(10) == 5);
   }
 
-  TEST_CASE("with `deny` a node that is listed and never starts delays requests once") {
+  TEST_CASE(
+      "with `deny` a node that is listed and stays silent delays no request, and is missed after a second") {
     Simulation simulation(strict_options(3, 1, WhenIsolated::deny));
     StrictJudge judge(simulation, {});
     simulation.list_in_dns(std::vector<NodeIndex>{0, 1});
     for (const NodeIndex node : {0, 1}) simulation.start(node);
     simulation.run_until(simulation.now() + seconds(3));
     simulation.list_in_dns(std::vector<NodeIndex>{0, 1, 2});
+    judge.ask(0, "early");
+    simulation.run_until(simulation.now() + milliseconds(1100));
+    CHECK(judge.passed_count() == 1);
     for (int request = 0; request < 5; ++request) {
       judge.ask(0, "a");
       simulation.run_until(simulation.now() + milliseconds(300));

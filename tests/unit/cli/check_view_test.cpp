@@ -65,7 +65,7 @@ TEST_SUITE("cli.check_view") {
   TEST_CASE("the verdict says why a limit denies, or why a denial is not enforced") {
     CHECK(contains(text_with("denial", "share"), "denies: this part of the divided cluster"));
     CHECK(contains(text_with("denial", "held_back"), "denies: held back"));
-    CHECK(contains(text_with("denial", "isolated"), "denies: no peer"));
+    CHECK(contains(text_with("denial", "isolated"), "denies: `when_isolated: deny`, and a node cannot"));
     CHECK(contains(text_with("denial", "full"), "denies: the table of counters is full"));
     CHECK(contains(text_with("enforced", false), "would deny, but is in learning mode"));
     CHECK(contains(text_with("contradiction", true), "denies; the caller is in both lists"));
