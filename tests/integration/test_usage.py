@@ -10,7 +10,15 @@ import os
 import time
 from urllib.parse import urlencode
 
-from harness import HTTP_PORT, ClusterCase, binary, main, request, wait_equal, wait_until
+from harness import (
+    HTTP_PORT,
+    ClusterCase,
+    binary,
+    main,
+    request,
+    wait_equal,
+    wait_until,
+)
 
 RULES = """rules:
   - name: money
@@ -109,7 +117,7 @@ class Usage(UsageCase):
             self.skipTest("needs libfaketime, and no sanitizer")
 
         def set_clock(*date):
-            offset = datetime.datetime(*date, tzinfo=datetime.timezone.utc).timestamp() - time.time()
+            offset = datetime.datetime(*date, tzinfo=datetime.UTC).timestamp() - time.time()
             os.replace(self.rules(f"{offset:+.0f}", "clock.new"), self.directory / "clock")
         set_clock(2021, 3, 20)  # in the past: libfaketime subtracts its offset from the times of a timerfd, which must stay positive
         dynamic = os.environ.get("STARLING_DYNAMIC", binary().replace("src/app/starling", "tests/integration/starling-dynamic"))

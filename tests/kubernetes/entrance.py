@@ -14,8 +14,9 @@ import subprocess
 import time
 from collections.abc import Iterator
 
-from cluster import Failure, Namespace, deadline_s
 from installation import Installation
+
+from cluster import Failure, Namespace, deadline_s
 
 relay_settings = """daemon off; pid /tmp/pid; events {{}}
 http {{

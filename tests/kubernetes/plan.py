@@ -17,9 +17,10 @@ from collections.abc import Callable
 import pod_scenarios
 import saved_counts_scenarios
 import setup_scenarios
-from cluster import Cluster, Failure, Namespace
 from installation import Installation, workloads
 from load import Tally
+
+from cluster import Cluster, Failure, Namespace
 
 series_length_max = 3
 day_s = 86400

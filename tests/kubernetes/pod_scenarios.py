@@ -5,10 +5,11 @@ import random
 import secrets
 import time
 
-from cluster import Failure
 from entrance import entrance
 from installation import Installation, small_limit
 from load import Load, Tally, under_load
+
+from cluster import Failure
 
 dns_cache_s = 30
 nodes_count = 3

@@ -23,9 +23,10 @@ from collections.abc import Callable, Iterable
 import plan
 import report
 import versions
-from cluster import Cluster, Version
 from installation import workloads
 from rig import control_plane, guest, images, programs
+
+from cluster import Cluster, Version
 
 sys.path.append(str(versions.tree / "scripts/lib"))
 import command_line

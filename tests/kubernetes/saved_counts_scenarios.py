@@ -1,9 +1,10 @@
 """The ways of k8s/README.md from a running installation to saved counts. They must lose nothing, also when all pods go afterwards."""
 
-from cluster import deadline_s
 from installation import Installation, workloads
 from load import Load, Tally, under_load
 from pod_scenarios import nodes_count, pass_through_zero
+
+from cluster import deadline_s
 
 handover_s = 40  # the README's `sleep 40`
 

@@ -6,11 +6,12 @@ import json
 import re
 import secrets
 
-from cluster import Failure, Namespace
 from installation import Installation, rules, workloads
 from load import Tally, under_load
 from pod_scenarios import admits_one_limit, dns_cache_s, evict, nodes_count
 from rig.fast_node.pod import address_annotation
+
+from cluster import Failure, Namespace
 
 
 def reused_address(site: Installation, tally: Tally) -> None:
