@@ -392,7 +392,7 @@ CounterTable::Forget Engine::forgetter() {
 }
 
 void Engine::drop_spare_counters(Instant now, WallTime wall) {
-  counts_.counters_expired += spare_windows_.give_way(counters_, override_table(), membership_,
+  counts_.counters_expired += spare_windows_.give_way(counters_, override_table(), membership_, roster_,
                                                       ExpiryClock(expiry_clock_).at(now, wall), forgetter());
 }
 

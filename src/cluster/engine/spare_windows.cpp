@@ -57,24 +57,30 @@ void SpareWindows::note_overrides(const OverrideTable& overrides) {
   }
 }
 
-void SpareWindows::judge(WallTime wall) {
+void SpareWindows::judge(const Roster& roster, WallTime wall) {
   for (auto& [length_s, needs] : by_length_) {
     needs.oldest = needs.reads_previous ? WindowId{} : Window::at(wall, length_s).id;
     for (const CalendarId calendar : needs.calendars)
       needs.oldest = std::min(needs.oldest, WindowId{period_at(calendar, wall).start_s / length_s});
   }
+  for (const auto& [term, rows_count] : roster.terms()) {
+    const auto needs = by_length_.find(term.window_s);
+    if (needs != by_length_.end() && term.loss == Roster::Loss::none &&
+        term.ends_s > ms_since_epoch(wall) / 1000)
+      needs->second.oldest = std::min(needs->second.oldest, Roster::envelope_of(term).id);
+  }
   in_vain_at_.reset();
 }
 
 std::size_t SpareWindows::give_way(CounterTable& counters, const OverrideTable& overrides,
-                                   const Membership& membership, WallTime wall,
+                                   const Membership& membership, const Roster& roster, WallTime wall,
                                    const CounterTable::Forget& forget) {
   if (std::exchange(overrides_digest_, overrides.digest()) != overrides.digest()) {
     note_overrides(overrides);
     judged_s_.reset();
   }
   const std::uint64_t now_s = ms_since_epoch(wall) / 1000;
-  if (std::exchange(judged_s_, now_s) != now_s) judge(wall);
+  if (std::exchange(judged_s_, now_s) != now_s) judge(roster, wall);
   if (in_vain_at_ == counters.windows_begun()) return 0;
   const auto is_spare = [this](const Window& window) {
     const auto needs = by_length_.find(window.length_s);

@@ -6,7 +6,7 @@
 ///
 /// The hard case is a calendar period. Its envelope (`rules/limit_window.hpp`) has usually ended while it
 /// still runs, and holds periods of all billing days and zones. An envelope is spare when the running periods
-/// of all calendars have begun in later ones.
+/// of all calendars have begun in later ones. The roster knows those of rules from before this node's start.
 #pragma once
 
 #include <cstddef>
@@ -15,6 +15,7 @@
 #include <optional>
 #include <set>
 
+#include "callers/roster.hpp"
 #include "counter/counter_table.hpp"
 #include "membership/membership.hpp"
 #include "overrides/override_table.hpp"
@@ -30,7 +31,7 @@ class SpareWindows {
   /// Removes spare counters while the table is crowded, and returns their number. O(1) if there were none in
   /// the same second.
   std::size_t give_way(CounterTable& counters, const OverrideTable& overrides, const Membership& membership,
-                       WallTime wall, const CounterTable::Forget& forget);
+                       const Roster& roster, WallTime wall, const CounterTable::Forget& forget);
   /// True if counters of this window, or of a later one with its length, were removed.
   bool has_given_way(const Window& window) const {
     const auto needs = by_length_.find(window.length_s);
@@ -50,7 +51,7 @@ class SpareWindows {
 
   void note(const Limit& limit, bool reads_previous);
   void note_overrides(const OverrideTable& overrides);
-  void judge(WallTime wall);
+  void judge(const Roster& roster, WallTime wall);
 
   std::map<std::uint32_t, Needs> by_length_;
   bool any_slides_ = false;
