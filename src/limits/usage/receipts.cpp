@@ -20,7 +20,7 @@ void take_back(const Receipts::Booking& booking, Usage& usage, const ClusterStat
 
 void Receipts::keep(const LeaseMark& mark, std::vector<Booking> bookings, Instant until) {
   bookings_count_ += bookings.size();
-  by_mark_[mark.key].push_back({.bit = mark.bit, .bookings = std::move(bookings)});
+  by_mark_[mark.key].push_back({.bit = mark.bit, .until = until, .bookings = std::move(bookings)});
   order_.emplace_back(until, mark.key);
   while (bookings_count_ > bookings_max) forget_oldest();
 }
@@ -46,7 +46,8 @@ void Receipts::settle(const YieldsTo& yields_to, Usage& usage, const ClusterStat
     const auto found = by_mark_.find(rival.mark);
     if (found == by_mark_.end() || !yields_to(rival.origin)) continue;
     for (Receipt& receipt : found->second) {
-      if ((receipt.bit & rival.bits) == 0) continue;
+      // Later the mark may be gone, so the rival has taken a late repeat, whose amounts may be other ones.
+      if ((receipt.bit & rival.bits) == 0 || receipt.until <= around.now) continue;
       receipt.bit = 0;
       for (const Booking& booking : receipt.bookings) take_back(booking, usage, around, counters);
     }

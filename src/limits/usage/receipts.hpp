@@ -44,6 +44,7 @@ class Receipts {
  private:
   struct Receipt {
     Hits bit = 0;  // 0 once it is taken back
+    Instant until;  // a receipt of a longer lease may keep it in `order_` for longer
     std::vector<Booking> bookings;
   };
   struct Rival {
