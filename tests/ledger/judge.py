@@ -94,6 +94,7 @@ class Judge:
                                      for place, rule in enumerate(self._files[-1])))
         elif len(self._files) > 1:
             self._files.pop()
+        self._ledger.now = self._cluster.now()
         self._cluster.edit(self._files[-1])
         self._ledger.edit(self._files[-1])
 
@@ -135,9 +136,10 @@ class Judge:
                 self._clerk.send(request)
                 self._audit([request.user])
         self._take(WaitForEnd(FILLERS[step.filler], 0))
+        expiry = FILLERS[step.filler].around(engines.now())[1]
         engines.wait(FETCHED_WITHIN_MS)
         self._ledger.now = engines.now()
-        self._ledger.make_room()
+        self._ledger.make_room(crowded_until=max(expiry, self._ledger.now))
 
     @contextlib.contextmanager
     def _apart(self, node: int, cut_ms: int = 0) -> Iterator[None]:

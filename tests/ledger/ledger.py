@@ -55,6 +55,7 @@ class Ledger:
         self.leases: dict[int, Lease] = {}
         self.is_calm = True  # False: nodes may not know what the others have just done, or may have no room for it
         self.full_node: int | None = None
+        self._crowded_until = 0  # the small table may drop the windows that end before
         self._unheard_ends: list[Call] = []
         self._maybe_corrected: set[Key] = set()  # a correction was refused at a bound, or was not saved
         self._costs: list[tuple[Terms, int]] = []
@@ -205,6 +206,7 @@ class Ledger:
             self.accounts[key] = account._replace(charged=account.charged + moved, given_back=account.given_back + moved) if moved else account
 
     def edit(self, rules: Rules) -> None:
+        self._let_ended_windows_go()
         self.policy.rules = rules
         leases_s = {rule.first_name: rule.lease_s or LEASE_DEFAULT_S for rule in rules}
         self.call_windows |= {f"{seconds + (7 - seconds) % 10}s" for seconds in (*leases_s.values(), 600)}
@@ -227,15 +229,21 @@ class Ledger:
                 self._maybe_corrected.add(key)
                 self.accounts[key] = account.or_else(EMPTY)
 
-    def make_room(self) -> None:
-        """The full table has room again. It may have dropped windows that have ended and do not slide."""
+    def make_room(self, crowded_until: int) -> None:
+        """The full table has room again. It stays nearly full while it keeps the ended window that has filled it."""
         for call in self._unheard_ends:
             self.calls[call.terms.owner].end(call, self.now)
         self.accounts = {key: account.with_room_at(self.full_node) for key, account in self.accounts.items()}
         self.full_node, self._unheard_ends = None, []
+        self._crowded_until = max(self._crowded_until, crowded_until)
+        self._let_ended_windows_go()
+
+    def _let_ended_windows_go(self) -> None:
+        """A table that is nearly full drops windows that have ended and do not slide."""
+        ended_by = min(self.now, self._crowded_until)
         sliding = {rule.first_name for rule in self.policy.rules if rule.sliding}
         for key, account in self.accounts.items():
-            if key.per not in PERIODS and key.owner[0] not in sliding and Window(key.per).around(key.begin)[1] <= self.now:
+            if key.per not in PERIODS and key.owner[0] not in sliding and Window(key.per).around(key.begin)[1] <= ended_by:
                 self.accounts[key] = account.or_else(EMPTY)
 
 

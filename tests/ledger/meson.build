@@ -11,8 +11,10 @@ test('ledger',
 # Rare stories: a restart from copied directories while only the third node has a short window; calls that end at a full table;
 # a restart long after an override was deleted; refunds that wait and cross others; the largest corrections at two nodes; `top` after
 # an override, and after an edit of `lease`; a shared counter whose limit has changed;
-# a full table after a restart without one of the calendars.
-foreach seed : ['826', '50021', '54375', '70117', '52447', '51791', '71367', '71577', '54242', '74013', '74232', '50134', '53540', '912494', '930366']
+# a full table after a restart without one of the calendars; a late repeat of a short lease beside a long one;
+# a window that gives way before its rule begins to slide.
+foreach seed : ['826', '50021', '54375', '70117', '52447', '51791', '71367', '71577', '54242', '74013', '74232', '50134', '53540', '912494', '930366',
+    '953754', '951495']
   test('ledger seed ' + seed, python, args: [files('run.py'), '--engines', ledger_engines, '--seeds', seed],
     env: integration_env, suite: 'sim')
 endforeach
