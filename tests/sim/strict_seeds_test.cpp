@@ -25,8 +25,6 @@ SimulationOptions draw_cluster(std::uint64_t seed, Random& random) {
   Rule rule = options.rules.rules[0];
   rule.admission = Admission::strict;
   rule.when_isolated = one_of(random, {WhenIsolated::local, WhenIsolated::local, WhenIsolated::deny});
-  // Dozens of nodes that start one after the other can keep a join from ending. The manual has that case.
-  if (nodes >= 30 && rule.when_isolated == WhenIsolated::deny) options.engine.join_timeout = seconds(20);
   if (random.chance(0.25)) rule.algorithm = Algorithm::sliding_window;
   Rule of_all = rule;
   of_all.name = "all";

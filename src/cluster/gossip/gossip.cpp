@@ -325,9 +325,9 @@ void Gossip::drop_stale_rows(Instant now) {
   }
 }
 
-bool Gossip::joined() const {
+bool Gossip::joined(const std::set<OriginId>& except) const {
   for (const auto& [origin, peer] : membership_.peers()) {
-    if (!peer.live()) continue;
+    if (!peer.live() || except.contains(origin)) continue;
     const auto stream = streams_.find(origin);
     if (stream == streams_.end() || !stream->second.snapshot_known || !stream->second.holdings_complete)
       return false;

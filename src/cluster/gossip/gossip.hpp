@@ -126,7 +126,7 @@ class Gossip {
   bool everything_acked() const;
 
   /// True if everything that the live peers held when we first met them has arrived.
-  bool joined() const;
+  bool joined(const std::set<OriginId>& except = {}) const;
   /// Stops waiting for it. What arrives later is ordinary repair. Also decides under which origin this node
   /// counts in long windows.
   void finish_join();

@@ -29,7 +29,7 @@ StrictAdmission::StrictAdmission(Duration wait_max, Limiter& limiter, const Coun
 
 void StrictAdmission::on_ready() {
   is_ready_ = true;
-  has_met_all_ = voters_.are_all_here() && gossip_.joined();
+  has_met_all_ = voters_.are_seniors_here() && gossip_.joined(voters_.juniors());
 }
 
 void StrictAdmission::refresh(Instant now) {

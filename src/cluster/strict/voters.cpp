@@ -20,6 +20,34 @@ bool Voters::refresh() {
   return true;
 }
 
+Instant Voters::self_listed_since() const {
+  Instant since = never;
+  for (const auto& [endpoint, candidate] : membership_.addresses().all())
+    if (candidate.is_own()) since = std::min(since, candidate.listed_since);
+  return since;
+}
+
+bool Voters::are_seniors_here() const {
+  if (missing_count() > 0) return false;
+  const Instant since = self_listed_since();
+  return std::ranges::all_of(membership_.addresses().all(), [&](const auto& item) {
+    const Candidate& candidate = item.second;
+    if (!candidate.in_dns || candidate.is_own() || candidate.listed_since > since) return true;
+    const Peer* peer = membership_.find(candidate.origin);
+    return (peer != nullptr && peer->live()) || membership_.is_vacant(candidate);
+  });
+}
+
+std::set<OriginId> Voters::juniors() const {
+  const Instant since = self_listed_since();
+  std::set<OriginId> later;
+  std::set<OriginId> earlier;  // a node may have two addresses
+  for (const auto& [endpoint, candidate] : membership_.addresses().all())
+    if (candidate.in_dns) (candidate.listed_since > since ? later : earlier).insert(candidate.origin);
+  std::erase_if(later, [&](OriginId origin) { return earlier.contains(origin); });
+  return later;
+}
+
 void Voters::follow_missing(Instant now) {
   // One node may have answered since the last call, and another one is listed.
   const bool knows_more = std::exchange(known_before_, membership_.known_count()) < membership_.known_count();

@@ -53,8 +53,11 @@ class Voters {
     return silent_count_ + membership_.known_count() - membership_.nodes_count() -
            membership_.unstarted_count();
   }
-  /// Unstarted nodes are not missing, because they admit nothing under `deny` before this is true for them.
-  bool are_all_here() const { return missing_count() == 0 && membership_.unstarted_count() == 0; }
+  /// True if no node is missing, and all but the *juniors* are live peers. A junior is a node that DNS has
+  /// listed later than this one, so it is the junior that waits. Unstarted nodes are not missing, because
+  /// they admit nothing under `deny` before this is true for them.
+  bool are_seniors_here() const;
+  std::set<OriginId> juniors() const;
   /// Call after `refresh`.
   void follow_missing(Instant now);
   /// True if the missing nodes may still be in their handshake.
@@ -64,6 +67,9 @@ class Voters {
   bool has_old() const { return all_.size() + 1 < membership_.nodes_count(); }
 
  private:
+  /// `never` if DNS does not list this node.
+  Instant self_listed_since() const;
+
   const Membership& membership_;
   Duration patience_;
   std::vector<Voter> all_;
