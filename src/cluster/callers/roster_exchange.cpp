@@ -57,6 +57,17 @@ void RosterExchange::on_heartbeat(const Peer& peer, std::uint64_t told, Instant 
   }
 }
 
+bool RosterExchange::joined() const {
+  bool has_read_all = true;
+  for (const auto& [origin, reading] : readings_) {
+    const Peer* peer = membership_.find(origin);
+    if (peer == nullptr || !peer->live() || reading.end == 0) continue;
+    if (reading.at >= reading.end && peer->node_state != wire::NodeState::joining) return true;
+    has_read_all = has_read_all && reading.at >= reading.end;
+  }
+  return has_read_all;
+}
+
 void RosterExchange::answer(const Peer& peer, const wire::RosterPage& question, Instant now,
                             Effects& effects) {
   using Role = wire::RosterPage::Role;

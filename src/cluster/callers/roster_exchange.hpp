@@ -43,6 +43,10 @@ class RosterExchange {
   Result<void> on_page(const wire::Names& message, const wire::RosterPage& page, const Address& from,
                        Instant now, WallTime wall, Effects& effects);
 
+  /// True if this node has read the roster of a peer that has joined, or those of all peers. A rolling
+  /// restart stops the next node as soon as this one is ready.
+  bool joined() const;
+
   /// Sends what is new. Call it at `next_deadline`.
   void push(Instant now, Effects& effects);
   Instant next_deadline() const { return pushed_ < roster_.own_end() ? next_push_ : never; }

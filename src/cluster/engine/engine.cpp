@@ -181,8 +181,11 @@ Result<void> Engine::dispatch(const Endpoint& from, wire::Kind kind, std::size_t
       if (!names) return tl::unexpected(names.error());
       if (const auto& page = (*names)->clues)
         return clue_exchange_.on_page(**names, *page, from.address, now, effects);
-      if (const auto& page = (*names)->roster)
-        return roster_exchange_.on_page(**names, *page, from.address, now, wall, effects);
+      if (const auto& page = (*names)->roster) {
+        const auto taken = roster_exchange_.on_page(**names, *page, from.address, now, wall, effects);
+        if (taken) update_state(now, wall, effects);
+        return taken;
+      }
       return top_.exchange().on_names(**names, from, now, wall);
     }
   }
@@ -426,7 +429,7 @@ void Engine::update_state(Instant now, WallTime wall, Effects& effects) {
     }
     const bool complete =
         membership_.everybody_listed_is_here() && gossip_.joined() && overrides_.overrides().sync.joined();
-    if (!complete && now < join_deadline_) return;
+    if (!(complete && roster_exchange_.joined()) && now < join_deadline_) return;
     state_ = EngineState::ready;
     strict_.on_ready();
     gossip_.finish_join();

@@ -128,6 +128,21 @@ TEST_SUITE("top.usage_list") {
     CHECK(sent == 0);
   }
 
+  TEST_CASE("a node is ready only with the names, because a rolling restart then stops the next one") {
+    Billing net;
+    auto& first = net.add();
+    net.settle();
+    net.ask(first, "alice", 5);
+    int lost = 0;
+    net.copies = [&](const Net::Datagram& datagram, std::size_t) {
+      return wire::kind_of(datagram.bytes) == wire::Kind::names && ++lost == 1 ? 0 : 1;
+    };
+    auto& second = net.add();
+    net.resolve();
+    while (second.engine->state() != EngineState::ready) net.pass(std::chrono::milliseconds(1));
+    CHECK(net.list(second).used == UsedBy{{"principal=alice", 5}});
+  }
+
   TEST_CASE("names are saved only on request; without them the rows stay, and a request names its row") {
     for (const bool saves_names : {false, true}) {
       Billing net;
