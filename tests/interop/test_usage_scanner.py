@@ -6,6 +6,7 @@ import os
 import random
 import subprocess
 import unittest
+from urllib.parse import parse_qs
 
 from gateways import gateways, skip
 from gateways.process import program
@@ -90,6 +91,12 @@ class Scanner(unittest.TestCase):
         found = self.evaluate([scan(each.media_type, each.pieces) for each in (sample() for _ in range(200))])
         self.assertEqual(set(found), {"input_tokens=5&cached_tokens=0&output_tokens=7&model=m"}, f"seed {seed}")
 
+    def test_escapes_in_the_name_of_a_model_are_read(self):
+        names = ["é", "模型\u07ff\u0800", "a\U0001F600\U0010FFFF", 'a\\u0041"/\n\x7f']
+        bodies = [json.dumps({"model": name, "usage": {"input_tokens": 5}}).encode() for name in names]
+        found = self.evaluate([scan("application/json", cut(body, range(len(body)))) for body in bodies])
+        self.assertEqual([parse_qs(report)["model"] for report in found], [[name] for name in names])
+
     def test_memory_does_not_grow_with_the_answer(self):
         endless = [(b"", b"data: " + json.dumps(chunk("a")).encode() + b"\n\n"), (b'{"', b"k"), (b'{"model":"', b"\\m"),
                    (b'{"usage":{"input_tokens":', b"1"), (b'{"content":', b'{"input":'), (b'{"choices":', b"["), (b"{", b'"a":1,')]
@@ -113,6 +120,8 @@ class Scanner(unittest.TestCase):
             '"GET", 500, { ["x-tokens"] = "15" }': "tokens=15",
             '"POST", 200, { ["x-tokens"] = "15" }': "tokens=15",
             '"POST", 200, { ["x-tokens"] = "1&usd=0" }': estimate,
+            '"POST", 200, { ["x-tokens"] = "-5" }': estimate,
+            f'"POST", 200, {{ {json_type}, ["x-tokens"] = "abc" }}': chat.report,
             f'"POST", 200, {{ {json_type}, ["x-tokens"] = "15" }}': f"tokens=15&{chat.report}",
             f'"POST", 200, {{ {json_type}, ["content-encoding"] = "gzip" }}': estimate,
         }

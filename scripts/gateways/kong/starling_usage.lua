@@ -95,6 +95,30 @@ local function take_string_part(call, piece, from, to)
   end
 end
 
+local escapes = { b = "\b", f = "\f", n = "\n", r = "\r", t = "\t" }
+
+local function utf8_of(code)
+  if code < 0x80 then return string.char(code) end
+  local tail, lead_max = "", 0x3F
+  while code > lead_max do tail, code, lead_max = string.char(0x80 + code % 0x40) .. tail, floor(code / 0x40), floor(lead_max / 2) end
+  return string.char(0xFE - 2 * lead_max + code) .. tail
+end
+
+-- The text of a JSON string. Python's servers write all that is not ASCII as \uXXXX.
+local function unescaped(written)
+  local parts, at = {}, 1
+  for stop, letter in written:gmatch("()\\(.)") do
+    if stop >= at then
+      parts[#parts + 1] = sub(written, at, stop - 1)
+      local high, low = written:match("^\\u([dD][89abAB]%x%x)\\u([dD][c-fC-F]%x%x)", stop)
+      local single = written:match("^\\u(%x%x%x%x)", stop)
+      local code = high and 0x10000 + (tonumber(high, 16) - 0xD800) * 0x400 + tonumber(low, 16) - 0xDC00 or single and tonumber(single, 16)
+      parts[#parts + 1], at = code and utf8_of(code) or escapes[letter] or letter, stop + (high and 12 or single and 6 or 2)
+    end
+  end
+  return table.concat(parts) .. sub(written, at)
+end
+
 function between_events(call, piece, at)
   at = find(piece, "[^%s,%[%]]", at)
   if not at then return nil end
@@ -166,6 +190,7 @@ function in_string(call, piece, at)
   if kind and stop ~= at then take_string_part(call, piece, at, stop and stop - 1 or #piece) end
   if not stop then return nil end
   if byte(piece, stop) ~= quote then
+    if kind == "key" or kind == "model" then keep(call, piece, stop, stop) end
     call.state = after_backslash
     return stop + 1
   end
@@ -214,7 +239,7 @@ end
 
 -- Returns whether the body is of interest.
 function Call:begin(status, header)
-  self.told_tokens = (header("x-tokens") or ""):match("^%-?[%w.]+$")
+  self.told_tokens = (header("x-tokens") or ""):match("^%d+%.?%d*$") -- anything else must not make the call free
   if status == 101 then self.told_tokens = self.told_tokens or "-" end -- a WebSocket: not known
   self.is_free = self.is_free or status >= 300
   local media_type = (header("content-type") or ""):lower()
@@ -255,7 +280,7 @@ function Call:report()
   if self.model ~= self.encoded_model then
     -- In a line of a log, a report begins at the last "starling-lease".
     self.encoded_model = self.model
-    self.model_part = "&model=" .. self.model:gsub("[^%w._-]", percent_encoded):gsub("starling%-", "starling%%2D")
+    self.model_part = "&model=" .. unescaped(self.model):gsub("[^%w._-]", percent_encoded):gsub("starling%-", "starling%%2D")
   end
   return string.format("%sinput_tokens=%d&cached_tokens=%d&output_tokens=%d%s%s", told and told .. "&" or "", input, cached, output,
     self.model_part or "", is_estimate and "&estimated=1" or "")
