@@ -81,6 +81,11 @@ class Prices(ClusterCase):
         metrics = node.metrics()
         self.assertEqual((metrics.value("starling_estimated_costs_total"), metrics.value("starling_unpriced_costs_total")), (1, 0))
 
+    def test_a_call_without_an_answer_costs_the_most_and_is_no_fault_of_the_prices(self):
+        (node,) = self.start()
+        self.call(node, "input_tokens=100&output_tokens=0&estimated=1")
+        self.assertEqual((self.spent(node)["money"], self.to_do(node)), (100 * 20, {}))
+
     def test_an_unknown_model_costs_the_most_until_a_reload_gives_its_price(self):
         (node,) = self.start()
         self.call(node, "tokens=0")

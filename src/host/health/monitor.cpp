@@ -225,7 +225,9 @@ NodeCounts Monitor::counts(const SavedCounts& saved) const {
 
 void Monitor::on_usage(const TokenUsage& usage, bool lacks_price) {
   if (usage.is_estimated) costs_.on_estimated();
-  if (lacks_price) report(Incident::unpriced, 1, costs_.on_unpriced(usage.model));
+  // A call that is cut off before its answer has no model, whatever the operator does.
+  const bool has_no_answer = usage.is_estimated && usage.model.empty() && usage.output.value_or(0) == 0;
+  if (lacks_price && !has_no_answer) report(Incident::unpriced, 1, costs_.on_unpriced(usage.model));
 }
 
 void Monitor::on_late_decision(const LateDecision& late, bool is_by_hand, Instant now) {
