@@ -84,7 +84,7 @@ std::string render_top(const Json& document, bool wide, const Paint& paint) {
     return column == usage_column ? hue_of_usage(cell) : Hue::plain;
   };
   std::string out = render_table(header, rows, paint, hue_of);
-  out += fmt::format("top {} of {} by {} in the current windows, as seen by {}", rows.size(),
+  out += fmt::format("top {} of {} counters by {} in the current windows, as seen by {}", rows.size(),
                      text_of(document, "scanned"), by, node);
   if (document.contains("decisions_per_s"))
     out += fmt::format("; it decides {}/s now, {}/s denied", text_of(document, "decisions_per_s"),

@@ -27,6 +27,7 @@ class RosterWriter {
   void note_losses(WallTime wall);
   /// Call when this node takes its counts from one without a roster, which has dropped periods earlier.
   void note_older_node(WallTime wall);
+  const Roster& roster() const { return roster_; }
 
  private:
   CalendarId calendar_of_caller(const LimitStatus& status, const Descriptor& descriptor);

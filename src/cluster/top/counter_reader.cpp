@@ -69,7 +69,24 @@ std::optional<CounterReader::Reading> CounterReader::read(const CounterId& id, b
   if (now != id && (!looks_back_ || counters_.find(now) != no_counter_row)) return std::nullopt;
   if (needs_name || looks_back_ || is_calendar || is_call_window(id.window.length_s))
     if (const auto name = names_.peek(id.key)) return read_named(now, *name);
+  if (const auto entry = is_calendar ? roster_.find(id.key) : std::nullopt) return read_listed(id, *entry);
   return read_unnamed(now);
+}
+
+/// After a restart of all nodes, only the roster knows period and caller.
+std::optional<CounterReader::Reading> CounterReader::read_listed(const CounterId& id,
+                                                                 const Roster::Entry& entry) const {
+  if (ms_since_epoch(around_.wall) / 1000 >= entry.term->ends_s) return std::nullopt;
+  const auto index = limiter_.find_rule(entry.term->rule);
+  if (!index || !entry.principal) return read_unnamed(id);
+  // The roster has no limits.
+  const std::optional<Terms> terms = terms_of(*index, *entry.principal);
+  const auto is_its_limit = [&](const Limit& limit) { return limit.window_s == id.window.length_s; };
+  if (!terms || std::ranges::none_of(terms->limits, is_its_limit)) return read_unnamed(id);
+  auto reading = read_named(
+      id, {.rule = entry.term->rule, .principal = *entry.principal, .window_s = id.window.length_s});
+  if (reading) reading->lacks_holder = true;
+  return reading;
 }
 
 std::optional<CounterReader::Reading> CounterReader::read_named(const CounterId& id, CounterName name) const {

@@ -10,6 +10,7 @@
 #include <set>
 
 #include "callers/name_book.hpp"
+#include "callers/roster.hpp"
 #include "limiter/limiter.hpp"
 
 namespace starling {
@@ -17,8 +18,8 @@ namespace starling {
 class CounterReader {
  public:
   /// All arguments must outlive this.
-  CounterReader(const CounterTable& counters, Limiter& limiter, const NameBook& names)
-      : counters_(counters), limiter_(limiter), names_(names) {}
+  CounterReader(const CounterTable& counters, Limiter& limiter, const NameBook& names, const Roster& roster)
+      : counters_(counters), limiter_(limiter), names_(names), roster_(roster) {}
 
   struct Reading {
     Account account;                       ///< in the current window
@@ -26,7 +27,8 @@ class CounterReader {
     Hits used = 0;
     /// Above 0: only a name can tell whether it is a caller that uses something. Ask for the highest first.
     double doubt = 0;
-    bool lacks_holder = false;  ///< the name is older than the rule's `expected_cost`, and leads to no calls
+    bool lacks_holder =
+        false;  ///< the name leads to no calls: it is from the roster, or older than `expected_cost`
   };
   /// Call before `read`, whenever the time or the rules may have changed.
   void prepare(const ClusterState& around);
@@ -37,6 +39,7 @@ class CounterReader {
 
  private:
   std::optional<Reading> read_named(const CounterId& id, CounterName name) const;
+  std::optional<Reading> read_listed(const CounterId& id, const Roster::Entry& entry) const;
   std::optional<Reading> read_unnamed(const CounterId& id) const;
   /// Brings name and account up to date with the rule.
   void apply_rule(std::uint32_t index, CounterName& name, Account& account) const;
@@ -48,6 +51,7 @@ class CounterReader {
   const CounterTable& counters_;
   Limiter& limiter_;
   const NameBook& names_;
+  const Roster& roster_;
   ClusterState around_;
   std::optional<std::uint64_t> changes_count_;  // of the limiter, which the following is about
   std::set<std::uint32_t> call_lengths_;        // they stay, because their counters outlive an edit

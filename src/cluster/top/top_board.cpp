@@ -21,7 +21,7 @@ TopBoard::TopBoard(Options options, const CounterTable& counters, Limiter& limit
       secrets_(secrets),
       roster_(roster),
       names_(options.names_max),
-      reader_(counters, limiter, names_),
+      reader_(counters, limiter, names_, roster.roster()),
       exchange_(options.self, membership, names_, secrets) {}
 
 void TopBoard::note(const Request& request, const CountedDecision& decision, std::size_t index) {

@@ -143,6 +143,21 @@ TEST_SUITE("top.usage_list") {
     CHECK(net.list(second).used == UsedBy{{"principal=alice", 5}});
   }
 
+  TEST_CASE("after a restart of all nodes, `top` has the names and leaves out the period that has ended") {
+    Billing net(Calendar{.period = Period::day});
+    auto& old = net.add_alone(1000, true);
+    net.ask(old, "alice", 5);
+    net.jump_to(net.period_end_s() + 10);
+    net.ask(old, "bob", 7);
+    auto& node = Backup::of_stopped(net, old).start(net);
+    net.resolve();
+    net.pass(std::chrono::seconds(3));
+    const TopView view = node.engine->top({}, net.now, net.wall(), node);
+    REQUIRE(view.rows.size() == 1);
+    CHECK(view.rows[0].principal == "principal=bob");
+    CHECK(view.rows[0].limit == 1000);
+  }
+
   TEST_CASE("names are saved only on request; without them the rows stay, and a request names its row") {
     for (const bool saves_names : {false, true}) {
       Billing net;
