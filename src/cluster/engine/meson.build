@@ -3,7 +3,6 @@ engine_lib = static_library('starling_engine', overrides_sources, callers_source
   'engine.cpp',
   'engine_corrections.cpp',
   'engine_saving.cpp',
-  'engine_usage.cpp',
   'rules_exchange.cpp',
   'runtime_overrides.cpp',
   'secret_overrides.cpp',
