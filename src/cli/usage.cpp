@@ -36,6 +36,10 @@ tl::expected<UsageView, std::string> read_usage(const UsageFlags& flags) {
     std::string target = first;
     if (!after.empty()) http::append_query_parameter(target, "after", after);
     const auto page = ask(flags.asking, target);
+    if (!page && page.error().find("/v1/top") != std::string::npos)  // the list of the node's paths
+      return tl::unexpected<std::string>(
+          "--server: expected a node that knows `usage`, found one of version 0.2.0 or older; ask a newer "
+          "one");
     if (!page) return tl::unexpected(page.error());
     const std::string next = text_of(*page, "next", "");
     if (!member_of(*page, "rows").is_array() || (!next.empty() && next == after))
