@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "admin/admin_service.hpp"
+#include "app/second_tries.hpp"
 #include "frontend/check_service.hpp"
 #include "frontend/request_count.hpp"
 #include "io/loop_meter.hpp"
@@ -27,8 +28,12 @@ class NodeService final : public CheckService, public admin::AdminService {
   };
 
   /// `node` and `loop_meter` must outlive this object.
-  NodeService(EngineDriver& node, const LoopMeter& loop_meter, Log log, Views views)
-      : node_(node), loop_meter_(loop_meter), log_(std::move(log)), views_(std::move(views)) {
+  NodeService(Loop& loop, EngineDriver& node, const LoopMeter& loop_meter, Log log, Views views)
+      : node_(node),
+        second_tries_(loop, node),
+        loop_meter_(loop_meter),
+        log_(std::move(log)),
+        views_(std::move(views)) {
     node_.health().set_watch([this] { watch(); });
   }
   ~NodeService() { node_.health().set_watch(nullptr); }
@@ -47,10 +52,15 @@ class NodeService final : public CheckService, public admin::AdminService {
   void on_report_refused(std::string_view why) override {
     node_.health().report(Incident::reports_refused, 1, why);
   }
+  std::uint64_t decide_again(const Request& request) override { return second_tries_.begin(request); }
   void await(std::uint64_t waiting, OnDecided&& on_decided) override {
+    if (SecondTries::is_own(waiting)) return second_tries_.await(waiting, std::move(on_decided));
     node_.await(waiting, std::move(on_decided));
   }
-  void withdraw(std::uint64_t waiting) override { node_.withdraw(waiting); }
+  void withdraw(std::uint64_t waiting) override {
+    if (SecondTries::is_own(waiting)) return second_tries_.withdraw(waiting);
+    node_.withdraw(waiting);
+  }
   Decision decide_by_hand(Request request, bool counts, std::uint64_t& waiting) override {
     if (!counts) return node_.peek(request);
     const CountedDecision decision = node_.decide_by_hand(request);
@@ -100,6 +110,7 @@ class NodeService final : public CheckService, public admin::AdminService {
   void watch();
 
   EngineDriver& node_;
+  SecondTries second_tries_;
   const LoopMeter& loop_meter_;
   Log log_;
   Views views_;

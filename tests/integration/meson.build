@@ -31,6 +31,7 @@ foreach theme : [
   'strict',
   'rls_json',
   'http_hostile',
+  'second_tries',
   'settings',
   'reload',
   'edits',

@@ -128,6 +128,10 @@ static_resources:
                                     - metadata:
                                         descriptor_key: principal
                                         metadata_key: {key: starling, path: [{key: principal}]}
+                                # A client can call again before the report of its last call is at the node. With this, the
+                                # node decides again after 100 ms if only running calls deny the call.
+                                - actions:
+                                    - generic_key: {descriptor_key: starling-ask-twice, descriptor_value: "1"}
                                 # After the call, however it has ended: its lease and its cost. Only rules with `expected_cost`,
                                 # `at_once` or `lease` give a lease. For another cost, replace the second action by a line such as
                                 # hits_addend: {format: "%BYTES_SENT%"}   beside `actions`.

@@ -25,6 +25,9 @@ class CheckService {
   virtual Decision decide_or_wait(const Request& request, std::uint64_t& /*waiting*/) {
     return decide(request);
   }
+  /// Decides a denied request again after a pause. Returns the number under which it waits, or 0 if it
+  /// cannot.
+  virtual std::uint64_t decide_again(const Request& /*request*/) { return 0; }
   /// `decide` for the report of a cost. Prices may make money of its tokens.
   virtual Decision report(const Request& request, const TokenUsage& /*usage*/) { return decide(request); }
   /// For a report whose sender cannot be told what is wrong with it.

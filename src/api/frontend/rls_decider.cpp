@@ -1,8 +1,19 @@
 #include "frontend/rls_decider.hpp"
 
+#include <algorithm>
 #include <exception>
 
 namespace starling {
+namespace {
+
+bool is_denied_by_running_calls(const Decision& decision) {
+  return !decision.allowed && std::ranges::all_of(decision.limits, [](const LimitStatus& limit) {
+    return limit.allowed || !limit.enforced || limit.denial == Denial::in_flight ||
+           limit.kind() == LimitKind::at_once;
+  });
+}
+
+}  // namespace
 
 RlsDecider::Outcome RlsDecider::fail(std::string_view what) {
   service_.on_failure(what);
@@ -31,6 +42,8 @@ RlsDecider::Outcome RlsDecider::decide() {
     const Decision decision = report != nullptr        ? end_call(*request, *report)
                               : use_ == RlsUse::report ? service_.decide(*request)
                                                        : service_.decide_or_wait(*request, waiting_);
+    if (request_.asks_twice() && waiting_ == 0 && is_denied_by_running_calls(decision))
+      waiting_ = service_.decide_again(*request);
     if (waiting_ != 0) return Outcome::waits;
     if (use_ == RlsUse::report)
       answer_.assign({}, 0, service_.decided_at());  // a report is always accepted, also beyond the limit

@@ -97,11 +97,15 @@ tl::expected<Request, std::string> RlsRequest::read(RlsUse use) {
   // The rest of the report is read only with `has_usage_`.
   report_.lease = {};
   report_.costs_count = 0;
-  has_usage_ = false;
+  has_usage_ = asks_twice_ = false;
   std::size_t count = 0;
   for (std::size_t i = 0; i < descriptors_count_; ++i) {
     const Part& part = parts_[i];
     if (take_lease(part)) continue;
+    if (part.entries_count == 1 && entries_[part.entries_begin].key == ask_twice_name) {
+      asks_twice_ = true;
+      continue;
+    }
     Descriptor& descriptor = descriptors_[count++];
     descriptor = Descriptor{.entries = std::span(entries_).subspan(part.entries_begin, part.entries_count),
                             .hits = hits_of(part, use),

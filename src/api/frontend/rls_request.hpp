@@ -27,6 +27,9 @@ namespace starling {
 inline constexpr std::size_t rls_message_bytes_max = std::size_t{64} * 1024;
 inline constexpr std::size_t rls_entries_max = 32;  ///< of one descriptor
 
+/// The key of a descriptor that is no caller, but asks for `CheckService::decide_again`.
+inline constexpr std::string_view ask_twice_name = "starling-ask-twice";
+
 /// What a call does with the request's hits.
 enum class RlsUse : std::uint8_t {
   decide,  ///< counts them if the request passes; a descriptor's own are always counted
@@ -68,6 +71,9 @@ class RlsRequest {
   /// After `read`: the report, if the descriptor of its lease has the entry `usage_name`; else null.
   const CallReport* usage_report() const { return has_usage_ ? &report_ : nullptr; }
 
+  /// After `read`: true if a descriptor has the only key `ask_twice_name`.
+  bool asks_twice() const { return asks_twice_; }
+
   /// The result has views into this object and into the texts that it was filled with. Errors say what was
   /// expected and what was found.
   tl::expected<Request, std::string> read(RlsUse use = RlsUse::decide);
@@ -98,6 +104,7 @@ class RlsRequest {
   std::array<Descriptor, descriptors_per_request_max> descriptors_;
   CallReport report_;  ///< from descriptors that have a lease instead of a caller
   bool has_usage_ = false;
+  bool asks_twice_ = false;
 };
 
 }  // namespace starling
