@@ -163,6 +163,32 @@ class Tls(ClusterCase):
             self.assert_answers(second)
             self.assertTrue(second.session_reused)
 
+    def session_of_answer(self, context, session=None):
+        """None if the client is refused."""
+        with contextlib.suppress(OSError), self.connect(context, session=session) as connection:
+            connection.sendall(check)
+            return connection.session if b"200 OK" in connection.recv(4096) else None
+        return None
+
+    def test_a_session_does_not_resume_when_its_certificate_has_expired(self):
+        self.start(tls_client_ca_file=self.ca.file)
+        identity, sessions = self.ca.issue_exactly("brief", "DNS:brief", 10 * patience()), []
+        for version in (ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3):
+            context = self.ca.client(identity)
+            context.maximum_version = version
+            renewed = self.session_of_answer(context, self.session_of_answer(context))
+            self.assertTrue(renewed)
+            sessions.append((context, renewed))
+        wait_until("the certificate to expire", lambda: not self.session_of_answer(sessions[0][0]))
+        self.assertEqual([self.session_of_answer(*each) for each in sessions], [None, None])
+
+    def test_only_an_alternative_name_or_a_wildcard_for_a_whole_label_is_the_clients_name(self):
+        self.start(tls_client_ca_file=self.ca.file, tls_client_name="edge.gateways.test")
+        for name, alternative_names, passes in (("edge.gateways.test", "URI:spiffe://test/other", False), ("a", "DNS:ed*.gateways.test", False),
+                                                ("b", "DNS:*.gateways.test", True), ("c", "DNS:EDGE.gateways.test", True)):
+            context = self.ca.client(self.ca.issue_exactly(name, alternative_names, 3600))
+            self.assertEqual(bool(self.session_of_answer(context)), passes, alternative_names)
+
     def test_renegotiation_is_refused_and_a_key_update_is_not(self):
         self.start()
         for version, command, echo, outcome in (("-tls1_2", b"R\n", b"RENEGOTIATING", b"no renegotiation"), ("-tls1_3", b"K\n", b"KEYUPDATE", b"200 OK")):

@@ -5,11 +5,15 @@
 #include <openssl/err.h>
 #include <openssl/pem.h>
 #include <openssl/ssl.h>
+#include <openssl/x509v3.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
 #include <cerrno>
+#include <cstring>
 #include <ctime>
+#include <limits>
 #include <string_view>
 #include <system_error>
 #include <vector>
@@ -99,7 +103,12 @@ tl::expected<void, std::string> use_authorities(SSL_CTX* context, const TlsConte
   SSL_CTX_set_verify(context, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, nullptr);
   X509_VERIFY_PARAM* checks = SSL_CTX_get0_param(context);
   X509_VERIFY_PARAM_set_flags(checks, X509_V_FLAG_PARTIAL_CHAIN);  // an intermediate one will do, as in Go
+  // RFC 9525, sections 2 and 6.3: the common name is no name, and a wildcard is a whole label.
+  X509_VERIFY_PARAM_set_hostflags(checks,
+                                  X509_CHECK_FLAG_NEVER_CHECK_SUBJECT | X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS);
   if (const std::string& name = options.peer_name; !name.empty()) {
+    // OpenSSL would take it for any name in that domain.
+    if (name.starts_with('.')) return bad_pem(name, "a host name or an address", "a leading dot");
     const int is_set =
         Address::parse(name)
             ? X509_VERIFY_PARAM_set1_ip_asc(checks, name.c_str())
@@ -122,6 +131,32 @@ tl::expected<void, std::string> use_authorities(SSL_CTX* context, const TlsConte
 std::int64_t seconds_of(const ASN1_TIME* time) {
   std::tm parts{};
   return ASN1_TIME_to_tm(time, &parts) == 1 ? timegm(&parts) : 0;
+}
+
+/// Writes into a new ticket when the first of the client's certificates expires. A resumed session has
+/// no chain, and keeps the time of its ticket.
+int on_new_ticket(SSL* connection, void* /*data*/) {
+  const auto* chain = SSL_get0_verified_chain(connection);
+  if (chain == nullptr) return 1;
+  std::int64_t until_s = std::numeric_limits<std::int64_t>::max();
+  for (int i = 0; i < sk_X509_num(chain); ++i)
+    until_s = std::min(until_s, seconds_of(X509_get0_notAfter(sk_X509_value(chain, i))));
+  return SSL_SESSION_set1_ticket_appdata(SSL_get_session(connection), &until_s, sizeof until_s);
+}
+
+/// OpenSSL verifies no certificate when a session resumes. Without the ticket there is a full handshake.
+SSL_TICKET_RETURN on_ticket(SSL* /*connection*/, SSL_SESSION* session, const unsigned char* /*key_name*/,
+                            std::size_t /*key_name_bytes*/, SSL_TICKET_STATUS status, void* /*data*/) {
+  if (status != SSL_TICKET_SUCCESS && status != SSL_TICKET_SUCCESS_RENEW)
+    return SSL_TICKET_RETURN_IGNORE_RENEW;
+  void* written = nullptr;
+  std::size_t bytes = 0;
+  std::int64_t until_s = 0;
+  if (SSL_SESSION_get0_ticket_appdata(session, &written, &bytes) == 1 && bytes == sizeof until_s)
+    std::memcpy(&until_s, written, bytes);
+  if (SSL_SESSION_get0_peer(session) != nullptr && std::time(nullptr) >= until_s)
+    return SSL_TICKET_RETURN_IGNORE_RENEW;
+  return status == SSL_TICKET_SUCCESS ? SSL_TICKET_RETURN_USE : SSL_TICKET_RETURN_USE_RENEW;
 }
 
 }  // namespace
@@ -159,6 +194,7 @@ tl::expected<TlsContext, std::string> TlsContext::make(const Options& options, c
   // Sessions resume by tickets, which take no memory here. With client certificates that needs an id.
   SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
   SSL_CTX_set_num_tickets(context, 1);
+  SSL_CTX_set_session_ticket_cb(context, on_new_ticket, on_ticket, nullptr);
   constexpr unsigned char id = 1;
   SSL_CTX_set_session_id_context(context, &id, 1);
   SSL_CTX_set_alpn_select_cb(context, &TlsSession::select_protocol, nullptr);

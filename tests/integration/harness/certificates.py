@@ -2,6 +2,7 @@
 
 import ssl
 import subprocess
+import time
 
 
 class Authority:
@@ -16,6 +17,20 @@ class Authority:
                           "-addext", "basicConstraints=CA:FALSE")
         (self._directory / name / "ca.crt").write_bytes(self.file.read_bytes())
         return made
+
+    def issue_exactly(self, name, alternative_names, seconds):
+        """With NAME as its common name. `openssl req` knows only whole days."""
+        folder = self._directory / name
+        folder.mkdir()
+        (folder / "index").touch()
+        (folder / "ca.cnf").write_text("[ca]\ndefault_ca=own\n[own]\ndatabase=index\nrand_serial=yes\nnew_certs_dir=.\ndefault_md=sha256\n"
+                                       "copy_extensions=copy\npolicy=any\n[any]\ncommonName=supplied\n")
+        names = ["-addext", "subjectAltName=" + alternative_names] if alternative_names else []
+        for words in (["req", "-newkey", *self._kind, "-nodes", "-subj", "/CN=" + name, "-keyout", "tls.key", "-out", "csr", *names],
+                      ["ca", "-batch", "-config", "ca.cnf", "-cert", self.file, "-keyfile", self._key, "-in", "csr", "-out", "tls.crt",
+                       "-enddate", time.strftime("%y%m%d%H%M%SZ", time.gmtime(time.time() + seconds))]):
+            subprocess.run(["openssl", *words], check=True, capture_output=True, cwd=folder)
+        return folder / "tls.crt", folder / "tls.key"
 
     def client(self, identity=None, protocols=()):
         context = ssl.create_default_context(cafile=self.file)
