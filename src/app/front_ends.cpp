@@ -14,6 +14,9 @@ namespace {
 /// more than this and one request.
 constexpr std::chrono::microseconds admin_turn_time_max{2'000};
 constexpr std::size_t scrapers_max = 16;
+/// Traefik and Caddy take 1 MiB of headers from a client, pass them on, and repeat its URI in one more.
+constexpr std::size_t gateway_head_bytes_max = (std::size_t{2} << 20) + (std::size_t{64} << 10);
+constexpr std::size_t gateway_headers_max = 4096;
 
 }  // namespace
 
@@ -31,7 +34,9 @@ FrontEnds::FrontEnds(Loop& loop, const LoopMeter& loop_meter, EngineDriver& node
       gateway_(service_, check_, rls_),
       admin_(service_, check_, std::move(access)),
       http_server_(loop, gateway_,
-                   {.connections_max = bounds.gateways - tls_.handshakes_of("http", bounds.gateways)}),
+                   {.header_bytes_max = gateway_head_bytes_max,
+                    .headers_count_max = gateway_headers_max,
+                    .connections_max = bounds.gateways - tls_.handshakes_of("http", bounds.gateways)}),
       admin_server_(loop, admin_,
                     {.name = "admin",
                      .connections_max = bounds.admin - tls_.handshakes_of("admin", bounds.admin),

@@ -62,6 +62,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t byte
                                             .calls_max = 12,
                                             .header_list_bytes_max = 1024,
                                             .message_bytes_max = 512,
+                                            .large_message_bytes_max = 2048,
+                                            .large_bytes_max = 4096,
                                             .buffered_bytes_per_connection_max = 2048,
                                             .buffered_bytes_max = 4096,
                                             .stream_window_bytes = 1024},

@@ -33,6 +33,6 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t byte
   if (status == 400) return 0;
   REQUIRE_THAT(answer.is_object());
   REQUIRE_THAT(answer.at("overallCode") == (status == 200 ? "OK" : "OVER_LIMIT"));
-  REQUIRE_THAT(answer.at("statuses").size() == descriptors_count);
+  if (!request.is_too_large()) REQUIRE_THAT(answer.at("statuses").size() == descriptors_count);
   return 0;
 }

@@ -72,7 +72,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t byte
   const std::string_view message(exact.data(), exact.size());
   request.clear();
   const auto read = decode(message, request);
-  const std::size_t descriptors_count = request.descriptors_count();
+  const std::size_t descriptors_count = request.is_too_large() ? 0 : request.descriptors_count();
   std::string reply = "before";
   const CallStatus status = method.call(message, reply);
   REQUIRE_THAT(status.code == Code::ok || status.code == Code::invalid_argument);

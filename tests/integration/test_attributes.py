@@ -160,12 +160,12 @@ class Attributes(ClusterCase):
 
     def test_values_are_as_long_as_headers_may_be(self):
         node = self.node_with("principal=X-Api-Key", requests=2)
-        key = "k" * 15000
+        key = "k" * 2**20
         self.assertEqual([self.ask(node, X_Api_Key=key)[0] for _ in range(3)], [200, 200, 429])
         self.assertEqual(self.entries(node, X_Api_Key=key), {"principal": self.fingerprint(key)})
         # One that differs in its last byte is another caller.
         self.assertEqual(self.ask(node, X_Api_Key=key[:-1] + "l")[0], 200)
-        self.assertEqual(self.ask(node, X_Api_Key="k" * 17000)[0], 431)
+        self.assertEqual(self.ask(node, X_Api_Key="k" * 2_200_000)[0], 431)
         self.assertEqual(node.get("/v1/top").status, 200)
 
     def test_people_who_ask_by_hand_say_all_there_is(self):

@@ -69,7 +69,7 @@ class BadRequests(HostileCase):
     def test_each_refusal_has_its_status_and_its_reason(self):
         node = self.node(1, config=self.one_rule(100_000)).wait_ready()
         head = b"GET /v1/check?principal=mallory HTTP/1.1\r\nHost: x\r\n"
-        many = b"".join(b"X-%d: y\r\n" % number for number in range(100))
+        many = b"".join(b"X-%d: y\r\n" % number for number in range(4100))
         cases = (
             (400, "malformed_request", b"\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03" + b"\xff" * 500),
             (400, "malformed_request", b"\0"),
@@ -79,8 +79,8 @@ class BadRequests(HostileCase):
             (400, "malformed_request", head + b"X: a\r\n folded\r\n\r\n"),
             (400, "malformed_request", head + b": no name\r\n\r\n"),
             (400, "malformed_request", b"GET  HTTP/1.1\r\nHost: x\r\n\r\n"),
-            (414, "target_too_long", b"GET /v1/check?principal=" + b"a" * 100_000 + b" HTTP/1.1\r\n\r\n"),
-            (431, "headers_too_large", head + b"Cookie: " + b"c" * 100_000 + b"\r\n\r\n"),
+            (414, "target_too_long", b"GET /v1/check?principal=" + b"a" * 2_200_000 + b" HTTP/1.1\r\n\r\n"),
+            (431, "headers_too_large", head + b"Cookie: " + b"c" * 2_200_000 + b"\r\n\r\n"),
             (431, "headers_too_many", head + many + b"\r\n"),
             (501, "method_unsupported", b"BREW /v1/check?principal=mallory HTTP/1.1\r\nHost: x\r\n\r\n"),
             (501, "method_unsupported", b"CONNECT x:1 HTTP/1.1\r\nHost: x:1\r\n\r\n"),
@@ -150,6 +150,18 @@ class Floods(HostileCase):
             stream.close()
         wait_equal("slow clients that were given up", lambda: self.errors(node), {"head_truncated": flood_connections})
         wait_until("their connections to be gone", lambda: self.front_end(node)["connections"]["open"] <= 1)
+
+    def test_large_requests_that_never_end_take_bounded_memory_and_harm_nobody(self):
+        node = self.node(1, config=self.one_rule(10**6)).wait_ready()
+        before = self.memory(node)
+        for number in range(400):
+            opening = b"POST /json HTTP/1.1\r\nHost: x\r\nContent-Length: 2000000\r\n\r\n" if number % 2 else b"GET /v1/check HTTP/1.1\r\nX: "
+            with contextlib.suppress(ConnectionError):
+                self.connect(node).sendall(opening + b" " * 1_000_000)
+        wait_until("refusals of both kinds", lambda: {"headers_too_large", "body_too_large"} <= self.errors(node).keys())
+        self.assertEqual(node.check(principal="a" * 10_000).status, 200)
+        if "ASAN_OPTIONS" not in os.environ:
+            self.assertLess(self.memory(node) - before, 160 << 20)
 
     def test_pipelining_without_reading_stops_at_the_bound(self):
         node = self.node(1, config=self.one_rule(100_000_000)).wait_ready()

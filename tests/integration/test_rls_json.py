@@ -7,7 +7,7 @@ import socket
 import urllib.error
 import urllib.request
 
-from harness import HTTP_PORT, ClusterCase, main, patience, wait_until
+from harness import HTTP_PORT, ClusterCase, main, patience, request, wait_until
 
 rules = """
 domain: edge
@@ -106,15 +106,25 @@ class RlsJson(ClusterCase):
             ({**good, "hits": 1}, 'expected only the fields domain, descriptors, hits_addend, found "hits"'),
             (b'{"domain":"edge","domain":"edge"}', "domain is there twice"),
             (question({**entries(user="alice"), "limit": {"requestsPerUnit": 1}}), "descriptors[0].limit.unit: expected SECOND"),
-            (question(*[entries(user="alice")] * 65), "descriptors: expected at most 64"),
         )
         for body, reason in refused:
             with self.subTest(reason=reason):
                 status, headers, answer = self.ask(node, body)
                 self.assertEqual((status, headers["Content-Type"]), (400, "application/json"))
                 self.assertIn(reason, answer["message"])
-        self.assertEqual(self.ask(node, b" " * 65537)[0], 413)
+        too_large = {"Content-Length": str(4 * 2**20 + 1)}
+        self.assertEqual(request(node.address, HTTP_PORT, "/json", "POST", None, too_large).status, 413)
         self.assertEqual(self.ask(node, good)[2]["statuses"][0]["limitRemaining"], 1)
+
+    def test_many_descriptors_and_long_values_get_a_decision(self):
+        node = self.ready(headers="x-ratelimit")
+        many = question(*[entries(other="x" * 6000)] * 300, entries(user="alice"), *[entries(other="y")] * 70)
+        answers = [self.ask(node, many) for _ in range(3)]
+        self.assertEqual([status for status, _, _ in answers], [200, 200, 429])
+        self.assertEqual([place for place, each in enumerate(answers[2][2]["statuses"]) if each["code"] != "OK"], [300])
+        self.assertEqual(len(answers[0][2]["statuses"]), 371)
+        self.assertIn({"key": "x-ratelimit-remaining", "value": "1"}, answers[0][2]["responseHeadersToAdd"])
+        self.assertEqual(self.ask(node, question(*[entries(other="x")] * 4097))[0], 429)
 
     def test_paths_and_methods(self):
         node = self.ready()

@@ -119,8 +119,7 @@ class Grpcio(ClusterCase):
             (lambda: client.limit(), grpc.StatusCode.INVALID_ARGUMENT),
             (lambda: client.raw(rls.limit_path, b"\xff\xff\xff"), grpc.StatusCode.INVALID_ARGUMENT),
             (lambda: client.limit({"principal": "x" * 2000}, compression=grpc.Compression.Gzip), grpc.StatusCode.UNIMPLEMENTED),
-            (lambda: client.raw(rls.limit_path, b"x" * (64 * 1024 + 1)), grpc.StatusCode.RESOURCE_EXHAUSTED),
-            (lambda: client.raw(rls.limit_path, b"x" * (8 << 20)), grpc.StatusCode.RESOURCE_EXHAUSTED),
+            (lambda: client.raw("/grpc.health.v1.Health/Check", b"x" * (64 * 1024 + 1)), grpc.StatusCode.RESOURCE_EXHAUSTED),
             (lambda: client.raw("/envoy.service.ratelimit.v3.RateLimitService/No", b""), grpc.StatusCode.UNIMPLEMENTED),
             (lambda: client.raw("/no.Service/No", b""), grpc.StatusCode.UNIMPLEMENTED),
         )
@@ -131,6 +130,12 @@ class Grpcio(ClusterCase):
                 self.assertTrue(words)
                 self.assertEqual(client.limit({"principal": f"after-{number}"}).overall_code, rls.OK)
         self.assertEqual(node.counters(principal="alice"), [])
+
+    def test_a_large_message_is_decided_and_a_larger_one_is_denied(self):
+        _, client = self.one()
+        self.assertEqual(client.limit({"principal": "alice"}, *[{"other": "x" * 60_000}] * 69).overall_code, rls.OK)
+        self.assertEqual(client.limit({"principal": "bob"}, *[{"other": "x" * 60_000}] * 70).overall_code, rls.OVER_LIMIT)
+        self.assertEqual(client.limit({"principal": "bob"}).overall_code, rls.OK)
 
     def test_many_entries_and_long_values(self):
         node, client = self.one(5)

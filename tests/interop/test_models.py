@@ -158,6 +158,11 @@ class Models:
         self.assertEqual(self.call("/chat", "\xff").status, 200)
         wait_until("a denial", lambda: self.call("/chat", "\xff").status == 429)
 
+    def test_a_huge_key_is_no_way_around_the_budget(self):
+        self.start(rules("{tokens: 150, per: year}"))
+        for key in ("k" * 7000, "\xff" * 7000, "k" * 30_000, "\xff" * 50_000):
+            wait_until("a refusal", lambda key=key: self.call("/chat", key).status != 200)
+
     def test_a_denial_has_the_body_and_the_headers_of_the_node(self):
         self.start(rules("{tokens: 150, per: year}"))
         self.assertEqual(self.call("/chat").headers.get_all("X-RateLimit-Limit-Tokens"), ["150"])

@@ -61,6 +61,11 @@ static_resources:
                               request:respond({ [":status"] = key == nil and "401" or "400", ["content-type"] = "application/json" },
                                 '{"error":{"message":"expected one API key, found ' .. (key == nil and "none" or "different ones") .. '"}}')
                             end
+                            -- The key goes to the node in a header too, and a check that fails lets the call pass.
+                            if #key > 8192 then
+                              request:respond({ [":status"] = "400", ["content-type"] = "application/json" },
+                                '{"error":{"message":"expected an API key of at most 8192 bytes, found a longer one"}}')
+                            end
                             -- Metadata must be UTF-8.
                             note(request, "principal", (key:gsub("[\128-\255]", function(byte) return ("%%%02X"):format(byte:byte()) end)))
                             headers:replace("accept-encoding", "identity") -- compressed answers cannot be read

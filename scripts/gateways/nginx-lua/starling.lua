@@ -31,7 +31,7 @@ local defaults = {
   connections_max = 64,   -- idle connections that each worker keeps open
   idle_ms = 60000,
 }
-local question_bytes_max = 8192 -- a node accepts 16384
+local question_bytes_max = 8192 -- nodes of 0.2.0 accept 16384
 local head_bytes_max = 16384
 local body_bytes_max = 16384
 local probe = "GET /healthcheck HTTP/1.1\r\nHost: starling\r\n\r\n"

@@ -19,7 +19,12 @@ constexpr std::uint32_t clamped(std::uint64_t number) {
 }
 
 constexpr bool concerns(const LimitStatus& limit, std::size_t descriptor) {
-  return (limit.descriptors >> descriptor & 1U) != 0;
+  return descriptor < descriptors_per_request_max && (limit.descriptors >> descriptor & 1U) != 0;
+}
+
+std::uint64_t left_of(const Decision& decision) {
+  return decision.tightest == nullptr ? std::numeric_limits<std::uint64_t>::max()
+                                      : decision.tightest->remaining;
 }
 
 constexpr bool may_be_quoted(char c) {
@@ -80,7 +85,7 @@ RlsStatus RlsAnswer::status_of(std::size_t descriptor, const Decision& decision,
     status.reset_s = reset_s(*limit);
     const std::size_t begin = bytes_.size();
     append_safe_name(bytes_, limit->rule, quotable_);
-    status_names_[descriptor] = {begin, bytes_.size() - begin};
+    status_names_.back() = {begin, bytes_.size() - begin};
   }
   if (status.has_limit) return status;
   const bool unlimited =
@@ -90,20 +95,19 @@ RlsStatus RlsAnswer::status_of(std::size_t descriptor, const Decision& decision,
   return status;
 }
 
-void RlsAnswer::assign(const Decision& decision, std::size_t descriptors_count, WallTime decided_at) {
-  bytes_.clear();
+void RlsAnswer::add_statuses(const Decision& decision, const RankedLimits& ranked, std::size_t count) {
+  for (std::size_t i = 0; i < count; ++i) {
+    status_names_.emplace_back();
+    statuses_.push_back(status_of(i, decision, ranked));
+  }
+}
+
+void RlsAnswer::set_verdict(const Decision& decision, const RankedLimits& ranked, WallTime decided_at) {
   headers_.clear();
   header_places_.clear();
   overall_ = decision.allowed ? RlsCode::ok : RlsCode::over_limit;
   retry_after_s_ = decision.allowed ? 0 : starling::retry_after_s(decision);
-  lease_.assign(decision.lease);
-  const RankedLimits ranked(decision);
-
-  statuses_count_ = std::min(descriptors_count, statuses_.size());
-  for (std::size_t i = 0; i < statuses_count_; ++i) {
-    status_names_[i] = {};
-    statuses_[i] = status_of(i, decision, ranked);
-  }
+  least_left_ = left_of(decision);
   names_.assign(decision.limits);
   writer_.add(decision, ranked, names_, decided_at, *this);
   body_.clear();
@@ -111,10 +115,37 @@ void RlsAnswer::assign(const Decision& decision, std::size_t descriptors_count, 
     append_openai_error(body_, decision, ranked.tightest());
     add(body_type, "application/json");
   }
+}
 
-  // `bytes_` does not grow from here on, so views of it stay valid.
-  for (std::size_t i = 0; i < statuses_count_; ++i) statuses_[i].name = at(status_names_[i]);
+void RlsAnswer::make_views() {
+  for (std::size_t i = 0; i < statuses_.size(); ++i) statuses_[i].name = at(status_names_[i]);
   for (std::size_t i = 0; i < headers_.size(); ++i) headers_[i].value = at(header_places_[i]);
+}
+
+void RlsAnswer::assign(const Decision& decision, std::size_t descriptors_count, WallTime decided_at) {
+  bytes_.clear();
+  statuses_.clear();
+  status_names_.clear();
+  lease_.assign(decision.lease);
+  const RankedLimits ranked(decision);
+  add_statuses(decision, ranked, descriptors_count);
+  set_verdict(decision, ranked, decided_at);
+  make_views();
+}
+
+void RlsAnswer::append(const Decision& decision, std::size_t descriptors_count, WallTime decided_at) {
+  if (lease_.empty()) lease_.assign(decision.lease);
+  const RankedLimits ranked(decision);
+  add_statuses(decision, ranked, descriptors_count);
+  if (overall_ == RlsCode::ok && (!decision.allowed || left_of(decision) < least_left_))
+    set_verdict(decision, ranked, decided_at);
+  make_views();
+}
+
+void RlsAnswer::deny(std::string_view why) {
+  assign({}, 0, {});
+  overall_ = RlsCode::over_limit;
+  body_ = why;
 }
 
 }  // namespace starling

@@ -11,7 +11,6 @@
 /// between quotes into a header.
 #pragma once
 
-#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <span>
@@ -60,9 +59,15 @@ class RlsAnswer final : private HeaderSink {
   /// `decided_at`: the wall clock time of the decision.
   void assign(const Decision& decision, std::size_t descriptors_count, WallTime decided_at);
 
+  /// The same for the next descriptors of a request that has more than one decision takes. The headers are
+  /// those of the first denial, or else of the limit with the least left. The lease stays.
+  void append(const Decision& decision, std::size_t descriptors_count, WallTime decided_at);
+  /// For a request that cannot be decided, and must not pass for that.
+  void deny(std::string_view why);
+
   // Valid until the next `assign`.
   RlsCode overall() const { return overall_; }
-  std::span<const RlsStatus> statuses() const { return std::span(statuses_).first(statuses_count_); }
+  std::span<const RlsStatus> statuses() const { return statuses_; }
   std::span<const RlsHeader> headers() const { return headers_; }
   /// For the dynamic metadata, under `lease_name`; empty: there is none.
   std::string_view lease() const { return lease_; }
@@ -78,6 +83,10 @@ class RlsAnswer final : private HeaderSink {
   };
 
   RlsStatus status_of(std::size_t descriptor, const Decision& decision, const RankedLimits& ranked);
+  void add_statuses(const Decision& decision, const RankedLimits& ranked, std::size_t count);
+  void set_verdict(const Decision& decision, const RankedLimits& ranked, WallTime decided_at);
+  /// Call when `bytes_` does not grow any more, so that views of it stay valid.
+  void make_views();
   std::string_view at(const Place& place) const { return bytes_.view().substr(place.begin, place.bytes); }
   TextBuffer& begin_header(const HeaderName& name) override;
   void end_header() override;
@@ -87,9 +96,9 @@ class RlsAnswer final : private HeaderSink {
   PolicyNames names_;
   RlsCode overall_ = RlsCode::ok;
   std::uint64_t retry_after_s_ = 0;
-  std::array<RlsStatus, descriptors_per_request_max> statuses_;
-  std::array<Place, descriptors_per_request_max> status_names_;
-  std::size_t statuses_count_ = 0;
+  std::uint64_t least_left_ = 0;  ///< of the limit that the headers are about
+  std::vector<RlsStatus> statuses_;
+  std::vector<Place> status_names_;
   std::vector<RlsHeader> headers_;
   std::vector<Place> header_places_;  ///< of their values
   std::string lease_;

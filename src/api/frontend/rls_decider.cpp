@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <exception>
+#include <vector>
 
 namespace starling {
 namespace {
@@ -30,14 +31,44 @@ Decision RlsDecider::end_call(const Request& request, const CallReport& report) 
   return decision;
 }
 
+/// Each part counts by itself, as each descriptor does in envoyproxy/ratelimit. No part waits.
+void RlsDecider::decide_in_parts(const Request& request) {
+  answer_.assign({}, 0, service_.decided_at());
+  std::vector<std::string> leases;
+  for (std::size_t at = 0; at < request.descriptors.size(); at += descriptors_per_request_max) {
+    Request part = request;
+    const std::size_t left = request.descriptors.size() - at;
+    part.descriptors = request.descriptors.subspan(at, std::min(left, descriptors_per_request_max));
+    const Decision decision = service_.decide(part);
+    if (!decision.lease.empty()) leases.emplace_back(decision.lease);
+    const std::size_t statuses_count =
+        left > descriptors_per_request_max ? descriptors_per_request_max : request_.descriptors_count() - at;
+    if (use_ != RlsUse::report) answer_.append(decision, statuses_count, service_.decided_at());
+  }
+  // The gateway returns one lease at most.
+  for (std::size_t i = answer_.overall() == RlsCode::ok ? 1 : 0; i < leases.size(); ++i)
+    service_.decide({.lease = leases[i], .is_report = true});
+}
+
 RlsDecider::Outcome RlsDecider::decide() {
   auto request = request_.read(use_);
+  // Gateways let a request pass after an error.
+  if (request_.is_too_large()) {
+    answer_.deny(request.error());
+    return Outcome::answered;
+  }
   if (!request) {
     error_ = std::move(request.error());
     return Outcome::invalid;
   }
   try {
     waiting_ = 0;
+    for (const RlsRequest::Repeated& each : request_.repeated())
+      each.entry->is_secret = service_.hides({.key = each.first_key, .value = each.entry->value});
+    if (request->descriptors.size() > descriptors_per_request_max) [[unlikely]] {
+      decide_in_parts(*request);
+      return Outcome::answered;
+    }
     const CallReport* report = request_.usage_report();
     const Decision decision = report != nullptr        ? end_call(*request, *report)
                               : use_ == RlsUse::report ? service_.decide(*request)

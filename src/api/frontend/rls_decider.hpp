@@ -51,6 +51,7 @@ class RlsDecider {
 
  private:
   Decision end_call(const Request& request, const CallReport& report);
+  void decide_in_parts(const Request& request);
   Outcome fail(std::string_view what);
 
   CheckService& service_;

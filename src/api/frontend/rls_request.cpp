@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "base/repeated_key.hpp"
 #include "frontend/rls_unit.hpp"
 
 namespace starling {
@@ -11,6 +12,8 @@ namespace {
 
 /// Initial capacity; Envoy's requests rarely have more entries.
 constexpr std::size_t usual_entries_count = 64;
+/// No rule has more keys, and the search is quadratic.
+constexpr std::size_t numbered_entries_max = 16;
 
 tl::unexpected<std::string> fail(std::string message) {
   return tl::unexpected<std::string>(std::move(message));
@@ -19,35 +22,44 @@ tl::unexpected<std::string> fail(std::string message) {
 }  // namespace
 
 RlsRequest::RlsRequest() {
+  parts_.reserve(descriptors_per_request_max);
+  descriptors_.reserve(descriptors_per_request_max);
   entries_.reserve(usual_entries_count);
 }
 
 void RlsRequest::clear() {
   domain_ = {};
   hits_addend_ = 0;
-  descriptors_count_ = 0;
+  parts_.clear();
   entries_.clear();
-  too_many_descriptors_ = false;
-  overfull_.reset();
+  has_too_many_descriptors_ = has_too_many_entries_ = false;
+  if (!repeated_.empty()) repeated_.clear();
 }
 
 void RlsRequest::begin_descriptor() {
-  if (descriptors_count_ == parts_.size()) {
-    too_many_descriptors_ = true;
-    return;
-  }
-  parts_[descriptors_count_++] = Part{.entries_begin = entries_.size()};
+  if (parts_.size() == rls_descriptors_max)
+    has_too_many_descriptors_ = true;
+  else
+    parts_.push_back({.entries_begin = entries_.size()});
 }
 
 void RlsRequest::add_entry(std::string_view key, std::string_view value) {
-  if (too_many_descriptors_) return;
-  Part& part = descriptor();
-  if (part.entries_count == rls_entries_max) {
-    if (!overfull_) overfull_ = descriptors_count_ - 1;
-    return;
-  }
+  has_too_many_entries_ = entries_.size() == rls_entries_max;
+  if (is_too_large()) return;
   entries_.push_back({.key = key, .value = value});
-  ++part.entries_count;
+  ++descriptor().entries_count;
+}
+
+void RlsRequest::number_repeated_keys(const Part& part) {
+  const auto entries = std::span(entries_).subspan(part.entries_begin, part.entries_count);
+  for (std::size_t i = entries.size() - 1; i > 0; --i) {
+    const auto before =
+        static_cast<std::size_t>(std::ranges::count(entries.first(i), entries[i].key, &Entry::key));
+    if (before == 0) continue;
+    repeated_.push_back(
+        {.entry = &entries[i], .first_key = entries[i].key, .key = repeated_key(entries[i].key, before + 1)});
+    entries[i].key = repeated_.back().key;
+  }
 }
 
 RlsRequest::Override& RlsRequest::limit() {
@@ -87,29 +99,31 @@ bool RlsRequest::take_lease(const Part& part) {
 }
 
 tl::expected<Request, std::string> RlsRequest::read(RlsUse use) {
-  if (too_many_descriptors_)
-    return fail(fmt::format("descriptors: expected at most {}, found more", descriptors_per_request_max));
-  if (overfull_)
-    return fail(
-        fmt::format("descriptors[{}].entries: expected at most {}, found more", *overfull_, rls_entries_max));
+  if (has_too_many_descriptors_)
+    return fail(fmt::format("descriptors: expected at most {}, found more", rls_descriptors_max));
+  if (has_too_many_entries_)
+    return fail(fmt::format("descriptors: expected at most {} entries in all, found more", rls_entries_max));
   if (domain_.empty()) return fail("domain: expected the name of a domain, found none");
-  if (descriptors_count_ == 0) return fail("descriptors: expected at least one, found none");
+  if (parts_.empty()) return fail("descriptors: expected at least one, found none");
   // The rest of the report is read only with `has_usage_`.
   report_.lease = {};
   report_.costs_count = 0;
   has_usage_ = asks_twice_ = false;
-  std::size_t count = 0;
-  for (std::size_t i = 0; i < descriptors_count_; ++i) {
+  descriptors_.clear();
+  for (std::size_t i = 0; i < parts_.size(); ++i) {
     const Part& part = parts_[i];
     if (take_lease(part)) continue;
     if (part.entries_count == 1 && entries_[part.entries_begin].key == ask_twice_name) {
       asks_twice_ = true;
       continue;
     }
-    Descriptor& descriptor = descriptors_[count++];
-    descriptor = Descriptor{.entries = std::span(entries_).subspan(part.entries_begin, part.entries_count),
-                            .hits = hits_of(part, use),
-                            .is_refund = part.gives_back && use != RlsUse::look};
+    // The counter of a limit that comes with the request depends on the keys as they are sent.
+    if (part.entries_count > 1 && part.entries_count <= numbered_entries_max && !part.limit)
+      number_repeated_keys(part);
+    Descriptor& descriptor = descriptors_.emplace_back(
+        Descriptor{.entries = std::span(entries_).subspan(part.entries_begin, part.entries_count),
+                   .hits = hits_of(part, use),
+                   .is_refund = part.gives_back && use != RlsUse::look});
     if (!part.limit) continue;
     const auto window_s = rls_window_s(part.limit->unit);
     if (!window_s)
@@ -120,7 +134,7 @@ tl::expected<Request, std::string> RlsRequest::read(RlsUse use) {
     descriptor.limit = RequestLimit{.requests = part.limit->requests_per_unit, .window_s = *window_s};
   }
   return Request{.domain = domain_,
-                 .descriptors = std::span<const Descriptor>(descriptors_).first(count),
+                 .descriptors = descriptors_,
                  .hits = hits_addend_ == 0 ? 1 : hits_addend_,
                  .lease = report_.lease,
                  .costs = std::span(report_.costs).first(report_.lease.empty() ? 0 : report_.costs_count),

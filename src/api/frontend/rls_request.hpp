@@ -10,9 +10,9 @@
 /// client pass: one invalid byte would bypass every limit.
 #pragma once
 
-#include <array>
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -24,8 +24,10 @@
 
 namespace starling {
 
-inline constexpr std::size_t rls_message_bytes_max = std::size_t{64} * 1024;
-inline constexpr std::size_t rls_entries_max = 32;  ///< of one descriptor
+/// As in envoyproxy/ratelimit. Envoy takes 60 KiB of headers, and may repeat a value in many descriptors.
+inline constexpr std::size_t rls_message_bytes_max = std::size_t{4} * 1024 * 1024;
+inline constexpr std::size_t rls_descriptors_max = 4096;
+inline constexpr std::size_t rls_entries_max = 65'536;  ///< of all descriptors together
 
 /// The key of a descriptor that is no caller, but asks for `CheckService::decide_again`.
 inline constexpr std::string_view ask_twice_name = "starling-ask-twice";
@@ -66,7 +68,17 @@ class RlsRequest {
   void set_gives_back(bool gives_back) { descriptor().gives_back = gives_back; }
 
   /// Those with a lease included. After `read`, they are the last ones.
-  std::size_t descriptors_count() const { return descriptors_count_; }
+  std::size_t descriptors_count() const { return parts_.size(); }
+  /// True if it is beyond a bound. `read` then says which.
+  bool is_too_large() const { return has_too_many_descriptors_ || has_too_many_entries_; }
+
+  /// An entry whose key an earlier entry of its descriptor has. `read` has given it another one.
+  struct Repeated {
+    Entry* entry = nullptr;
+    std::string_view first_key;
+    std::string key;
+  };
+  const std::deque<Repeated>& repeated() const { return repeated_; }
 
   /// After `read`: the report, if the descriptor of its lease has the entry `usage_name`; else null.
   const CallReport* usage_report() const { return has_usage_ ? &report_ : nullptr; }
@@ -91,17 +103,18 @@ class RlsRequest {
   /// second entry, or else its own hits.
   bool take_lease(const Part& part);
   std::optional<std::uint64_t> hits_of(const Part& part, RlsUse use) const;
+  void number_repeated_keys(const Part& part);
   /// With too many descriptors this is the last one that was stored; the request is refused anyway.
-  Part& descriptor() { return parts_[descriptors_count_ - 1]; }
+  Part& descriptor() { return parts_.back(); }
 
   std::string_view domain_;
   std::uint32_t hits_addend_ = 0;
-  std::array<Part, descriptors_per_request_max> parts_;
-  std::size_t descriptors_count_ = 0;
+  std::vector<Part> parts_;
   std::vector<Entry> entries_;
-  bool too_many_descriptors_ = false;
-  std::optional<std::size_t> overfull_;  ///< the first descriptor with too many entries
-  std::array<Descriptor, descriptors_per_request_max> descriptors_;
+  bool has_too_many_descriptors_ = false;
+  bool has_too_many_entries_ = false;
+  std::vector<Descriptor> descriptors_;
+  std::deque<Repeated> repeated_;
   CallReport report_;  ///< from descriptors that have a lease instead of a caller
   bool has_usage_ = false;
   bool asks_twice_ = false;

@@ -33,6 +33,7 @@ struct Call final : MessageSink {
 
   void send(std::string_view bytes) override;
   const void* connection() const override { return session; }
+  bool may_be_large() const { return unary != nullptr && !unary->reply_without_room().empty(); }
   /// Prepares the object for another call.
   void reset();
 
@@ -40,6 +41,7 @@ struct Call final : MessageSink {
   Session* session = nullptr;
   std::uint64_t since_ms = 0;  ///< of uv_now, when the call began or was given up
   std::size_t charged_bytes = 0;
+  std::size_t charged_large_bytes = 0;
   std::int32_t id = 0;
   Phase phase = Phase::asking;
   Code code = Code::ok;

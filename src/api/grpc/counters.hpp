@@ -16,7 +16,7 @@ enum class ErrorReason : std::uint8_t {
   message_compressed,        ///< UNIMPLEMENTED: only uncompressed messages are accepted
   messages_miscounted,       ///< UNIMPLEMENTED: none, or more than one, where one is expected
   message_malformed,         ///< INTERNAL: cut off, or a flag that does not exist
-  message_too_large,         ///< RESOURCE_EXHAUSTED: above `message_bytes_max`
+  message_too_large,         ///< RESOURCE_EXHAUSTED or the method's `reply_without_room`
   headers_too_large,         ///< RESOURCE_EXHAUSTED: above `header_list_bytes_max`
   buffers_full,   ///< RESOURCE_EXHAUSTED: above `buffered_bytes_max`, or the maximum per connection
   method_failed,  ///< INTERNAL: the method threw

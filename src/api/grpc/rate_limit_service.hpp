@@ -40,6 +40,8 @@ class RateLimitService final : public UnaryMethod {
   }
   CallStatus call(std::string_view request, std::string& reply) override;
   std::unique_ptr<LateBytes> later() override;
+  /// `overall_code: OVER_LIMIT`. A client chooses the size of its headers, so an error would lift its limits.
+  std::string_view reply_without_room() const override { return "\x08\x02"; }
 
   /// Requests that could not be decided, since the start.
   std::uint64_t failures() const { return decider_.failures(); }

@@ -19,9 +19,15 @@ struct ServerOptions {
   /// that the client may retry.
   std::size_t calls_max = 65'536;
 
-  /// Of one call: names, values, and 32 bytes for each header (RFC 9113).
-  std::uint32_t header_list_bytes_max = 16 * 1024;
+  /// Of one call: names, values, and 32 bytes for each header (RFC 9113). Envoy passes on headers for
+  /// tracing, which a client can fill. They are not stored.
+  std::uint32_t header_list_bytes_max = 128 * 1024;
   std::size_t message_bytes_max = std::size_t{64} * 1024;
+  /// The same for methods with a `reply_without_room`.
+  std::size_t large_message_bytes_max = std::size_t{4} * 1024 * 1024;
+  /// Their messages above `buffered_bytes_share`, on all connections. These count only here, so that they
+  /// take no room from the small calls of other clients behind the same gateway.
+  std::size_t large_bytes_max = std::size_t{64} * 1024 * 1024;
   /// Bytes of messages that are not answered yet and of answers that are not sent yet, for one connection and
   /// for all. Further calls get RESOURCE_EXHAUSTED.
   std::size_t buffered_bytes_per_connection_max = std::size_t{1024} * 1024;
@@ -30,7 +36,7 @@ struct ServerOptions {
   /// or a few messages, so that no client can block the others.
   std::size_t buffered_bytes_share = std::size_t{4} * 1024;
 
-  std::uint32_t stream_window_bytes = 128 * 1024;  ///< more than a message, so no client has to wait
+  std::uint32_t stream_window_bytes = 128 * 1024;  ///< more than a usual message, so that it does not wait
   std::int32_t connection_window_bytes = 1024 * 1024;
   /// Read from one connection before the other connections are served: about 200 requests, which take well
   /// below 1 ms.

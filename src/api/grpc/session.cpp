@@ -244,7 +244,9 @@ int Session::on_frame(const nghttp2_frame& frame) {
 int Session::on_data(std::int32_t id, std::string_view bytes) {
   Call* call = call_of(id);
   if (call == nullptr || call->phase != Call::Phase::asking) return 0;
-  const auto state = call->reader.take(bytes, context_.options.message_bytes_max);
+  const std::size_t bytes_max =
+      call->may_be_large() ? context_.options.large_message_bytes_max : context_.options.message_bytes_max;
+  const auto state = call->reader.take(bytes, bytes_max);
   switch (state) {
     case MessageReader::State::compressed:
       refuse(*call, ErrorReason::message_compressed, Code::unimplemented,
@@ -252,9 +254,9 @@ int Session::on_data(std::int32_t id, std::string_view bytes) {
                          call->head.message_encoding.empty() ? "(not named)" : call->head.message_encoding));
       break;
     case MessageReader::State::too_large:
-      refuse(*call, ErrorReason::message_too_large, Code::resource_exhausted,
-             fmt::format("expected a message of at most {} bytes, found {}",
-                         context_.options.message_bytes_max, call->reader.length()));
+      refuse_for_room(
+          *call, ErrorReason::message_too_large,
+          fmt::format("expected a message of at most {} bytes, found {}", bytes_max, call->reader.length()));
       break;
     case MessageReader::State::too_many:
       refuse(*call, ErrorReason::messages_miscounted, Code::unimplemented,
@@ -268,8 +270,8 @@ int Session::on_data(std::int32_t id, std::string_view bytes) {
     case MessageReader::State::partial:
     case MessageReader::State::whole:
       if (!charge(*call))
-        refuse(*call, ErrorReason::buffers_full, Code::resource_exhausted,
-               "too many bytes of requests and answers are buffered; retry later");
+        refuse_for_room(*call, ErrorReason::buffers_full,
+                        "too many bytes of requests and answers are buffered; retry later");
       break;
   }
   return 0;
@@ -311,11 +313,15 @@ int Session::on_stream_closed(std::int32_t id) {
 }
 
 bool Session::charge(Call& call) {
-  const std::size_t bytes = call.reader.buffered_bytes() + call.output.size();
+  const ServerOptions& options = context_.options;
+  const bool is_large = call.reader.length() > options.buffered_bytes_share && call.may_be_large();
+  const std::size_t large_bytes = is_large ? call.reader.buffered_bytes() : 0;
+  context_.large_bytes += large_bytes - std::exchange(call.charged_large_bytes, large_bytes);
+  const std::size_t bytes = call.reader.buffered_bytes() - large_bytes + call.output.size();
   const std::size_t before = std::exchange(call.charged_bytes, bytes);
   buffered_bytes_ += bytes - before;  // modulo 2^64, so it may shrink
   context_.counters.buffered_bytes += bytes - before;
-  const ServerOptions& options = context_.options;
+  if (large_bytes > 0) return context_.large_bytes <= options.large_bytes_max;
   return bytes <= before || buffered_bytes_ <= options.buffered_bytes_share ||
          (buffered_bytes_ <= options.buffered_bytes_per_connection_max &&
           context_.counters.buffered_bytes <= options.buffered_bytes_max);

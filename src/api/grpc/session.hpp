@@ -35,6 +35,7 @@ struct SessionContext {
   std::vector<UnaryMethod*> unary_methods;
   std::vector<StreamMethod*> stream_methods;
   std::list<Call> free_calls;
+  std::size_t large_bytes = 0;  ///< for `ServerOptions::large_bytes_max`
 };
 
 class Session {
@@ -120,6 +121,7 @@ class Session {
   void submit_answer(Call& call);
   int submit_trailers(const Call& call);
   void refuse(Call& call, ErrorReason reason, Code code, std::string_view message);
+  void refuse_for_room(Call& call, ErrorReason reason, std::string_view message);
   void refuse_http(Call& call, ErrorReason reason);
   void answer_status(Call& call, Code code, std::string_view message);
   void finish_stream(Call& call, Code code, std::string_view message);

@@ -112,6 +112,13 @@ void Session::answer_unary(Call& call) {
   status.is_late ? await_reply(call) : send_reply(call);
 }
 
+void Session::refuse_for_room(Call& call, ErrorReason reason, std::string_view message) {
+  if (!call.may_be_large()) return refuse(call, reason, Code::resource_exhausted, message);
+  ++context_.counters[reason];
+  call.output.assign(message_prefix_bytes, '\0') += call.unary->reply_without_room();
+  send_reply(call);
+}
+
 void Session::await_reply(Call& call) {
   call.phase = Call::Phase::waiting;
   call.late = call.unary->later();

@@ -54,6 +54,9 @@ void Connection::charge() {
   const std::size_t held_bytes =
       output_.size() + in_flight_held_bytes_ + (queue_ != nullptr ? queue_->held_bytes() : 0);
   context_.unsent_bytes += held_bytes - std::exchange(charged_bytes_, held_bytes);
+  const std::size_t input_bytes =
+      pending_.size() + (partial_ != nullptr ? partial_->head.size() + partial_->reader.body().size() : 0);
+  context_.unread_bytes += input_bytes - std::exchange(charged_input_bytes_, input_bytes);
 }
 
 void Connection::on_deadline() {
@@ -170,7 +173,8 @@ std::size_t Connection::serve(std::string_view input) {
       refuse({ErrorReason::malformed_request, scanner_.error()});
       break;
     }
-    if (scanner_.head_bytes() > context_.options.header_bytes_max) {
+    if (scanner_.head_bytes() > context_.options.header_bytes_max ||
+        (found == HeadScanner::Found::nothing_yet && !context_.has_room_for(scanner_.head_bytes()))) {
       const bool target =
           scanner_.first_line_bytes() == 0 || scanner_.first_line_bytes() > context_.options.header_bytes_max;
       refuse(target ? HeadError{ErrorReason::target_too_long, "the request line is too long"}
@@ -244,6 +248,10 @@ bool Connection::begin_body(std::string_view head, const RequestView& request) {
     return true;
   }
   if (bytes_max == 0) return false;
+  if (!context_.has_room_for(head.size())) {
+    refuse({ErrorReason::headers_too_large, "too many large requests are arriving at the same time"});
+    return true;
+  }
   if (request.chunked) {
     const auto other_coding = [](const Header& header) {
       return equals_ignoring_case(header.name, "transfer-encoding") &&
@@ -276,12 +284,16 @@ bool Connection::begin_body(std::string_view head, const RequestView& request) {
 std::size_t Connection::take_body(std::string_view input) {
   BodyReader& reader = partial_->reader;
   const std::size_t used = reader.take(input);
-  if (reader.state() == BodyReader::State::needs_more) return used;
+  if (reader.state() == BodyReader::State::needs_more &&
+      context_.has_room_for(partial_->head.size() + reader.body().size()))
+    return used;
   const std::unique_ptr<PartialRequest> whole = std::move(partial_);
   if (reader.state() == BodyReader::State::malformed) {
     refuse({ErrorReason::malformed_request, reader.error()});
   } else if (reader.state() == BodyReader::State::too_large) {
     refuse({ErrorReason::body_too_large, "the body is larger than this request may have"});
+  } else if (reader.state() == BodyReader::State::needs_more) {
+    refuse({ErrorReason::body_too_large, "too many large requests are arriving at the same time"});
   } else {
     RequestView request;
     STARLING_CHECK(!parse_head(whole->head, context_.headers, request));  // it was valid the first time

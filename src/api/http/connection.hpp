@@ -72,6 +72,11 @@ struct ConnectionContext {
   bool turn_over(const uv_loop_t* loop);
 
   std::size_t unsent_bytes = 0;  ///< of all connections, for `unsent_bytes_max`
+  std::size_t unread_bytes = 0;  ///< likewise, for `unread_bytes_max`
+  /// False if an incomplete request of this size must be refused.
+  bool has_room_for(std::size_t bytes) const {
+    return bytes <= options.small_request_bytes_max || unread_bytes <= options.unread_bytes_max;
+  }
   bool unsent_full() const { return unsent_bytes > options.unsent_bytes_max; }
 };
 
@@ -91,7 +96,10 @@ class ConnectionOwner {
 class Connection : private StreamConnection<Connection, TextBuffer> {
  public:
   Connection(ConnectionContext& context, ConnectionOwner& owner) : context_(context), owner_(owner) {}
-  ~Connection() { context_.unsent_bytes -= charged_bytes_; }
+  ~Connection() {
+    context_.unsent_bytes -= charged_bytes_;
+    context_.unread_bytes -= charged_input_bytes_;
+  }
   Connection(const Connection&) = delete;
   Connection& operator=(const Connection&) = delete;
 
@@ -181,6 +189,7 @@ class Connection : private StreamConnection<Connection, TextBuffer> {
   /// buffer until it ends.
   std::size_t in_flight_held_bytes_ = 0;
   std::size_t charged_bytes_ = 0;      ///< share of `ConnectionContext::unsent_bytes`
+  std::size_t charged_input_bytes_ = 0;
   std::size_t unsent_bytes_seen_ = 0;  ///< at the last output deadline; the client must have read some since
   std::size_t lingered_bytes_ = 0;
   bool renewed_ = false;

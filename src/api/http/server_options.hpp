@@ -11,6 +11,10 @@ struct ServerOptions {
   std::string_view name = "http";                         ///< for `FrontEndStatus`; static text
   std::size_t header_bytes_max = std::size_t{16} * 1024;  ///< request line and headers of one request
   std::size_t headers_count_max = 64;                     ///< of one request
+  /// All connections together: incomplete requests. Above the limit, one that has more than
+  /// `small_request_bytes_max` is refused as too large.
+  std::size_t unread_bytes_max = std::size_t{64} * 1024 * 1024;
+  std::size_t small_request_bytes_max = std::size_t{16} * 1024;
   /// A further connection replaces an existing one; `server.hpp` says which.
   std::size_t connections_max = 10'000;
   std::size_t requests_per_turn_max = 64;  ///< of one connection, before the other connections are served

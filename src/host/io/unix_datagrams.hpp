@@ -37,7 +37,7 @@ class UnixDatagrams {
   tl::expected<void, std::string> open(const UnixAddress& address);
 
  private:
-  static constexpr std::size_t datagram_bytes_max = std::size_t{16} * 1024;
+  static constexpr std::size_t datagram_bytes_max = std::size_t{64} * 1024;  // as by UDP
   static constexpr int datagrams_per_turn_max = 64;  // others wait for the next turn of the loop
 
   void receive();

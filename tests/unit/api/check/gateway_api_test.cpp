@@ -106,7 +106,7 @@ TEST_SUITE("check.gateway_api") {
     largest += std::string(rls_message_bytes_max - largest.size() - 6, 'x') + R"("}]}]})";
     largest.resize(rls_message_bytes_max, ' ');
     CHECK(gateway.post(largest).status == 200);
-    CHECK(gateway.send(head + "Content-Length: 65537\r\n\r\n").status == 413);
+    CHECK(gateway.send(head + "Content-Length: 4194305\r\n\r\n").status == 413);
   }
 
   TEST_CASE("if deciding fails it is 500 here, while a check passes") {

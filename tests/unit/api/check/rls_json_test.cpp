@@ -220,13 +220,13 @@ TEST_SUITE("check.rls_json") {
 
   TEST_CASE("bounds are those of the storage") {
     std::string descriptors = "{}";
-    for (int i = 1; i < 65; ++i) descriptors += R"(,{"limit":{"unit":1},"hitsAddend":1,"entries":[{}]})";
+    for (int i = 1; i < 4097; ++i) descriptors += R"(,{"limit":{"unit":1},"hitsAddend":1,"entries":[{}]})";
     CHECK(read(R"({"domain":"d","descriptors":[)" + descriptors + "]}") ==
-          "error: descriptors: expected at most 64, found more");
+          "error: descriptors: expected at most 4096, found more");
     std::string entries = "{}";
-    for (int i = 1; i < 33; ++i) entries += ",{}";
+    for (int i = 1; i < 65'537; ++i) entries += ",{}";
     CHECK(read(R"({"domain":"d","descriptors":[{"entries":[)" + entries + "]}]}") ==
-          "error: descriptors[0].entries: expected at most 32, found more");
+          "error: descriptors: expected at most 65536 entries in all, found more");
   }
 
   TEST_CASE("random changes give an error or a request, and no crash") {

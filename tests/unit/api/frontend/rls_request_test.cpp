@@ -15,15 +15,15 @@ TEST_SUITE("frontend.rls_request") {
     RlsRequest request;
     request.set_domain("old");
     request.set_hits_addend(7);
-    for (int i = 0; i < 70; ++i) {
+    for (int i = 0; i < 4100; ++i) {
       request.begin_descriptor();
-      for (int j = 0; j < 40; ++j) request.add_entry("old", "old");
+      for (int j = 0; j < 4; ++j) request.add_entry("old", "old");
       request.hits() = 5;
       request.limit().unit = 99;
       request.set_gives_back(true);
     }
-    CHECK(request.descriptors_count() == 64);
-    CHECK(request.read().error() == "descriptors: expected at most 64, found more");
+    CHECK(request.descriptors_count() == 4096);
+    CHECK(request.read().error() == "descriptors: expected at most 4096, found more");
     request.clear();
     CHECK(request.read().error() == "domain: expected the name of a domain, found none");
     request.set_domain("new");
@@ -83,14 +83,17 @@ TEST_SUITE("frontend.rls_request") {
     }
   }
 
-  TEST_CASE("the first descriptor with too many entries is named") {
+  TEST_CASE("the entries of all descriptors have one bound") {
     RlsRequest request;
     request.set_domain("d");
     for (int i = 0; i < 4; ++i) {
       request.begin_descriptor();
-      for (int j = 0; j < (i >= 2 ? 33 : 32); ++j) request.add_entry("k", "v");
+      for (int j = 0; j < 16'384; ++j) request.add_entry("k", "v");
     }
-    CHECK(request.read().error() == "descriptors[2].entries: expected at most 32, found more");
+    CHECK_FALSE(request.is_too_large());
+    request.add_entry("k", "v");
+    CHECK(request.is_too_large());
+    CHECK(request.read().error() == "descriptors: expected at most 65536 entries in all, found more");
   }
 
   TEST_CASE("each unit has one window and back, and other windows have no unit") {

@@ -116,21 +116,21 @@ TEST_SUITE("grpc.rls_codec") {
 
   TEST_CASE("descriptors and entries have a bound, which is named") {
     std::string descriptors;
-    for (int i = 0; i < 64; ++i) descriptors += bytes(2, entry("k", "v"));
+    for (int i = 0; i < 4096; ++i) descriptors += bytes(2, entry("k", "v"));
     CHECK(starts(read(bytes(1, "test") + descriptors), "test hits=1 [k=v;] [k=v;]"));
     const std::string crowd = bytes(2, entry("k", "v") + bytes(2, number(2, 9)) + bytes(3, ""));
     CHECK(read(bytes(1, "test") + descriptors + crowd) ==
-          "error: descriptors: expected at most 64, found more");
+          "error: descriptors: expected at most 4096, found more");
     std::string entries;
-    for (int i = 0; i < 32; ++i) entries += entry("k", "v");
+    for (int i = 0; i < 65'536; ++i) entries += entry("k", "v");
     CHECK(starts(read(bytes(1, "test") + bytes(2, entries)), "test hits=1 [k=v;k=v;"));
-    CHECK(read(plain_request(bytes(2, entries + entry("k", "v")))) ==
-          "error: descriptors[1].entries: expected at most 32, found more");
-    // 32,000 empty entries fit into a message; what is beyond the bound is not kept.
-    std::string many;
-    for (int i = 0; i < 32'000; ++i) many += bytes(1, "");
-    CHECK(read(bytes(1, "test") + bytes(2, many)) ==
-          "error: descriptors[0].entries: expected at most 32, found more");
+    CHECK(read(plain_request(bytes(2, entries))) ==
+          "error: descriptors: expected at most 65536 entries in all, found more");
+  }
+
+  TEST_CASE("a key that comes again gets its number") {
+    const std::string entries = entry("k", "a") + entry("j", "b") + entry("k", "c") + entry("k", "d");
+    CHECK(read(bytes(1, "test") + bytes(2, entries)) == "test hits=1 [k=a;j=b;k#2=c;k#3=d;]");
   }
 
   TEST_CASE("bytes that are no UTF-8 are a key like any other: they must not buy freedom from limits") {
