@@ -1,7 +1,8 @@
 #include "app/xds_rules.hpp"
 
 #include <algorithm>
-#include <unordered_set>
+#include <set>
+#include <unordered_map>
 #include <utility>
 
 #include "app/memory.hpp"
@@ -11,14 +12,34 @@
 namespace starling {
 namespace {
 
-/// A rule of the files replaces the server's rule of the same name, or of its first name.
+/// A rule of the files replaces the server's rule in its domain that has its name, or its first name.
 RuleSet combined(RuleSet files, const RuleSet& server) {
-  std::unordered_set<std::string> names;
-  for (const Rule& rule : files.rules) names.insert({rule.name, rule.counted_name()});
+  std::unordered_map<std::string, std::string> domains_by_name;
+  for (const Rule& rule : files.rules)
+    for (const std::string& name : {rule.name, rule.counted_name()})
+      domains_by_name.emplace(name, rule.domain.empty() ? files.domain : rule.domain);
+  // Names are unique in all domains.
+  const auto free_name = [&](const std::string& name, const std::string& domain) {
+    const auto taken = domains_by_name.find(name);
+    return taken == domains_by_name.end() || taken->second == domain ? name : domain + '/' + name;
+  };
   if (files.rules.empty()) files.domain = server.domain;
+  // A file without rules has its `learning` only for those of the server.
+  const bool learns_alone = files.learning && !server.learning && !files.rules.empty();
   files.learning = files.learning || server.learning;
-  for (const Rule& rule : server.rules)
-    if (!names.contains(rule.name)) files.rules.push_back(rule);
+  files.is_of_reference = server.is_of_reference;
+  for (Rule rule : server.rules) {
+    rule.name = free_name(rule.name, rule.domain);
+    for (std::string& replaced : rule.replaces) replaced = free_name(replaced, rule.domain);
+    if (learns_alone && !rule.learning) rule.learning = false;
+    if (!domains_by_name.contains(rule.name)) files.rules.push_back(std::move(rule));
+  }
+  std::set<std::string> empty(files.empty_domains.begin(), files.empty_domains.end());
+  empty.insert(server.empty_domains.begin(), server.empty_domains.end());
+  if (server.is_of_reference) empty.insert(server.domain);
+  empty.erase(files.domain);
+  for (const Rule& rule : files.rules) empty.erase(rule.domain);
+  files.empty_domains.assign(empty.begin(), empty.end());
   return files;
 }
 

@@ -3,9 +3,26 @@
 #include <utility>
 
 #include "base/shown_text.hpp"
+#include "rules/limit_window.hpp"
 #include "xds/discovery_codec.hpp"
 
 namespace starling::xds {
+namespace {
+
+template <class RuleOrOverride>
+void follow_reference(RuleOrOverride& part, EnvoyModes modes) {
+  // The reference compares a text such as 10.0.0.0/8 as a text. The kind stays, because 0.2.0 has counters by
+  // it.
+  for (Matcher& matcher : part.match) matcher.network.reset();
+  constexpr std::uint32_t month_s = 30 * 86'400;
+  for (Limit& limit : part.limits) {
+    if (!modes.has_calendar_months || limit.window_s != month_s) continue;
+    limit.window_s = envelope_s_of(Period::month);
+    limit.calendar = find_calendar({.period = Period::month, .starts_on = 1}).value_or(no_calendar);
+  }
+}
+
+}  // namespace
 
 tl::expected<ConfigFile, std::vector<ConfigError>> read_envoy_config(std::span<const ImportText> files,
                                                                      EnvoyModes modes) {
@@ -14,27 +31,29 @@ tl::expected<ConfigFile, std::vector<ConfigError>> read_envoy_config(std::span<c
     return ConfigError{
         .file = files[place.file].file, .line = place.line, .column = place.column, .message = message};
   };
-  const auto imported = import_rules(ImportFrom::envoy, files);
+  auto imported = import_rules(ImportFrom::envoy, files, ImportFor::node);
   if (!imported) {
     std::vector<ConfigError> errors;
     for (const ImportError& error : imported.error()) errors.push_back(at(error.place, error.message));
     return tl::unexpected(std::move(errors));
   }
-  auto config = parse_config(native_file(*imported, ImportFrom::envoy, "Envoy"), "imported rules");
-  if (!config) return config;
-  config->warnings.clear();
+  ConfigFile config{.rules = std::move(imported->rules), .has_rules = true};
   for (const ImportNote& note : imported->notes)
-    if (note.kind == ImportNote::Kind::not_carried) config->warnings.push_back(at(note.place, note.message));
-  for (Rule& rule : config->rules.rules) {
-    if (rule.domain.empty()) rule.domain = config->rules.domain;
+    if (note.kind == ImportNote::Kind::not_carried) config.warnings.push_back(at(note.place, note.message));
+  for (Rule& rule : config.rules.rules) {
+    if (rule.domain.empty()) rule.domain = config.rules.domain;
     rule.from = "imported";
     rule.admission = modes.admission;
     rule.quota_mode = rule.quota_mode || modes.quota;
-    if (!modes.shadow) continue;
-    rule.learning = true;
-    for (Override& each : rule.overrides) each.learning.reset();
+    if (modes.shadow) rule.learning = true;
+    follow_reference(rule, modes);
+    for (Override& each : rule.overrides) {
+      if (modes.shadow) each.learning.reset();
+      follow_reference(each, modes);
+    }
   }
-  config->rules.learning = modes.shadow;  // for limits that come with requests
+  config.rules.learning = modes.shadow;  // for limits that come with requests
+  config.rules.is_of_reference = true;
   return config;
 }
 
@@ -47,6 +66,7 @@ tl::expected<ServerRules, std::string> rules_of(const DiscoveryResponse& respons
   for (Rule& rule : config->rules.rules) rule.from = "xDS";
   return ServerRules{.version = shown(response.version),
                      .rules = std::move(config->rules),
+                     .has_domains = !response.files->empty(),
                      .loss = config->warnings.empty() ? "" : text_of(config->warnings.front())};
 }
 

@@ -1,6 +1,7 @@
 /// Makes the rules of a running node from files in the format of envoyproxy/ratelimit.
 ///
-/// It does what an operator would: it imports them, and reads the result as a rules file.
+/// They are the rules of an import, but count as that service does (`Rule::counted_path`), and their texts
+/// have any length.
 #pragma once
 
 #include <span>
@@ -17,6 +18,7 @@ namespace starling::xds {
 struct EnvoyModes {
   bool shadow = false;
   bool quota = false;
+  bool has_calendar_months = false;
   Admission admission = Admission::optimistic;
 };
 
@@ -28,6 +30,7 @@ tl::expected<ConfigFile, std::vector<ConfigError>> read_envoy_config(std::span<c
 struct ServerRules {
   std::string version;  ///< printable
   RuleSet rules;
+  bool has_domains = false;
   std::string loss;  ///< the first thing that rules cannot express
 };
 struct DiscoveryResponse;

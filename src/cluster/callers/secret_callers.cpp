@@ -85,6 +85,9 @@ void SecretCallers::note(std::string_view domain, const Descriptor& descriptor, 
       continue;
     leave(limiter_.callers().question_of(rule, descriptor), ends_s,
           [&] { return limiter_.callers().caller_state(rule, descriptor).value_or(0); });
+    if (limiter_.index().path_state(rule) == 0) continue;
+    if (const auto state = limiter_.callers().path_caller_state(rule, descriptor))
+      leave(limiter_.callers().path_question_of(rule, descriptor), ends_s, [&] { return *state; });
   }
   for (const Entry& entry : descriptor.entries) {
     if (!keys_.is_secret(entry)) continue;

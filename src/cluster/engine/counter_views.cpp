@@ -6,17 +6,23 @@
 namespace starling {
 namespace {
 
+/// Adds the counter to what `view` has.
 CounterView with_window(CounterView view, const CounterId& id, const CounterSources& from) {
   const Booked booked = from.usage.booked(id, from.counters);
   view.window_s = id.window.length_s;
   view.window_id = id.window.id.value;
-  view.total = from.counters.value(id);
-  view.used = booked.sum();
-  view.charged = booked.charged;
-  view.refunded = booked.refunded;
-  view.corrected = booked.corrected;
+  view.total += from.counters.value(id);
+  view.used += booked.sum();
+  view.charged += booked.charged;
+  view.refunded += booked.refunded;
+  view.corrected += booked.corrected;
   from.counters.for_each_component(id, [&](const Component& component) {
-    view.shares.push_back({from.gossip.origin_id(component.origin), component.hits});
+    const OriginId origin = from.gossip.origin_id(component.origin);
+    const auto known = std::ranges::find(view.shares, origin, &CounterView::Share::origin);
+    if (known == view.shares.end())
+      view.shares.push_back({origin, component.hits});
+    else
+      known->hits += component.hits;
   });
   std::sort(view.shares.begin(), view.shares.end(),
             [](const auto& a, const auto& b) { return a.origin < b.origin; });
@@ -35,6 +41,7 @@ void add_counter_views(const LimitStatus& status, const Account& account, const 
                           .kind = account.kind};
   const Balance balance = from.usage.balance(account, from.around, from.counters);
   CounterView view = has_window(account.kind) ? with_window(blank, account.counter, from) : blank;
+  if (account.has_second()) view = with_window(std::move(view), account.second(), from);
   view.slid_in = balance.slid_in;
   view.held = balance.held;
   view.running = balance.running;

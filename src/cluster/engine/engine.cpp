@@ -346,7 +346,9 @@ void Engine::on_tick(Instant now, WallTime wall, Effects& effects) {
     send_heartbeat(endpoint, wire::datagram_bytes_max, now, wall, effects);
   for (const auto& [to, inquiry] : due_.inquiries)
     gossip_.outbox().send(inquiry, to, Purpose::heartbeat, effects, Port::heartbeat);
-  strict_.on_tick(cluster_state(now, wall), effects);
+  const ClusterState around = cluster_state(now, wall);
+  limiter_.set_has_old_peer(around.has_old_peer);
+  strict_.on_tick(around, effects);
   for (const OriginId origin : strict_.take_ungreeted())
     if (const Peer* peer = membership_.find(origin))
       send_heartbeat(peer->heartbeat, wire::datagram_bytes_max, now, wall, effects);

@@ -79,6 +79,11 @@ StrictAdmission::Verdict StrictAdmission::examine(bool is_last, const ClusterSta
                                           .needs_all = claim.rule->when_isolated == WhenIsolated::deny});
     need.account.holder = {};
     need.account.limit = budget_of(*claim.rule, status.limit, around);
+    if (need.account.has_second()) {  // claims are about one counter
+      need.account.limit =
+          saturating_sub(need.account.limit, limiter_.usage().booked(need.account.second(), counters_).sum());
+      need.account.beside = {};
+    }
     claim.veto = veto_of(need, is_last, around);
     has_veto = has_veto || claim.veto != Denial::none;
     may_be_proved = may_be_proved || claim.veto == Denial::unproved;

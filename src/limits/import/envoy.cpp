@@ -10,8 +10,9 @@
 
 namespace starling {
 
-std::optional<Imported> import_envoy(std::span<const YamlDocument> documents, ImportReport& report) {
-  const std::vector<EnvoyTree> trees = read_envoy_trees(documents, report);
+std::optional<Imported> import_envoy(std::span<const YamlDocument> documents, ImportFor use,
+                                     ImportReport& report) {
+  const std::vector<EnvoyTree> trees = read_envoy_trees(documents, use, report);
   if (report.has_errors() || trees.empty()) return std::nullopt;
   Imported imported;
   imported.rules.domain = trees.front().domain;
@@ -21,8 +22,11 @@ std::optional<Imported> import_envoy(std::span<const YamlDocument> documents, Im
     std::vector<Rule> rules = envoy_rules(tree.domain, envoy_lookups(tree, report), names, report);
     if (tree.domain != imported.rules.domain)
       for (Rule& rule : rules) rule.domain = tree.domain;
+    if (rules.empty() && tree.domain != imported.rules.domain)
+      imported.rules.empty_domains.push_back(tree.domain);
     std::move(rules.begin(), rules.end(), std::back_inserter(imported.rules.rules));
   }
+  std::ranges::sort(imported.rules.empty_domains);
   imported.explanation = {
       "Each rule applies to descriptors with exactly these keys (`exact`), in any order. Envoy tries exact",
       "values, then wildcards, then the bare key. Here the most general one is the rule, the others are its",

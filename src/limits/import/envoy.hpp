@@ -13,6 +13,7 @@
 #include <optional>
 #include <span>
 
+#include "import/import.hpp"
 #include "import/report.hpp"
 #include "yaml/manifests.hpp"
 
@@ -22,6 +23,7 @@ namespace starling {
 /// in the reference service with MERGE_DOMAIN_CONFIG=true.
 ///
 /// Returns nothing after an error; `report` then has the errors.
-std::optional<Imported> import_envoy(std::span<const YamlDocument> documents, ImportReport& report);
+std::optional<Imported> import_envoy(std::span<const YamlDocument> documents, ImportFor use,
+                                     ImportReport& report);
 
 }  // namespace starling

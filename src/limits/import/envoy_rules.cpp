@@ -87,6 +87,16 @@ std::string path_name(std::string name, const std::vector<Matcher>& pattern) {
   return RuleNames::shortened(name);
 }
 
+/// Mostly the name of a rule that matches all values, which so keeps the counters that it has in 0.2.0. This
+/// text is in the keys of counters, and must never change.
+std::string counted_path_of(std::string path, const std::vector<Matcher>& pattern) {
+  for (const Matcher& matcher : pattern) {
+    path += '.';
+    for (const char c : matcher.key) path += c == '.' || c == '\\' ? std::string{'\\', c} : std::string{c};
+  }
+  return path;
+}
+
 /// The matchers as the reader of the rules file creates them: a text such as 10.0.0.0/8 becomes a network.
 std::vector<Matcher> as_read(std::vector<Matcher> match) {
   for (Matcher& matcher : match)
@@ -177,6 +187,7 @@ Rule EnvoyRuleMaker::start_rule(const std::vector<Matcher>& pattern, const Envoy
   Rule rule;
   rule.match = as_read(pattern);
   rule.exact = true;
+  rule.counted_path = counted_path_of(domain_, pattern);
   if (descriptor == nullptr) {
     rule.name = names_.take(path_name(domain_, pattern));
     rule.unlimited = true;

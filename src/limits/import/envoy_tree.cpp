@@ -8,6 +8,7 @@
 #include <string_view>
 #include <utility>
 
+#include "base/repeated_key.hpp"
 #include "base/shown_text.hpp"
 #include "import/foreign_value.hpp"
 
@@ -35,9 +36,24 @@ constexpr std::array<std::string_view, 16> known_keys{
     "shadow_mode",    "name",      "metadata",   "detailed_metric", "value_to_metric",
     "share_threshold"};
 
+/// The reference service takes a key without a value for a missing one.
+bool is_left_open(const YamlEntry& entry) {
+  return entry.value.is_nothing() && std::ranges::find(known_keys, entry.name()) != known_keys.end();
+}
+
+const Unit* find_unit(std::string_view text) {
+  std::string lower(text);
+  std::transform(lower.begin(), lower.end(), lower.begin(),
+                 [](char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c + ('a' - 'A')) : c; });
+  const auto* unit = std::ranges::find(units, lower, &Unit::name);
+  return unit == units.end() ? nullptr : unit;
+}
+
 class TreeReader {
  public:
-  explicit TreeReader(ImportReport& report) : report_(report) {}
+  TreeReader(ImportFor use, ImportReport& report)
+      : name_bytes_max_(use == ImportFor::file ? foreign_name_bytes_max : import_bytes_max),
+        report_(report) {}
 
   std::vector<EnvoyTree> read(std::span<const YamlDocument> documents);
 
@@ -62,6 +78,7 @@ class TreeReader {
     report_.error(found.place(), fmt::format("{}: expected {}, found {}", what, wanted, found.found()));
   }
 
+  std::size_t name_bytes_max_;
   ImportReport& report_;
   std::vector<std::string> path_;  ///< keys from the root to the current descriptor
   std::size_t descriptors_count_ = 0;
@@ -121,10 +138,9 @@ void TreeReader::read_root(const YamlNode& root, std::vector<Domain>& domains) {
     else
       unknown(entry, "the file");
   }
-  if (name.empty() || name.size() > foreign_name_bytes_max)
-    return report_.error(root.place(),
-                         fmt::format("expected a `domain` of 1 to {} bytes, found {}", foreign_name_bytes_max,
-                                     name.empty() ? "none" : "a longer one"));
+  if (name.empty() || name.size() > name_bytes_max_)
+    return report_.error(root.place(), fmt::format("expected a `domain` of 1 to {} bytes, found {}",
+                                                   name_bytes_max_, name.empty() ? "none" : "a longer one"));
   auto domain =
       std::find_if(domains.begin(), domains.end(), [&](const Domain& known) { return known.name == name; });
   if (domain == domains.end()) domain = domains.insert(domains.end(), Domain{.name = name, .lists = {}});
@@ -172,14 +188,15 @@ std::optional<EnvoyDescriptor> TreeReader::read_descriptor(const YamlNode& node)
   EnvoyDescriptor descriptor;
   descriptor.place = node.place();
   const bool expressible = read_matcher(node, descriptor);
-  path_.push_back(descriptor.matcher.key);
+  const YamlNode* key = node.find("key");
+  path_.emplace_back(key != nullptr ? key->text() : "");
   for (const YamlEntry& entry : node.entries()) {
-    if (entry.name() == "key" || entry.name() == "value") continue;
+    if (entry.name() == "key" || entry.name() == "value" || is_left_open(entry)) continue;
     if (entry.name() == "descriptors") {
       const YamlNode* list = &entry.value;
       descriptor.descriptors = read_lists(std::span(&list, 1));
     } else if (entry.name() == "rate_limit") {
-      if (!entry.value.is_nothing()) descriptor.limit = read_limit(entry.value);
+      descriptor.limit = read_limit(entry.value);
     } else if (entry.name() == "shadow_mode") {
       descriptor.shadow = read_foreign_bool(entry.value, "shadow_mode", report_).value_or(false);
     } else if (entry.name() == "share_threshold") {
@@ -232,14 +249,12 @@ bool TreeReader::read_matcher(const YamlNode& node, EnvoyDescriptor& descriptor)
       report_.not_carried(node.place(), fmt::format("descriptor {}: {}", in_quotes(key->text()), why));
     expressible = false;
   };
-  if (key->text().size() > foreign_name_bytes_max)
-    refuse(fmt::format("a key may have at most {} bytes", foreign_name_bytes_max));
+  if (const auto before = static_cast<std::size_t>(std::ranges::count(path_, key->text())); before > 0)
+    descriptor.matcher.key = repeated_key(key->text(), before + 1);
+  if (descriptor.matcher.key.size() > name_bytes_max_)
+    refuse(fmt::format("a key may have at most {} bytes", name_bytes_max_));
   if (key->text().ends_with('*') && descriptor.tried == EnvoyDescriptor::Tried::bare_key)
     refuse("a `*` in a key has no counterpart; this entry and all entries below it are left out");
-  if (std::find(path_.begin(), path_.end(), key->text()) != path_.end())
-    refuse(
-        "the same key twice on one path has no counterpart, because a rule names each key once; this entry "
-        "and all entries below it are left out");
   if (path_.size() >= match_keys_max)
     refuse(fmt::format("a rule names at most {} keys; this entry and all entries below it are left out",
                        match_keys_max));
@@ -276,6 +291,7 @@ std::optional<EnvoyLimit> TreeReader::read_limit(const YamlNode& node) {
   const YamlNode* requests = nullptr;
   const YamlNode* replaces = nullptr;
   for (const YamlEntry& entry : node.entries()) {
+    if (is_left_open(entry)) continue;
     if (entry.name() == "unit")
       unit = &entry.value;
     else if (entry.name() == "requests_per_unit")
@@ -293,7 +309,7 @@ std::optional<EnvoyLimit> TreeReader::read_limit(const YamlNode& node) {
   }
   if (replaces != nullptr) limit.replaces = read_replaces(*replaces, limit.name);
   if (limit.unlimited) {
-    if (unit != nullptr)
+    if (unit != nullptr && find_unit(unit->text()) != nullptr)
       report_.error(unit->place(),
                     "rate_limit: expected either a `unit` or `unlimited: true`, found both; remove one");
     else if (requests != nullptr)
@@ -313,16 +329,13 @@ std::optional<EnvoyLimit> TreeReader::read_limit(const YamlNode& node) {
 }
 
 std::optional<std::uint32_t> TreeReader::read_unit(const YamlNode& value) {
-  std::string lower(value.text());
-  std::transform(lower.begin(), lower.end(), lower.begin(),
-                 [](char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c + ('a' - 'A')) : c; });
-  const auto unit = std::find_if(units.begin(), units.end(), [&](const Unit& u) { return u.name == lower; });
-  if (unit != units.end() && unit->name == "month")
+  const Unit* unit = find_unit(value.text());
+  if (unit != nullptr && unit->name == "month")
     report_.remark(
         value.place(),
         "month: 30 days, as in Envoy's service unless USE_CALENDAR_MONTH_RATE_LIMIT is set there; then "
         "write `per: month`");
-  if (unit != units.end()) return unit->seconds;
+  if (unit != nullptr) return unit->seconds;
   expected(value, "rate_limit: unit", "second, minute, hour, day, week, month or year");
   return std::nullopt;
 }
@@ -359,8 +372,9 @@ void TreeReader::unknown(const YamlEntry& entry, std::string_view where) {
 
 }  // namespace
 
-std::vector<EnvoyTree> read_envoy_trees(std::span<const YamlDocument> documents, ImportReport& report) {
-  return TreeReader(report).read(documents);
+std::vector<EnvoyTree> read_envoy_trees(std::span<const YamlDocument> documents, ImportFor use,
+                                        ImportReport& report) {
+  return TreeReader(use, report).read(documents);
 }
 
 }  // namespace starling

@@ -13,6 +13,7 @@
 #include <string>
 #include <vector>
 
+#include "import/import.hpp"
 #include "import/report.hpp"
 #include "rules/rules.hpp"
 #include "yaml/manifests.hpp"
@@ -56,6 +57,7 @@ struct EnvoyTree {
 
 /// Returns a tree for each domain, in the order of the documents. Kubernetes resources are skipped. After an
 /// error `report` has the errors.
-std::vector<EnvoyTree> read_envoy_trees(std::span<const YamlDocument> documents, ImportReport& report);
+std::vector<EnvoyTree> read_envoy_trees(std::span<const YamlDocument> documents, ImportFor use,
+                                        ImportReport& report);
 
 }  // namespace starling

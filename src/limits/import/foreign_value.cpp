@@ -65,9 +65,9 @@ std::optional<bool> read_foreign_bool(const YamlNode& node, std::string_view wha
   std::string lower(node.text());
   for (char& c : lower)
     if (c >= 'A' && c <= 'Z') c = static_cast<char>(c + ('a' - 'A'));
-  for (const std::string_view yes : {"true", "yes", "on"})
+  for (const std::string_view yes : {"true", "yes", "y", "on"})
     if (node.is_text() && lower == yes) return true;
-  for (const std::string_view no : {"false", "no", "off"})
+  for (const std::string_view no : {"false", "no", "n", "off"})
     if (node.is_text() && lower == no) return false;
   expected(node, what, "true or false", report);
   return std::nullopt;

@@ -45,8 +45,8 @@ std::vector<YamlDocument> read_texts(std::span<const ImportText> texts, YamlTree
   return documents;
 }
 
-std::optional<Imported> read(ImportFrom from, std::span<const YamlDocument> documents, YamlTree& tree,
-                             ImportReport& report) {
+std::optional<Imported> read(ImportFrom from, ImportFor use, std::span<const YamlDocument> documents,
+                             YamlTree& tree, ImportReport& report) {
   switch (from) {
     case ImportFrom::spinnaker:
       return import_spinnaker(documents, tree, report);
@@ -55,7 +55,7 @@ std::optional<Imported> read(ImportFrom from, std::span<const YamlDocument> docu
     case ImportFrom::envoy:
       break;
   }
-  return import_envoy(documents, report);
+  return import_envoy(documents, use, report);
 }
 
 /// Checks how many rules, keys, limits and so on there are, with the bounds of the rules file. No single line
@@ -163,14 +163,15 @@ void open_circles(RuleSet& set, ImportReport& report) {
 }  // namespace
 
 tl::expected<Imported, std::vector<ImportError>> import_rules(ImportFrom from,
-                                                              std::span<const ImportText> texts) {
+                                                              std::span<const ImportText> texts,
+                                                              ImportFor use) {
   ImportReport report;
   YamlTree tree;
   const std::vector<YamlDocument> documents = read_texts(texts, tree, report);
   std::optional<Imported> imported;
-  if (!report.has_errors()) imported = read(from, documents, tree, report);
+  if (!report.has_errors()) imported = read(from, use, documents, tree, report);
   if (imported) check_bounds(imported->rules, report);
-  if (imported) check_texts(imported->rules, texts, report);
+  if (imported && use == ImportFor::file) check_texts(imported->rules, texts, report);
   if (imported && !report.has_errors()) open_circles(imported->rules, report);
   // A node with such a file would let every request pass.
   const bool lost_all =

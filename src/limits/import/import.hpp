@@ -24,6 +24,9 @@ inline constexpr std::array<std::string_view, 3> import_from_names{"envoy", "spi
 inline constexpr std::size_t import_bytes_max = std::size_t{128} * 1024 * 1024;  ///< of one file
 inline constexpr std::size_t import_files_max = 1'000;
 
+/// A rules file has bounds for the length of texts. A node that takes the rules directly has none.
+enum class ImportFor : std::uint8_t { file, node };
+
 struct ImportText {
   std::string file;  ///< its name, for messages
   std::string text;
@@ -32,7 +35,8 @@ struct ImportText {
 /// Reads the texts as one configuration, as the other project does with several files. Returns the rules with
 /// notes about them, or all errors at once. `Place::file` is an index in `texts`.
 tl::expected<Imported, std::vector<ImportError>> import_rules(ImportFrom from,
-                                                              std::span<const ImportText> texts);
+                                                              std::span<const ImportText> texts,
+                                                              ImportFor use = ImportFor::file);
 /// The same for one text.
 tl::expected<Imported, std::vector<ImportError>> import_rules(ImportFrom from, std::string_view text);
 

@@ -153,6 +153,8 @@ std::string write_rules(const RuleSet& set, const std::vector<std::string>& comm
     }
     write_rule(out, rule);
   }
+  for (const std::string& empty : set.empty_domains)
+    fmt::format_to(std::back_inserter(out), "---\ndomain: {}\nrules: []\n", yaml_text(empty));
   return out;
 }
 

@@ -1,5 +1,7 @@
 #include "limiter/caller_states.hpp"
 
+#include <algorithm>
+
 #include "base/fingerprint.hpp"
 #include "rules/matching.hpp"
 #include "rules/principal_hash.hpp"
@@ -42,6 +44,25 @@ std::optional<std::uint64_t> CallerStates::caller_state(std::uint32_t rule,
     return answer_of(rule, descriptor);
   const Clue* clue = clues_.find(question_of(rule, descriptor));
   return clue == nullptr ? std::nullopt : std::optional(clue->answer);
+}
+
+std::optional<std::uint64_t> CallerStates::path_caller_state(std::uint32_t rule,
+                                                             const Descriptor& descriptor) const {
+  const Rule& own = rules_.rules->rules[rule];
+  PrincipalHasher hasher(hash_, rules_.index.path_state(rule));
+  for (const Matcher& matcher : own.match) {
+    const Entry* entry = find_entry(descriptor, matcher.key);
+    // With `share_threshold`, the pattern stands for all its values.
+    if (own.by && !std::ranges::binary_search(*own.by, matcher.key)) {
+      hasher.add_value(matcher.to_string());
+    } else if (entry != nullptr && entry->is_stand_in) {
+      const Clue* clue = clues_.find(path_question_of(rule, descriptor));
+      return clue == nullptr ? std::nullopt : std::optional(clue->answer);
+    } else {
+      hasher.add_value(counted_value(entry));
+    }
+  }
+  return hasher.state();
 }
 
 }  // namespace starling

@@ -28,6 +28,11 @@ class CallerStates {
   std::uint64_t question_of(std::uint32_t rule, const Descriptor& descriptor) const;
   /// `PrincipalHasher::state` of the caller. Nothing for a stand-in without a clue: decisions skip that rule.
   std::optional<std::uint64_t> caller_state(std::uint32_t rule, const Descriptor& descriptor) const;
+  /// The same two for the counters of `RuleIndex::path_state`.
+  std::uint64_t path_question_of(std::uint32_t rule, const Descriptor& descriptor) const {
+    return hash_(question_of(rule, descriptor), rules_.index.path_state(rule));
+  }
+  std::optional<std::uint64_t> path_caller_state(std::uint32_t rule, const Descriptor& descriptor) const;
 
  private:
   std::uint64_t answer_of(std::uint32_t rule, const Descriptor& descriptor) const;

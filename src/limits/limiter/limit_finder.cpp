@@ -17,9 +17,10 @@ constexpr std::size_t clues_min = 1024;
 constexpr std::size_t clues_max = std::size_t{1} << 30;
 
 /// The rule settings for limits that come with requests: all defaults.
-const Rule& request_rule() {
+const Rule& request_rule(bool is_of_reference) {
   static const Rule rule{.name = std::string(request_rule_name)};
-  return rule;
+  static const Rule of_reference{.name = std::string(request_rule_name), .counted_path = "."};
+  return is_of_reference ? of_reference : rule;
 }
 
 /// The id for an unlimited rule, which has no counter. It is equal for equal limits, so that `keep` combines
@@ -37,6 +38,11 @@ bool stricter(const LimitStatus& a, const LimitStatus& b) {
                       status.enforced_by, status.contradiction);
   };
   return key(a) < key(b);
+}
+
+/// What two descriptors with the same counter cost.
+Hits together(const Rule& rule, Hits a, Hits b) {
+  return rule.counted_path.empty() ? std::max(a, b) : std::min(a + b, hits_per_request_max);
 }
 
 /// `is_fingerprint` without calls into the standard library. Whether g++ inlines those depends on the size of
@@ -111,15 +117,15 @@ inline LimitFinder::Claim LimitFinder::claim_of(const Rule& rule, std::uint64_t 
     // Another descriptor has led to the same counter.
     LimitStatus& other = applied_.statuses[i];
     const std::uint64_t descriptors = other.descriptors | status.descriptors;
-    const Hits hits = std::max(other.hits, status.hits);
+    const Hits hits = together(*claim.rule, other.hits, status.hits);
     const bool exceeded = other.exceeded && status.exceeded;
     if (stricter(status, other)) other = status;
     other.descriptors = descriptors;
     other.hits = hits;
     other.exceeded = exceeded;
     Claim& both = applied_.claims[i];
-    both.incurred = std::max(both.incurred, claim.incurred);
-    both.given_back = std::max(both.given_back, claim.given_back);
+    both.incurred = together(*claim.rule, both.incurred, claim.incurred);
+    both.given_back = together(*claim.rule, both.given_back, claim.given_back);
     both.asks = both.asks || claim.asks;
     both.has_cost = both.has_cost || claim.has_cost;
     return true;
@@ -243,9 +249,28 @@ bool LimitFinder::add_budget(const Rule& rule, std::uint32_t rule_index, Asked a
   }
   const Rule& rule = rules_.rules->rules[rule_index];
   const Terms terms = rules_.index.terms(rule_index, asked.descriptor);
+  if (rules_.index.path_state(rule_index) != 0) [[unlikely]]
+    return add_by_path(rule_index, asked, terms, hasher.state());
   if (rule.lease_s != 0 || rule.admission == Admission::strict || asked.request.is_report) [[unlikely]]
     return add_budget(rule, rule_index, asked, terms, hasher.state());
   return add_limits(claim_of(rule, hasher.state(), asked), rule_index, asked, terms);
+}
+
+bool LimitFinder::add_by_path(std::uint32_t rule_index, const Asked& asked, const Terms& terms,
+                              std::uint64_t by_name) {
+  const std::uint64_t by_path = callers_.path_caller_state(rule_index, asked.descriptor).value_or(by_name);
+  const std::size_t first = applied_.count;
+  const bool has_fit = add_budget(rules_.rules->rules[rule_index], rule_index, asked, terms,
+                                  has_old_peer_ ? by_name : by_path);
+  for (std::size_t i = first; i < applied_.count && by_path != by_name; ++i) {
+    const LimitStatus& status = applied_.statuses[i];
+    if (!has_window(status.kind())) continue;
+    applied_.claims[i].beside =
+        limit_counter(hash_, has_old_peer_ ? by_path : by_name, applied_.counters[i].window.length_s,
+                      status.period == Period::none ? 0 : status.window_id, wall_)
+            .key;
+  }
+  return has_fit;
 }
 
 bool LimitFinder::add_request_limit(const RuleIndex::Domain& domain, const Asked& asked) {
@@ -260,7 +285,7 @@ bool LimitFinder::add_request_limit(const RuleIndex::Domain& domain, const Asked
                     .window_s = std::clamp(brought.window_s, window_s_min, window_s_max)};
   Terms terms = rules_.index.request_terms(asked.descriptor);
   terms.limits = std::span(&limit, 1);
-  return add_budget(request_rule(), no_rule, asked, terms, hasher.state());
+  return add_budget(request_rule(rules_.rules->is_of_reference), no_rule, asked, terms, hasher.state());
 }
 
 void LimitFinder::mark_replaced(RuleIndex::Domain& domain, std::span<const Descriptor> descriptors) {

@@ -5,6 +5,9 @@
 /// with the largest of their hits. If the descriptors have different limits for it (an override can match
 /// keys by which the rule does not distinguish callers), the stricter limit applies, whatever the order of
 /// the descriptors.
+///
+/// A rule with `counted_path` may have two counters for a caller. Nodes of 0.2.0 know only the one by its
+/// name, so new hits go there while such a node runs, and else to the one by path. The account is their sum.
 #pragma once
 
 #include <optional>
@@ -41,6 +44,7 @@ class LimitFinder {
   /// Returns the old rules.
   IndexedRules replace_rules(IndexedRules rules);
   void set_runtime_overrides(std::vector<RuntimeOverride> overrides);
+  void set_has_old_peer(bool has_old_peer) { has_old_peer_ = has_old_peer; }
   /// The first call after a change of runtime overrides indexes them.
   RuleIndex& index() {
     if (overrides_changed_) index_overrides();
@@ -73,6 +77,7 @@ class LimitFinder {
   // These return false if `applied_` is full.
   bool match_rules(RuleIndex::Domain& domain, const Asked& asked);
   bool add_rule(std::uint32_t rule_index, const Asked& asked);
+  bool add_by_path(std::uint32_t rule_index, const Asked& asked, const Terms& terms, std::uint64_t by_name);
   bool add_request_limit(const RuleIndex::Domain& domain, const Asked& asked);
   /// For a rule that gives leases or is strict, or a report with units.
   bool add_budget(const Rule& rule, std::uint32_t rule_index, Asked asked, const Terms& terms,
@@ -93,6 +98,7 @@ class LimitFinder {
   bool overrides_changed_ = false;   // the index lacks the latest `runtime_overrides_`
   std::vector<PeriodSpan> periods_;  // by `CalendarId`, as last computed
   CallerStates callers_;
+  bool has_old_peer_ = false;
   // Scratch for one request; members, so that it allocates nothing.
   WallTime wall_;
   WallTime began_;

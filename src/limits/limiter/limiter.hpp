@@ -126,6 +126,7 @@ class Limiter {
   std::span<const Charge> settle(const Receipts::YieldsTo& yields_to, const ClusterState& around,
                                  CounterTable& counters);
 
+  void set_has_old_peer(bool has_old_peer) { finder_.set_has_old_peer(has_old_peer); }
   const LimitFinder& finder() const { return finder_; }
   CallerStates& callers() { return finder_.callers(); }
   const RuleIndex& index() { return finder_.index(); }

@@ -43,7 +43,7 @@ std::size_t hash_of_match(const std::vector<Matcher>& match) {
 }
 
 RuleCounting counting_of(const RuleSet& set, const Rule& rule) {
-  RuleCounting counting{.name = rule.counted_name(),
+  RuleCounting counting{.name = rule.counted_path.empty() ? rule.counted_name() : rule.counted_path,
                         .domain = rule.domain.empty() ? set.domain : rule.domain,
                         .has_by = rule.by.has_value(),
                         .unit = rule.unit,
@@ -183,6 +183,7 @@ std::vector<RuleEdit> edits_after(const RulesChange& change, std::span<const Rul
   for (std::size_t i = 0; i < before.size(); ++i) {
     if (before[i] == nullptr) continue;
     const Rule& rule = change.after.rules[i];
+    if (!rule.counted_path.empty() && rule.match != before[i]->match) continue;  // its counts follow no rule
     const RuleCounting is = counting_of(change.after, rule);
     const auto was = std::make_shared<const RuleCounting>(counting_of(change.before, *before[i]));
     std::string text = edit_text(*was, is, wall);

@@ -13,6 +13,12 @@ bool has_overrides(const Rule& rule) {
   return !rule.overrides.empty() || !rule.enforcing.empty() || !rule.ignoring.empty();
 }
 
+bool has_path_of_its_own(const Rule& rule) {
+  const auto is_fixed = [](const Matcher& matcher) { return matcher.kind == Matcher::Kind::equal; };
+  return !rule.counted_path.empty() &&
+         (rule.counted_path != rule.counted_name() || rule.by || std::ranges::any_of(rule.match, is_fixed));
+}
+
 bool possible(const RuntimeOverride& runtime) {
   if (runtime.limits.empty()) return runtime.unlimited;
   return std::all_of(runtime.limits.begin(), runtime.limits.end(), [](const Limit& limit) {
@@ -41,10 +47,13 @@ void RuleIndex::build(const RuleSet& set, const KeyedHash& hash) {
     PrincipalHasher hasher(hash, domain, rule.counted_name());
     if (rule.by) hasher.add_keys(*rule.by);
     rules_[i].key_state = hasher.state();
+    if (has_path_of_its_own(rule))
+      rules_[i].path_state = PrincipalHasher(hash, domain, rule.counted_path).state();
     if (has_overrides(rule)) overrides_of(rule, rules_[i]);
     domain_of(domain, hash);
     note_unit_keys(rule);
   }
+  for (const std::string& domain : set.empty_domains) domain_of(domain, hash);
   find_rules(set);
   add_replaces(set);
   set_override(set, {});

@@ -49,7 +49,7 @@ class RuleIndex {
     RuleFinder replacing;                 ///< those of them that replace others
     std::uint64_t request_key_state = 0;  ///< `PrincipalHasher::state` for limits that come with requests
   };
-  /// Null if no rule has the domain. An empty name stands for the domain of the rule set.
+  /// Null if the rule set does not have the domain. An empty name stands for the domain of the rule set.
   Domain* find_domain(std::string_view name);
 
   /// The domain of the rule set first, then all others that rules have.
@@ -62,6 +62,8 @@ class RuleIndex {
   std::span<const std::uint32_t> replaced_by(std::uint32_t rule) const { return rules_[rule].replaces; }
   /// `PrincipalHasher::state` after domain, rule name and the keys of `by`.
   std::uint64_t key_state(std::uint32_t rule) const { return rules_[rule].key_state; }
+  /// The same after domain and `Rule::counted_path`; 0 if there is none, or if it leads to the same counters.
+  std::uint64_t path_state(std::uint32_t rule) const { return rules_[rule].path_state; }
 
   /// The terms that a rule applies to the caller in `descriptor`, which must fit the rule. No allocation.
   Terms terms(std::uint32_t rule, const Descriptor& descriptor) const {
@@ -88,6 +90,7 @@ class RuleIndex {
  private:
   struct Indexed {
     std::uint64_t key_state = 0;
+    std::uint64_t path_state = 0;
     Terms terms;                                // for callers without an exception
     std::unique_ptr<RuleOverrides> exceptions;  // null if there are none, the usual case
     std::vector<std::uint32_t> replaces;

@@ -146,6 +146,10 @@ struct Rule {
   std::vector<std::string> replaces;  ///< names of rules that do not apply to a request that this one matches
   std::string from;                   ///< "rules.yaml:12", for display; empty: built in
   std::string renamed_from;           ///< its first name; empty: `name`
+  /// Not empty: the rule counts as envoyproxy/ratelimit does. Its counters belong to the descriptor,
+  /// whichever rule has the limit, and each descriptor of a request counts. This is the domain with the keys
+  /// of `match`.
+  std::string counted_path;
 
   /// The name in the keys of its counters, and in its runtime overrides.
   const std::string& counted_name() const { return renamed_from.empty() ? name : renamed_from; }
@@ -165,6 +169,9 @@ struct RuleSet {
   bool learning = false;           ///< of rules that do not set it
   std::vector<Rule> rules;
   std::shared_ptr<const PriceList> prices = {};  ///< of all domains; null: there are none
+  /// Sorted. Further domains that have no rule. Limits that come with requests apply in them.
+  std::vector<std::string> empty_domains = {};
+  bool is_of_reference = false;  ///< such limits count for each descriptor, as with `Rule::counted_path`
 
   /// What a node without a rules file enforces: each principal, 100 requests per 10 s.
   static RuleSet built_in();

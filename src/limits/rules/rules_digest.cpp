@@ -158,11 +158,14 @@ std::vector<std::uint64_t> price_digests(const RuleSet& rules, const KeyedHash& 
 }  // namespace
 
 std::uint64_t rules_digest(const RuleSet& rules, const KeyedHash& hash) {
-  const std::uint64_t digest = Fields(hash)
-                                   .text(1, rules.domain)
-                                   .set(2, rules.rules, Digest(rules, hash))
-                                   .set(3, price_digests(rules, hash), std::identity())
-                                   .digest();
+  const std::uint64_t digest =
+      Fields(hash)
+          .text(1, rules.domain)
+          .set(2, rules.rules, Digest(rules, hash))
+          .set(3, price_digests(rules, hash), std::identity())
+          .set(4, rules.empty_domains,
+               [&](const std::string& domain) { return Fields(hash).text(1, domain).digest(); })
+          .digest();
   return std::max<std::uint64_t>(digest, 1);
 }
 

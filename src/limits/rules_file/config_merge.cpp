@@ -331,13 +331,18 @@ void Merge::warn_of_defaults() {
 void Merge::take_rules() {
   if (!config_.has_rules) return;
   config_.rules.rules.clear();
+  std::set<std::string> empty;
   for (ConfigDocument& document : documents_) {
     const std::string domain = domain_of(document);
     for (PlacedRule& placed : document.rules) {
       if (domain != config_.rules.domain) placed.rule.domain = domain;
       config_.rules.rules.push_back(std::move(placed.rule));
     }
+    if (document.has_rules && document.domain && document.rules.empty()) empty.insert(domain);
   }
+  empty.erase(config_.rules.domain);
+  for (const Rule& rule : config_.rules.rules) empty.erase(rule.domain);
+  config_.rules.empty_domains.assign(empty.begin(), empty.end());
 }
 
 /// Sorted by file, then by line and column.

@@ -25,6 +25,11 @@ struct Account {
   LimitKind kind = LimitKind::fixed;
   bool slides = false;
   Holder holder = {};
+  /// Not 0: the key of a second counter, whose hits count too (`limiter/limit_finder.hpp`).
+  CounterKey beside = {};
+
+  bool has_second() const { return beside != CounterKey{}; }
+  CounterId second() const { return {.key = beside, .window = counter.window}; }
 };
 
 /// What is booked in one window.

@@ -17,6 +17,7 @@ struct AppliedLimits {
     std::uint64_t group = 0;   ///< as in `Holder`; only if the rule gives leases
     Hits incurred = 0;         ///< hits that count even if the request is denied
     Hits given_back = 0;
+    CounterKey beside = {};      ///< as in `Account`
     bool asks = false;           ///< for a new call
     bool has_cost = false;       ///< of a call that has ended; it may be 0
     Denial veto = Denial::none;  ///< of strict admission, if the counts allow the request
@@ -42,7 +43,8 @@ struct AppliedLimits {
             .holder = {.caller = claim.caller,
                        .group = claim.group,
                        .lease_s = claim.rule->lease_s,
-                       .expected_cost = claim.rule->expected_cost}};
+                       .expected_cost = claim.rule->expected_cost},
+            .beside = claim.beside};
   }
 };
 

@@ -33,6 +33,7 @@ Balance Usage::balance(const Account& account, const ClusterState& around,
     return balance;
   }
   balance.current = has_refunds_ ? booked(id, counters).sum() : balance.stored;
+  if (account.has_second()) balance.current += booked(account.second(), counters).sum();
   // Later charges would be free in a share that cannot grow.
   if (balance.stored >= component_hits_max)
     counters.for_each_share(counters.find(id), [&](OriginIndex, Hits hits) {
@@ -106,6 +107,11 @@ Usage::GivenBack Usage::give_back(const Account& account, Hits hits, Duration wa
 
 Uncounted Usage::correct(const Account& account, Hits used, WallTime wall, CounterTable& counters) {
   has_refunds_ = true;
+  if (account.has_second() && booked(account.second(), counters).sum() > 0) {
+    const Uncounted cleared =
+        book_correction({.counter = account.second(), .limit = account.limit}, 0, wall, counters, charges_);
+    if (cleared != Uncounted::none) return cleared;
+  }
   const Uncounted uncounted = book_correction(account, used, wall, counters, charges_);
   const CounterId previous = account.counter.previous();
   if (uncounted != Uncounted::none || !account.slides || previous == account.counter ||

@@ -25,7 +25,8 @@ class Usage {
   Balance balance(const AppliedLimits& applied, std::size_t index, const ClusterState& around,
                   const CounterTable& counters) const {
     const Rule& rule = *applied.claims[index].rule;
-    if (has_refunds_ || rule.lease_s != 0 || rule.algorithm != Algorithm::fixed_window) [[unlikely]]
+    if (has_refunds_ || rule.lease_s != 0 || rule.algorithm != Algorithm::fixed_window ||
+        applied.claims[index].beside != CounterKey{}) [[unlikely]]
       return balance(applied.account(index), around, counters);
     const Hits stored = counters.value(applied.rows[index]);
     return {.stored = stored, .current = stored};
