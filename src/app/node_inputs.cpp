@@ -5,12 +5,14 @@
 #include <unistd.h>
 
 #include <cstdlib>
+#include <functional>
 #include <utility>
 
 #include "admin/token_file.hpp"
 #include "app/xds_rules.hpp"
 #include "config/config_permissions.hpp"
 #include "config/key_file.hpp"
+#include "import/envoy_files.hpp"
 
 namespace starling {
 namespace {
@@ -40,11 +42,18 @@ std::string as_it_was_said(std::string message, const ReferenceEnvironment& refe
   return message;
 }
 
-ConfigWatcher::Understand understand_as_envoy(xds::EnvoyModes modes) {
-  return [modes](const ConfigTexts& texts) {
+ConfigWatcher::Understand understand_as_envoy(xds::EnvoyModes modes, const std::string& directory,
+                                              EnvoyFolder folder) {
+  return [modes, directory, folder](const ConfigTexts& texts) {
     std::vector<ImportText> files;
     for (const ConfigText& text : texts) files.push_back({.file = text.file, .text = text.text});
-    return xds::read_envoy_config(files, modes).map_error([](const std::vector<ConfigError>& errors) {
+    const auto skipped =
+        choose_envoy_files(files, std::bind_front(is_plain_config_file, directory), folder.merges_domains);
+    auto config = xds::read_envoy_config(files, modes);
+    if (config)
+      for (const SkippedFile& each : skipped)
+        config->warnings.push_back({.file = each.file, .message = each.why});
+    return std::move(config).map_error([](const std::vector<ConfigError>& errors) {
       ConfigProblems problems;
       for (const ConfigError& error : errors) problems.lines.push_back(error.to_string());
       return problems;
@@ -61,10 +70,15 @@ tl::expected<NodeInputs, StartError> read_node_inputs(const std::map<std::string
   NodeInputs in{.environment = environment_with(*reference), .file = {.rules = RuleSet::built_in()}};
   if (as_reference) in.reference = *reference;
   const bool has_envoy_files = reference->has_envoy_files && !flags.contains("config");
-  if (has_envoy_files) in.understand = understand_as_envoy(reference->modes);
   const std::string config = config_path(flags, in.environment);
+  if (has_envoy_files) {
+    in.envoy = reference->folder;
+    in.understand = understand_as_envoy(reference->modes, config, reference->folder);
+  }
   if (!config.empty()) {
-    auto read = read_config_texts(config);
+    auto read = read_config_texts(config, in.envoy);
+    // The reference starts then, too. The first reload tells that there is no file.
+    if (!read && read.error().is_empty && has_envoy_files) read = ConfigTexts{};
     auto understood = read ? in.understand(*read) : tl::unexpected(read.error());
     if (!understood) return tl::unexpected(StartError{.lines = understood.error().lines});
     in.texts = std::move(*read);
@@ -78,7 +92,7 @@ tl::expected<NodeInputs, StartError> read_node_inputs(const std::map<std::string
   xds::EnvoyModes modes = reference->modes;
   modes.admission = settings.envoy_admission;
   if (has_envoy_files) {  // they were read before the settings
-    in.understand = understand_as_envoy(modes);
+    in.understand = understand_as_envoy(modes, config, reference->folder);
     for (Rule& rule : in.file.rules.rules) rule.admission = modes.admission;
   }
 
@@ -96,6 +110,8 @@ tl::expected<NodeInputs, StartError> read_node_inputs(const std::map<std::string
     auto options = xds_options_of(settings);
     if (!options) return cannot_start(options.error());
     options->modes = modes;
+    options->refuses_without_rules = as_reference;
+    options->needs_domain = reference->needs_domain;
     options->stream.headers = reference->xds_headers;
     in.xds = std::move(*options);
     if (!in.file.has_rules) in.file.rules.rules.clear();  // no built-in rule

@@ -21,6 +21,7 @@ struct NodeInputs {
   std::optional<ReferenceEnvironment> reference;
   Environment environment;
   ConfigWatcher::Understand understand = understand_config;
+  std::optional<EnvoyFolder> envoy;
   ConfigTexts texts;
   ConfigFile file;
   LoadedSettings loaded;

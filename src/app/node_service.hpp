@@ -80,6 +80,7 @@ class NodeService final : public CheckService, public admin::AdminService {
   }
   std::string warning_about(const RuntimeOverride& what) const override { return node_.warning_about(what); }
   bool ready() const override { return node_.state() == EngineState::ready; }
+  bool lacks_rules() const override { return node_.health().facts().xds.refuses_requests; }
   WallTime decided_at() const override { return node_.decided_at(); }
   void on_failure(std::string_view what) override {
     node_.health().report(Incident::decisions_failed, 1, what);

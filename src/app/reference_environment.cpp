@@ -4,6 +4,8 @@
 
 #include <algorithm>
 #include <cctype>
+#include <charconv>
+#include <cmath>
 #include <cstdlib>
 #include <filesystem>
 #include <initializer_list>
@@ -11,7 +13,6 @@
 #include <utility>
 
 #include "base/shown_text.hpp"
-#include "rules/duration_text.hpp"
 
 namespace starling {
 namespace {
@@ -26,17 +27,26 @@ bool starts_with_any(std::string_view text, std::initializer_list<std::string_vi
                      [&](std::string_view start) { return text.starts_with(start); });
 }
 
-/// Go writes "1h30m0s". A text that is no such duration stays, for the error of the setting.
+/// As Go's time.ParseDuration: "1h30m0s", "1.5h", "0". A text that is no such duration stays, for the error
+/// of the setting.
 std::string from_go_duration(const std::string& text) {
-  std::chrono::milliseconds sum{};
-  for (std::size_t from = 0; from < text.size();) {
-    const std::size_t end = text.find_first_not_of("hms", text.find_first_of("hms", from));
-    const auto part = parse_duration(text.substr(from, end - from));
-    if (!part) return text;
-    sum = std::min<std::chrono::milliseconds>(sum + *part, std::chrono::hours(24));
-    from = end;
+  if (text == "0") return "0s";
+  const std::map<std::string_view, double> units_ms{{"ns", 1e-6},      {"us", 1e-3}, {"\u00b5s", 1e-3},
+                                                    {"\u03bcs", 1e-3}, {"ms", 1},    {"s", 1e3},
+                                                    {"m", 6e4},        {"h", 36e5}};
+  double sum_ms = 0;
+  for (std::string_view rest = std::string_view(text).substr(text.starts_with('+') ? 1 : 0); !rest.empty();) {
+    double number = 0;
+    const auto [end, error] =
+        std::from_chars(rest.data(), rest.data() + rest.size(), number, std::chars_format::fixed);
+    rest.remove_prefix(static_cast<std::size_t>(end - rest.data()));
+    const auto unit = units_ms.find(rest.substr(0, rest.find_first_of("0123456789.")));
+    if (error != std::errc{} || !(number >= 0) || unit == units_ms.end()) return text;
+    sum_ms += number * unit->second;
+    rest.remove_prefix(unit->first.size());
   }
-  return text.empty() ? text : format_duration(sum);
+  constexpr double day_ms = 86'400'000;
+  return text.empty() ? text : fmt::format("{:.0f}ms", std::ceil(std::min(sum_ms, day_ms)));
 }
 
 /// Each variable is removed when it is read. So what is left in the end was not used.
@@ -58,7 +68,7 @@ class ReferenceReader {
     const auto found = left_.extract(variable);
     return found ? found.mapped() : std::string(otherwise);
   }
-  bool is_on(const std::string& variable);
+  bool is_on(const std::string& variable, std::string_view otherwise = "false");
   /// `text` comes from the variable that was read last.
   void set(std::string_view setting, const std::string& text) {
     if (!text.empty()) out_.settings[fmt::format("STARLING_{}", setting)] = {.text = text, .variable = last_};
@@ -79,16 +89,20 @@ class ReferenceReader {
   ReferenceEnvironment out_;
 };
 
-bool ReferenceReader::is_on(const std::string& variable) {
-  const std::string text = in_lower_case(take(variable, "false"));
+bool ReferenceReader::is_on(const std::string& variable, std::string_view otherwise) {
+  const std::string text = in_lower_case(take(variable, otherwise));
   if (text == "true" || text == "t" || text == "1") return true;
   if (text != "false" && text != "f" && text != "0") refuse("true or false", text);
   return false;
 }
 
 void ReferenceReader::read_ports() {
-  set("HTTP_PORT", take("PORT"));
-  set("GRPC_PORT", take("GRPC_PORT"));
+  const std::string http_port = take("PORT");
+  set("HTTP_PORT", http_port);
+  const std::string grpc_port = take("GRPC_PORT");
+  set("GRPC_PORT", grpc_port);
+  // The reference has no admin port. That of its debug pages is free for sure.
+  if (http_port == "9090" || grpc_port == "9090") set("ADMIN_PORT", take("DEBUG_PORT", "6070"));
   set("GRPC_MAX_CONNECTION_AGE", from_go_duration(take("GRPC_MAX_CONNECTION_AGE")));
   // All ports of a node have one address. That of gRPC is the one that Envoy needs.
   const std::string host = take("GRPC_HOST", "0.0.0.0");
@@ -118,7 +132,9 @@ void ReferenceReader::read_tls() {
 }
 
 void ReferenceReader::read_rules() {
-  out_.modes = {.shadow = is_on("SHADOW_MODE"), .quota = is_on("QUOTA_MODE")};
+  out_.modes = {.shadow = is_on("SHADOW_MODE"),
+                .quota = is_on("QUOTA_MODE"),
+                .has_calendar_months = is_on("USE_CALENDAR_MONTH_RATE_LIMIT")};
   const std::string type = take("CONFIG_TYPE", "FILE");
   if (type == "GRPC_XDS_SOTW") return read_xds();
   if (type != "FILE") return refuse("FILE or GRPC_XDS_SOTW", type);
@@ -127,6 +143,9 @@ void ReferenceReader::read_rules() {
                                        take("RUNTIME_SUBDIRECTORY"), take("RUNTIME_APPDIRECTORY", "config"));
   set("CONFIG", std::filesystem::path(path).lexically_normal());
   out_.has_envoy_files = true;
+  out_.folder = {.has_dot_files = !is_on("RUNTIME_IGNOREDOTFILES"),
+                 .has_namesakes = is_on("RUNTIME_WATCH_ROOT", "true"),
+                 .merges_domains = is_on("MERGE_DOMAIN_CONFIG")};
 }
 
 void ReferenceReader::read_xds() {
@@ -138,8 +157,8 @@ void ReferenceReader::read_xds() {
   set("XDS_NODE_ID", take("CONFIG_GRPC_XDS_NODE_ID"));
   set("XDS_NODE_METADATA", take("CONFIG_GRPC_XDS_NODE_METADATA"));
   out_.xds_headers = xds::pairs_of(take("CONFIG_GRPC_XDS_CLIENT_ADDITIONAL_HEADERS"), ':');
-  const bool needs_rules = is_on("HEALTHY_WITH_AT_LEAST_ONE_CONFIG_LOADED");
-  if (!is_on("FORCE_START_WITHOUT_INITIAL_CONFIG") || needs_rules) set("XDS_TIMEOUT", "0s");
+  out_.needs_domain = is_on("HEALTHY_WITH_AT_LEAST_ONE_CONFIG_LOADED");
+  if (!is_on("FORCE_START_WITHOUT_INITIAL_CONFIG") || out_.needs_domain) set("XDS_TIMEOUT", "0s");
   if (!has_tls) return;
   set("XDS_CERT_FILE", take("CONFIG_GRPC_XDS_CLIENT_TLS_CERT"));
   set("XDS_KEY_FILE", take("CONFIG_GRPC_XDS_CLIENT_TLS_KEY"));

@@ -7,6 +7,7 @@
 #include <tl/expected.hpp>
 #include <vector>
 
+#include "config/envoy_folder.hpp"
 #include "xds/discovery_codec.hpp"
 #include "xds/envoy_config.hpp"
 
@@ -20,6 +21,8 @@ struct ReferenceEnvironment {
   /// By the variable of Starling, which goes first if it is set too.
   std::map<std::string, Value> settings;
   bool has_envoy_files = false;  ///< the files of `STARLING_CONFIG` in `settings` have that service's format
+  EnvoyFolder folder;            ///< of these files
+  bool needs_domain = false;
   xds::EnvoyModes modes;
   xds::Pairs xds_headers;  ///< no setting, because the status shows those, and these may be secret
   std::vector<std::string> not_needed;

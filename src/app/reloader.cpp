@@ -33,7 +33,7 @@ Reloader::Reloader(Loop& loop, EngineDriver& node, Options options, ConfigTexts 
               delete_in_background(loop_, std::make_shared<PreparedRules>(std::move(old)));
             };
           },
-          options_.understand) {}
+          options_.understand, options_.envoy) {}
 
 std::string Reloader::settings_changed(const LoadedSettings& loaded) const {
   std::string names;

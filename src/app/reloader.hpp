@@ -32,6 +32,7 @@ class Reloader final : private ConfigWatcher::Listener {
     /// If set, it gets the new rules instead of the node.
     std::function<void(RuleSet)> pass_on = {};
     ConfigWatcher::Understand understand = understand_config;
+    std::optional<EnvoyFolder> envoy;
   };
 
   /// `loop` and `node` must outlive this object. `known`: the texts of the files with which the node was

@@ -67,11 +67,15 @@ XdsRules::XdsRules(Loop& loop, EngineDriver& node, const Settings& settings, xds
       prepare_(std::move(prepare)),
       log_(std::move(log)),
       modes_(options.modes),
+      refuses_without_rules_(options.refuses_without_rules),
+      needs_domain_(options.needs_domain),
       awaited_until_(settings.xds_timeout.count() == 0 ? never : Loop::now() + settings.xds_timeout),
       of_files_(node.rules()),
       client_(std::make_shared<xds::Client>(std::move(options))),
       ticker_(loop, std::chrono::milliseconds(50), [this] { tick(); }) {
   node_.health().facts().xds = {.server = settings.xds_server, .is_awaited = true};
+  node_.health().facts().xds.refuses_requests = refuses_without_rules_ && of_files_->rules.empty();
+  node_.set_rules_subject(KeyedHash(settings.xds_node_id).cluster_tag() | 1U);
   if (settings.state_dir.empty()) return;
   path_ = xds::saved_rules_path(settings.state_dir, settings.cluster + " " + settings.xds_node_id);
   stand_in("disk", [path = path_] { return xds::read_saved_rules(path); });
@@ -127,7 +131,8 @@ void XdsRules::stand_in(std::string_view from, std::function<tl::expected<Shared
 
 void XdsRules::take(Received received) {
   node_.offer(received.shared);
-  if (!path_.empty() && received.from != "disk") save_at_ = Loop::now();
+  if (!path_.empty() && received.from != "disk" && !received.shared->is_of_unknown_subject)
+    save_at_ = Loop::now();
   delete_in_background(loop_, std::exchange(latest_, std::move(received)).made);
   is_combined_ = false;
 }
@@ -147,9 +152,11 @@ void XdsRules::combine() {
         apply_text();
       }
       delete_in_background(loop_, std::make_shared<PreparedRules>(std::move(*rules)));
-      if (!latest.made) return;
       XdsStatus& status = node_.health().facts().xds;
-      status.is_awaited = false;
+      status.refuses_requests = refuses_without_rules_ && !latest.made && !has_files;
+      if (!latest.made) return;
+      status.is_empty = !latest.made->has_domains && !has_files;
+      status.is_awaited = needs_domain_ && status.is_empty;
       status.from = latest.from;
       status.version = latest.made->version;
       status.loss = latest.made->loss;

@@ -55,6 +55,8 @@ class XdsRules {
   Prepare prepare_;
   Log log_;
   xds::EnvoyModes modes_;
+  bool refuses_without_rules_;
+  bool needs_domain_;
   std::string path_;  // in --state-dir; empty: not saved
   Instant awaited_until_;
   std::shared_ptr<const RuleSet> of_files_;

@@ -8,6 +8,8 @@
 #include <cstdio>
 #include <cstring>
 #include <filesystem>
+#include <functional>
+#include <iterator>
 #include <memory>
 #include <optional>
 #include <string>
@@ -18,6 +20,7 @@
 #include "base/shown_text.hpp"
 #include "cli/asking.hpp"
 #include "config/config_source.hpp"
+#include "import/envoy_files.hpp"
 #include "import/import.hpp"
 
 namespace starling::cli {
@@ -55,7 +58,7 @@ std::optional<std::string> read_file(const std::string& path) {
 }
 
 /// Reads all files; of a directory those that a node would read. Nothing after an error, which is printed.
-std::optional<std::vector<ImportText>> read_all(const std::vector<std::string>& paths) {
+std::optional<std::vector<ImportText>> read_all(const std::vector<std::string>& paths, ImportFrom from) {
   std::vector<ImportText> texts;
   for (const std::string& path : paths) {
     std::error_code ignored;
@@ -65,12 +68,18 @@ std::optional<std::vector<ImportText>> read_all(const std::vector<std::string>& 
       texts.push_back({path == standard_input ? "standard input" : path, std::move(*text)});
       continue;
     }
-    auto files = read_config_texts(path);
+    auto files =
+        read_config_texts(path, from == ImportFrom::envoy ? std::optional(EnvoyFolder{}) : std::nullopt);
     if (!files) {
       for (const std::string& line : files.error().lines) fmt::print(stderr, "starling: {}\n", line);
       return std::nullopt;
     }
-    for (ConfigText& file : *files) texts.push_back({std::move(file.file), std::move(file.text)});
+    std::vector<ImportText> found;
+    for (ConfigText& file : *files) found.push_back({std::move(file.file), std::move(file.text)});
+    for (const SkippedFile& each :
+         choose_envoy_files(found, std::bind_front(is_plain_config_file, path), true))
+      fmt::print(stderr, "starling: {}: {}\n", shown(each.file), each.why);
+    std::ranges::move(found, std::back_inserter(texts));
   }
   if (texts.size() <= import_files_max) return texts;
   fmt::print(stderr, "starling: expected at most {} files, found more\n", import_files_max);
@@ -80,7 +89,7 @@ std::optional<std::vector<ImportText>> read_all(const std::vector<std::string>& 
 int run_import(const Import& import) {
   const auto name = std::find(import_from_names.begin(), import_from_names.end(), import.from);
   const auto from = static_cast<ImportFrom>(name - import_from_names.begin());
-  const auto texts = read_all(import.paths);
+  const auto texts = read_all(import.paths, from);
   if (!texts) return exit_failed;
   const auto place_in_file = [&](Place place, std::string_view message) {
     return told(texts->at(place.file).file, place, message);

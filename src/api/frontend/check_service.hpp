@@ -60,6 +60,8 @@ class CheckService {
   virtual std::string_view node_name() const = 0;
   /// True if the node has the peers' counts and is not shutting down.
   virtual bool ready() const = 0;
+  /// True while the Rate Limit Service must answer with an error, so that the gateway decides.
+  virtual bool lacks_rules() const { return false; }
   /// Called after `decide` threw. The request then passes, or the gateway chooses what to do. `what` is for
   /// the log; there can be thousands of calls per second.
   virtual void on_failure(std::string_view /*what*/) {}

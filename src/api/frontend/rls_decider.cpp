@@ -61,6 +61,10 @@ RlsDecider::Outcome RlsDecider::decide() {
     error_ = std::move(request.error());
     return Outcome::invalid;
   }
+  if (service_.lacks_rules()) {
+    error_ = "expected rules from the xDS server, found none yet; `starling status` says why";
+    return Outcome::failed;
+  }
   try {
     waiting_ = 0;
     for (const RlsRequest::Repeated& each : request_.repeated())

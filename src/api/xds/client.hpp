@@ -27,6 +27,9 @@ class Client {
     std::string node_id;
     Pairs node_metadata;
     EnvoyModes modes;
+    // For the owner, as in envoyproxy/ratelimit.
+    bool refuses_without_rules = false;  ///< requests get an error until rules arrive
+    bool needs_domain = false;           ///< the node is not ready while the rules have no domain
   };
   struct News {
     bool is_connected = false;

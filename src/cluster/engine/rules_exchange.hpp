@@ -3,6 +3,9 @@
 /// The receiver does all the asking: one peer after the other whether it has later rules, and then that peer
 /// for eight pages at a time. So the sender keeps no state, and a node takes only what it has asked for.
 /// Versions of xDS have no order. So rules have the time at which a node got them from the server.
+///
+/// Neighbors may follow different node ids. Nodes of 0.2.0 do not tell theirs, so with them rules go only to
+/// a node that has none.
 #pragma once
 
 #include <cstddef>
@@ -20,6 +23,7 @@ namespace starling {
 struct SharedRules {
   std::uint64_t stamp_ms = 0;
   std::string bytes;  ///< the engine does not read them; at most `wire::shared_rules_bytes_max`
+  bool is_of_unknown_subject = false;
 };
 
 class RulesExchange {
@@ -31,6 +35,8 @@ class RulesExchange {
   RulesExchange(OriginId self, const Membership& membership, Outbox& outbox)
       : self_(self), membership_(membership), outbox_(outbox) {}
 
+  /// Call first, with a hash of the node id that is not 0.
+  void set_subject(std::uint64_t subject) { subject_ = subject; }
   void offer(std::shared_ptr<const SharedRules> rules);
   /// Call this several times a second while the server is away. Returns later rules when they are complete,
   /// each only once; else null.
@@ -47,6 +53,7 @@ class RulesExchange {
   OriginId self_;
   const Membership& membership_;
   Outbox& outbox_;
+  std::uint64_t subject_ = 0;
   std::shared_ptr<const SharedRules> own_;
   std::uint64_t newest_ms_ = 0;  // of all rules that were offered or returned
   OriginId asked_;

@@ -269,7 +269,8 @@ Result<const RulesPage*> Decoder::rules_page() {
                           .stamp_ms = table->stamp_ms(),
                           .offset = table->offset(),
                           .size = table->size(),
-                          .bytes = {}};
+                          .bytes = {},
+                          .subject = table->subject()};
   if (count > 0) rules_page_.bytes.assign(reinterpret_cast<const char*>(table->bytes()->data()), count);
   return &rules_page_;
 }

@@ -206,7 +206,7 @@ std::span<const std::byte> Encoder::encode(const RulesPage& page) {
   const auto bytes_at =
       builder_.CreateVector(reinterpret_cast<const std::uint8_t*>(bytes.data()), bytes.size());
   builder_.Finish(fb::CreateRulesPage(builder_, page.sender.value, page.recipient.value, page.stamp_ms,
-                                      page.offset, page.size, bytes_at));
+                                      page.offset, page.size, bytes_at, page.subject));
   return finish(Kind::rules_page);
 }
 

@@ -410,6 +410,7 @@ struct RulesPage {
   std::uint32_t offset = 0;
   std::uint32_t size = 0;  ///< of all pages; 0: a question
   std::string bytes;
+  std::uint64_t subject = 0;  ///< whose rules these are; 0: not known
 
   friend bool operator==(const RulesPage&, const RulesPage&) = default;
 };

@@ -43,7 +43,8 @@ bool is_config_name(std::string_view name) {
 }
 
 /// Sorted by name.
-tl::expected<std::vector<std::string>, ConfigProblems> files_in(const std::string& directory) {
+tl::expected<std::vector<std::string>, ConfigProblems> files_in(const std::string& directory,
+                                                                const std::optional<EnvoyFolder>& envoy) {
   std::vector<std::string> files;
   std::error_code error;
   for (fs::directory_iterator item(directory, error), end; !error && item != end; item.increment(error)) {
@@ -55,12 +56,21 @@ tl::expected<std::vector<std::string>, ConfigProblems> files_in(const std::strin
                                  config_files_max));
   }
   if (error) return unreadable(directory, error.message());
-  if (files.empty())
-    return missing(
-        fmt::format("{}: expected at least one file *.yaml or *.yml in this directory, found none; for "
-                    "the built-in rule leave the path out",
-                    directory));
   std::sort(files.begin(), files.end());
+  if (envoy) {
+    for (std::string& file : envoy->files_below(directory, config_files_max))
+      if (!is_plain_config_file(directory, file)) files.push_back(std::move(file));
+    if (files.size() > config_files_max)
+      return problem(
+          fmt::format("{}: expected at most {} files below it, found more", directory, config_files_max));
+  }
+  if (files.empty())
+    return tl::unexpected(
+        ConfigProblems{.lines = {fmt::format(
+                           "{}: expected at least one file *.yaml or *.yml in this directory, found none{}",
+                           directory, envoy ? "" : "; for the built-in rule leave the path out")},
+                       .is_missing = true,
+                       .is_empty = true});
   return files;
 }
 
@@ -107,10 +117,16 @@ std::string fingerprint_of_file(const std::string& path) {
 
 }  // namespace
 
-tl::expected<ConfigTexts, ConfigProblems> read_config_texts(const std::string& path) {
+bool is_plain_config_file(const std::string& directory, const std::string& file) {
+  const fs::path name = fs::path(file).filename();
+  return file == directory || (fs::path(directory) / name == file && is_config_name(name.string()));
+}
+
+tl::expected<ConfigTexts, ConfigProblems> read_config_texts(const std::string& path,
+                                                            const std::optional<EnvoyFolder>& envoy) {
   std::vector<std::string> files{path};
   if (is_directory(path)) {
-    auto found = files_in(path);
+    auto found = files_in(path, envoy);
     if (!found) return tl::unexpected(std::move(found.error()));
     files = std::move(*found);
   }
@@ -118,6 +134,7 @@ tl::expected<ConfigTexts, ConfigProblems> read_config_texts(const std::string& p
   std::size_t bytes = 0;
   for (const std::string& file : files) {
     auto text = read_text(file);
+    if (!text && file != path && !is_config_name(fs::path(file).filename().string())) continue;
     if (!text) return tl::unexpected(std::move(text.error()));
     bytes += text->size();
     texts.push_back(ConfigText{file, std::move(*text)});
@@ -134,9 +151,9 @@ tl::expected<ConfigFile, ConfigProblems> understand_config(const ConfigTexts& te
   return tl::unexpected(std::move(problems));
 }
 
-std::string config_fingerprint(const std::string& path) {
+std::string config_fingerprint(const std::string& path, const std::optional<EnvoyFolder>& envoy) {
   if (!is_directory(path)) return fingerprint_of_file(path);
-  const auto files = files_in(path);
+  const auto files = files_in(path, envoy);
   if (!files) return files.error().lines.front();
   std::string all;
   for (const std::string& file : *files) all += fingerprint_of_file(file);

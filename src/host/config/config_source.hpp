@@ -6,11 +6,13 @@
 #pragma once
 
 #include <cstddef>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <tl/expected.hpp>
 #include <vector>
 
+#include "config/envoy_folder.hpp"
 #include "rules_file/config_file.hpp"
 
 namespace starling {
@@ -21,19 +23,24 @@ using ConfigTexts = std::vector<ConfigText>;
 struct ConfigProblems {
   std::vector<std::string> lines;  ///< one message for each problem; never empty
   bool is_missing = false;         ///< true: there is no file, or it cannot be read
+  bool is_empty = false;           ///< true: the directory is there, and has no file
 
   friend bool operator==(const ConfigProblems&, const ConfigProblems&) = default;
 };
 
-/// Reads the files without parsing them. Blocks; may be called on any thread.
-tl::expected<ConfigTexts, ConfigProblems> read_config_texts(const std::string& path);
+/// Reads the files without parsing them. Blocks; may be called on any thread. With `envoy`, its further
+/// files come after the others.
+tl::expected<ConfigTexts, ConfigProblems> read_config_texts(const std::string& path,
+                                                            const std::optional<EnvoyFolder>& envoy = {});
+/// True for a file that is read without an `EnvoyFolder` too.
+bool is_plain_config_file(const std::string& directory, const std::string& file);
 
 /// Parses the texts. Slow: about a second per MB.
 tl::expected<ConfigFile, ConfigProblems> understand_config(const ConfigTexts& texts);
 
 /// Identifies the state of the files by path, inode, size and times, without reading them. As long as it
 /// stays the same, the files have not changed. If they cannot be read, the result describes the error.
-std::string config_fingerprint(const std::string& path);
+std::string config_fingerprint(const std::string& path, const std::optional<EnvoyFolder>& envoy = {});
 
 /// The directory to watch for changes: `path` itself if it is a directory, else the directory of the file. If
 /// that does not exist, the closest one above it that does: there the missing one will appear.

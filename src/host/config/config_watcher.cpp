@@ -11,6 +11,7 @@ struct ConfigWatcher::Look final : DiskWatcher::Look {
   std::shared_ptr<const Seen> seen;
   Prepare prepare;  ///< may be empty
   Understand understand;
+  std::optional<EnvoyFolder> envoy;
   std::optional<tl::expected<ConfigFile, ConfigProblems>> news;
   Sequel sequel = [] {};
 
@@ -19,11 +20,11 @@ struct ConfigWatcher::Look final : DiskWatcher::Look {
 
 void ConfigWatcher::Look::run(bool whatever_its_age) {
   // Taken before reading, so that a change during the read is found by the next check.
-  std::string fingerprint_now = config_fingerprint(path);
+  std::string fingerprint_now = config_fingerprint(path, envoy);
   const bool same_age = fingerprint_now == fingerprint;
   fingerprint = std::move(fingerprint_now);
   if (same_age && !whatever_its_age) return;
-  Seen now = read_config_texts(path);
+  Seen now = read_config_texts(path, envoy);
   if (now == *seen) return;
   news = now ? understand(*now) : tl::unexpected(now.error());
   if (*news && prepare) sequel = prepare(**news);
@@ -31,10 +32,11 @@ void ConfigWatcher::Look::run(bool whatever_its_age) {
 }
 
 ConfigWatcher::ConfigWatcher(Loop& loop, Options options, ConfigTexts known, Listener& listener,
-                             Prepare prepare, Understand understand)
+                             Prepare prepare, Understand understand, std::optional<EnvoyFolder> envoy)
     : path_(options.path),
       prepare_(std::move(prepare)),
       understand_(std::move(understand)),
+      envoy_(envoy),
       listener_(listener),
       seen_(std::make_shared<const Seen>(std::move(known))),
       disk_(loop, std::move(options), *this) {
@@ -45,6 +47,7 @@ std::unique_ptr<DiskWatcher::Look> ConfigWatcher::next_look() {
   auto next = std::make_unique<Look>();
   next->path = path_;
   next->understand = understand_;
+  next->envoy = envoy_;
   next->fingerprint = fingerprint_;
   next->seen = seen_;
   next->prepare = prepare_;

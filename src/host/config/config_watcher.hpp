@@ -51,7 +51,7 @@ class ConfigWatcher final : private DiskWatcher::Listener {
   /// Checks the disk once as soon as the loop runs, for changes since the owner read `known`. `loop` and
   /// `listener` must outlive the watcher.
   ConfigWatcher(Loop& loop, Options options, ConfigTexts known, Listener& listener, Prepare prepare = {},
-                Understand understand = understand_config);
+                Understand understand = understand_config, std::optional<EnvoyFolder> envoy = {});
 
   /// Reads the files now, even if their times and sizes are the same. Reports only a change of the text.
   void look_now() { disk_.look(true); }
@@ -70,6 +70,7 @@ class ConfigWatcher final : private DiskWatcher::Listener {
   const std::string path_;
   const Prepare prepare_;
   const Understand understand_;
+  const std::optional<EnvoyFolder> envoy_;
   Listener& listener_;
   std::string fingerprint_;
   std::shared_ptr<const Seen> seen_;

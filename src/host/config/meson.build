@@ -3,6 +3,7 @@ config_sources = files(
   'config_source.cpp',
   'config_watcher.cpp',
   'disk_watcher.cpp',
+  'envoy_folder.cpp',
   'key_file.cpp',
   'key_watcher.cpp',
   'node_name.cpp',

@@ -35,9 +35,10 @@ void advise_on_tls(const NodeStatus& status, AdviceList& out) {
 
 void advise_on_xds(const XdsStatus& xds, AdviceList& out) {
   if (xds.server.empty()) return;
-  const std::string meanwhile = xds.from.empty()
-                                    ? "This node has no rules from it, so it limits nothing by them."
-                                    : fmt::format("Its rules of version {} are in force.", xds.version);
+  const std::string meanwhile =
+      xds.refuses_requests ? "This node has no rules from it, so gateways get an error."
+      : xds.from.empty()   ? "This node has no rules from it, so it limits nothing by them."
+                           : fmt::format("Its rules of version {} are in force.", xds.version);
   if (!xds.error.empty())
     out.add("xds_unreachable",
             "No connection to the xDS server {}: {}. {} Check that it runs, and the certificates of both "
@@ -50,6 +51,12 @@ void advise_on_xds(const XdsStatus& xds, AdviceList& out) {
     out.add("xds_silent",
             "The xDS server {} has sent no rules yet. Check that it has a policy for --xds-node-id.",
             xds.server);
+  else if (xds.is_empty)
+    out.add(
+        "xds_empty",
+        "The xDS server {} has sent an empty list, so this node limits nothing. Check that it has a policy "
+        "for --xds-node-id.",
+        xds.server);
   if (!xds.loss.empty())
     out.add("xds_incomplete",
             "A part of the rules of the xDS server is not in force: {}. Change the policy there.", xds.loss);

@@ -21,6 +21,8 @@ struct XdsStatus {
   std::string server;  ///< empty: no xDS
   bool is_connected = false;
   bool is_awaited = false;  ///< the node is not ready without rules
+  bool refuses_requests = false;  ///< with an error, because no rules have arrived
+  bool is_empty = false;          ///< the rules in force have no domain
   std::string error;        ///< why the last connection has ended, until the next one works
   std::string refusal;      ///< why the last rules of the server are not in force
   std::string_view from;    ///< of the rules in force: "server", "neighbor" or "disk"; empty: there are none

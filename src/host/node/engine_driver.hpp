@@ -169,6 +169,7 @@ class EngineDriver final : private Effects,
   void finish_saving();
 
   /// What peers get if they have older rules by xDS.
+  void set_rules_subject(std::uint64_t subject) { engine_->rules_exchange().set_subject(subject); }
   void offer(std::shared_ptr<const SharedRules> rules) { engine_->rules_exchange().offer(std::move(rules)); }
   /// Asks a peer for newer ones. Returns them when they have arrived, else null.
   std::shared_ptr<const SharedRules> seek_rules() {

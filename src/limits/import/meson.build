@@ -1,5 +1,6 @@
 import_lib = static_library('starling_import',
   'envoy.cpp',
+  'envoy_files.cpp',
   'envoy_lookup.cpp',
   'envoy_rules.cpp',
   'envoy_tree.cpp',

@@ -1,0 +1,67 @@
+#include "import/envoy_files.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <set>
+#include <string_view>
+
+#include "base/shown_text.hpp"
+
+namespace starling {
+namespace {
+
+/// Nothing if the text is no configuration, or has a mistake.
+std::set<std::string> domains_in(const ImportText& text) {
+  const auto imported = import_rules(ImportFrom::envoy, std::span(&text, 1), ImportFor::node);
+  if (!imported) return {};
+  std::set<std::string> domains(imported->rules.empty_domains.begin(), imported->rules.empty_domains.end());
+  domains.insert(imported->rules.domain);
+  for (const Rule& rule : imported->rules.rules)
+    if (!rule.domain.empty()) domains.insert(rule.domain);
+  return domains;
+}
+
+bool is_note_or_backup(std::string_view file) {
+  constexpr std::array<std::string_view, 10> endings{".md",  ".txt",  "~",    "#",    ".bak",
+                                                     ".old", ".orig", ".tmp", ".swp", ".disabled"};
+  return std::ranges::any_of(endings, [&](std::string_view ending) { return file.ends_with(ending); });
+}
+
+/// A mistake in such a file is an error, or its limits would go in silence.
+bool is_meant_as_configuration(const ImportText& text) {
+  const auto has = [&](std::string_view part) { return text.text.find(part) != std::string::npos; };
+  return !is_note_or_backup(text.file) && (has("domain:") || has("\"domain\"") || has("descriptors:")) &&
+         !has(std::string_view("\0", 1));
+}
+
+}  // namespace
+
+std::vector<SkippedFile> choose_envoy_files(std::vector<ImportText>& texts,
+                                            const std::function<bool(const std::string&)>& is_plain,
+                                            bool merges_domains) {
+  std::vector<SkippedFile> skipped;
+  if (std::ranges::all_of(texts, is_plain, &ImportText::file)) return skipped;
+  std::set<std::string> known;
+  std::erase_if(texts, [&](const ImportText& text) {
+    const std::set<std::string> domains = domains_in(text);
+    const auto repeated =
+        std::ranges::find_if(domains, [&](const std::string& each) { return known.contains(each); });
+    std::string why;
+    if (domains.empty() && !is_meant_as_configuration(text))
+      why = "it is no configuration with a `domain`";
+    else if (repeated != domains.end() && (!merges_domains || is_note_or_backup(text.file)))
+      why = fmt::format("another file has the domain {}{}", in_quotes(*repeated),
+                        merges_domains ? "" : "; remove it, or set MERGE_DOMAIN_CONFIG=true");
+    if (why.empty() || is_plain(text.file)) {
+      known.insert(domains.begin(), domains.end());
+      return false;
+    }
+    skipped.push_back({.file = text.file, .why = "not read, because " + why});
+    return true;
+  });
+  return skipped;
+}
+
+}  // namespace starling
