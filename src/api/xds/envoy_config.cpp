@@ -13,7 +13,7 @@ template <class RuleOrOverride>
 void follow_reference(RuleOrOverride& part, EnvoyModes modes) {
   // The reference compares a text such as 10.0.0.0/8 as a text. The kind stays, because 0.2.0 has counters by
   // it.
-  for (Matcher& matcher : part.match) matcher.network.reset();
+  for (Matcher& matcher : part.match) matcher.is_only_text = true;
   constexpr std::uint32_t month_s = 30 * 86'400;
   for (Limit& limit : part.limits) {
     if (!modes.has_calendar_months || limit.window_s != month_s) continue;

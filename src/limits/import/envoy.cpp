@@ -19,7 +19,7 @@ std::optional<Imported> import_envoy(std::span<const YamlDocument> documents, Im
   RuleNames names;
   for (const EnvoyTree& tree : trees) {
     names.begin_group(tree.domain);
-    std::vector<Rule> rules = envoy_rules(tree.domain, envoy_lookups(tree, report), names, report);
+    std::vector<Rule> rules = envoy_rules(tree.domain, envoy_lookups(tree, report), names, use, report);
     if (tree.domain != imported.rules.domain)
       for (Rule& rule : rules) rule.domain = tree.domain;
     if (rules.empty() && tree.domain != imported.rules.domain)

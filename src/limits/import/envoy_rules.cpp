@@ -87,16 +87,6 @@ std::string path_name(std::string name, const std::vector<Matcher>& pattern) {
   return RuleNames::shortened(name);
 }
 
-/// Mostly the name of a rule that matches all values, which so keeps the counters that it has in 0.2.0. This
-/// text is in the keys of counters, and must never change.
-std::string counted_path_of(std::string path, const std::vector<Matcher>& pattern) {
-  for (const Matcher& matcher : pattern) {
-    path += '.';
-    for (const char c : matcher.key) path += c == '.' || c == '\\' ? std::string{'\\', c} : std::string{c};
-  }
-  return path;
-}
-
 /// The matchers as the reader of the rules file creates them: a text such as 10.0.0.0/8 becomes a network.
 std::vector<Matcher> as_read(std::vector<Matcher> match) {
   for (Matcher& matcher : match)
@@ -110,8 +100,8 @@ class EnvoyRuleMaker {
 
  public:
   EnvoyRuleMaker(const std::string& domain, const std::vector<EnvoyLookup>& lookups, RuleNames& names,
-                 ImportReport& report)
-      : domain_(domain), lookups_(lookups), report_(report), names_(names) {}
+                 ImportFor use, ImportReport& report)
+      : domain_(domain), lookups_(lookups), use_(use), report_(report), names_(names) {}
 
   std::vector<Rule> make();
 
@@ -134,6 +124,7 @@ class EnvoyRuleMaker {
 
   const std::string& domain_;
   const std::vector<EnvoyLookup>& lookups_;
+  ImportFor use_;
   ImportReport& report_;
   RuleNames& names_;
   std::vector<Rule> rules_;
@@ -187,7 +178,8 @@ Rule EnvoyRuleMaker::start_rule(const std::vector<Matcher>& pattern, const Envoy
   Rule rule;
   rule.match = as_read(pattern);
   rule.exact = true;
-  rule.counted_path = counted_path_of(domain_, pattern);
+  rule.counted_path = domain_;
+  for (const Matcher& matcher : pattern) add_to_counted_path(rule.counted_path, matcher.key);
   if (descriptor == nullptr) {
     rule.name = names_.take(path_name(domain_, pattern));
     rule.unlimited = true;
@@ -280,7 +272,7 @@ void EnvoyRuleMaker::add_alone(const Group& group, std::size_t index) {
     for (std::size_t k = 0; k < mask.size(); ++k) keys_said.push_back(!mask[k].covers(outcome.pattern[k]));
     add_override(rule, *group[i], keys_said, true);
   }
-  if (!outcome.descriptor->limit->replaces.empty() && !rule.overrides.empty())
+  if (use_ == ImportFor::file && !outcome.descriptor->limit->replaces.empty() && !rule.overrides.empty())
     report_.not_carried(
         outcome.descriptor->place,
         "replaces: here it also applies to requests that match a more specific entry; in Envoy it does not");
@@ -352,8 +344,8 @@ std::vector<Rule> EnvoyRuleMaker::make() {
 }  // namespace
 
 std::vector<Rule> envoy_rules(const std::string& domain, const std::vector<EnvoyLookup>& lookups,
-                              RuleNames& names, ImportReport& report) {
-  return EnvoyRuleMaker(domain, lookups, names, report).make();
+                              RuleNames& names, ImportFor use, ImportReport& report) {
+  return EnvoyRuleMaker(domain, lookups, names, use, report).make();
 }
 
 }  // namespace starling

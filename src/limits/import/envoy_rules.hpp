@@ -25,6 +25,7 @@
 #include <vector>
 
 #include "import/envoy_lookup.hpp"
+#include "import/import.hpp"
 #include "import/report.hpp"
 #include "import/rule_names.hpp"
 #include "rules/rules.hpp"
@@ -36,6 +37,6 @@ inline constexpr std::size_t import_overrides_max = 1'000'000;  ///< in all rule
 /// A limit without a name gives a rule with the name that Envoy's metrics use, beginning with the domain.
 /// Returns an empty list after an error.
 std::vector<Rule> envoy_rules(const std::string& domain, const std::vector<EnvoyLookup>& lookups,
-                              RuleNames& names, ImportReport& report);
+                              RuleNames& names, ImportFor use, ImportReport& report);
 
 }  // namespace starling

@@ -250,27 +250,43 @@ bool LimitFinder::add_budget(const Rule& rule, std::uint32_t rule_index, Asked a
   const Rule& rule = rules_.rules->rules[rule_index];
   const Terms terms = rules_.index.terms(rule_index, asked.descriptor);
   if (rules_.index.path_state(rule_index) != 0) [[unlikely]]
-    return add_by_path(rule_index, asked, terms, hasher.state());
+    return add_both(
+        rule, rule_index, asked, terms,
+        {.by_name = hasher.state(),
+         .by_path = callers_.path_caller_state(rule_index, asked.descriptor).value_or(hasher.state())});
   if (rule.lease_s != 0 || rule.admission == Admission::strict || asked.request.is_report) [[unlikely]]
     return add_budget(rule, rule_index, asked, terms, hasher.state());
   return add_limits(claim_of(rule, hasher.state(), asked), rule_index, asked, terms);
 }
 
-bool LimitFinder::add_by_path(std::uint32_t rule_index, const Asked& asked, const Terms& terms,
-                              std::uint64_t by_name) {
-  const std::uint64_t by_path = callers_.path_caller_state(rule_index, asked.descriptor).value_or(by_name);
+bool LimitFinder::add_both(const Rule& rule, std::uint32_t rule_index, const Asked& asked, const Terms& terms,
+                           Callers callers) {
+  const std::uint64_t charged = has_old_peer_ ? callers.by_name : callers.by_path;
+  const std::uint64_t other = has_old_peer_ ? callers.by_path : callers.by_name;
   const std::size_t first = applied_.count;
-  const bool has_fit = add_budget(rules_.rules->rules[rule_index], rule_index, asked, terms,
-                                  has_old_peer_ ? by_name : by_path);
-  for (std::size_t i = first; i < applied_.count && by_path != by_name; ++i) {
+  const bool has_fit = add_budget(rule, rule_index, asked, terms, charged);
+  for (std::size_t i = first; i < applied_.count && other != charged; ++i) {
     const LimitStatus& status = applied_.statuses[i];
     if (!has_window(status.kind())) continue;
+    const std::uint64_t began_s = status.period == Period::none ? 0 : status.window_id;
     applied_.claims[i].beside =
-        limit_counter(hash_, has_old_peer_ ? by_path : by_name, applied_.counters[i].window.length_s,
-                      status.period == Period::none ? 0 : status.window_id, wall_)
-            .key;
+        limit_counter(hash_, other, applied_.counters[i].window.length_s, began_s, wall_).key;
   }
   return has_fit;
+}
+
+std::uint64_t LimitFinder::caller_by_path(std::string_view domain, const Descriptor& descriptor) {
+  path_ = domain;
+  by_key_.clear();
+  for (const Entry& entry : descriptor.entries) {
+    add_to_counted_path(path_, entry.key);
+    by_key_.push_back(&entry);
+  }
+  std::ranges::sort(by_key_,
+                    [](const Entry* a, const Entry* b) { return std::tie(a->key, a) < std::tie(b->key, b); });
+  PrincipalHasher hasher(hash_, domain, path_);
+  for (const Entry* entry : by_key_) hasher.add_value(entry->value);
+  return hasher.state();
 }
 
 bool LimitFinder::add_request_limit(const RuleIndex::Domain& domain, const Asked& asked) {
@@ -285,7 +301,10 @@ bool LimitFinder::add_request_limit(const RuleIndex::Domain& domain, const Asked
                     .window_s = std::clamp(brought.window_s, window_s_min, window_s_max)};
   Terms terms = rules_.index.request_terms(asked.descriptor);
   terms.limits = std::span(&limit, 1);
-  return add_budget(request_rule(rules_.rules->is_of_reference), no_rule, asked, terms, hasher.state());
+  if (!rules_.rules->is_of_reference)
+    return add_budget(request_rule(false), no_rule, asked, terms, hasher.state());
+  return add_both(request_rule(true), no_rule, asked, terms,
+                  {.by_name = hasher.state(), .by_path = caller_by_path(domain.name, asked.descriptor)});
 }
 
 void LimitFinder::mark_replaced(RuleIndex::Domain& domain, std::span<const Descriptor> descriptors) {
@@ -293,9 +312,14 @@ void LimitFinder::mark_replaced(RuleIndex::Domain& domain, std::span<const Descr
   for (const Descriptor& descriptor : descriptors) {
     if (descriptor.limit) continue;
     domain.replacing.for_each_candidate(descriptor, [&](std::uint32_t rule) {
-      if (fits(rules_.rules->rules[rule], descriptor))
-        for (const std::uint32_t replaced : rules_.index.replaced_by(rule))
-          replaced_in_[replaced] = replacing_requests_;
+      const Rule& replacing = rules_.rules->rules[rule];
+      if (!fits(replacing, descriptor)) return true;
+      // The overrides of such a rule are the entries that the reference finds before it.
+      if (!replacing.counted_path.empty() &&
+          rules_.index.terms(rule, descriptor).source == LimitSource::exception)
+        return true;
+      for (const std::uint32_t replaced : rules_.index.replaced_by(rule))
+        replaced_in_[replaced] = replacing_requests_;
       return true;
     });
   }

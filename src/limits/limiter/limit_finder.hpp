@@ -12,6 +12,7 @@
 
 #include <optional>
 #include <span>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -77,7 +78,13 @@ class LimitFinder {
   // These return false if `applied_` is full.
   bool match_rules(RuleIndex::Domain& domain, const Asked& asked);
   bool add_rule(std::uint32_t rule_index, const Asked& asked);
-  bool add_by_path(std::uint32_t rule_index, const Asked& asked, const Terms& terms, std::uint64_t by_name);
+  /// `PrincipalHasher::state` for both counters of a caller.
+  struct Callers {
+    std::uint64_t by_name = 0;
+    std::uint64_t by_path = 0;
+  };
+  bool add_both(const Rule& rule, std::uint32_t rule_index, const Asked& asked, const Terms& terms,
+                Callers callers);
   bool add_request_limit(const RuleIndex::Domain& domain, const Asked& asked);
   /// For a rule that gives leases or is strict, or a report with units.
   bool add_budget(const Rule& rule, std::uint32_t rule_index, Asked asked, const Terms& terms,
@@ -88,6 +95,8 @@ class LimitFinder {
   /// counter.
   bool keep(const CounterId& id, const Claim& claim);
 
+  /// The state that a rule with the same keys has for this descriptor.
+  std::uint64_t caller_by_path(std::string_view domain, const Descriptor& descriptor);
   static Claim claim_of(const Rule& rule, std::uint64_t caller, const Asked& asked);
   LimitStatus& begin_limit(const Claim& claim, std::uint32_t rule_index, const Asked& asked,
                            const Terms& terms);
@@ -104,6 +113,8 @@ class LimitFinder {
   WallTime began_;
   Outcome outcome_;
   std::vector<std::string_view> principal_;  // of the caller, for the rule that was matched last
+  std::string path_;
+  std::vector<const Entry*> by_key_;
   std::vector<std::uint64_t> replaced_in_;   // by rule: the last request for which it was replaced
   std::uint64_t replacing_requests_ = 0;     // number of the request, for `replaced_in_`
   AppliedLimits applied_;

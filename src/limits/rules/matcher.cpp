@@ -84,7 +84,7 @@ bool Matcher::matches_pattern(std::string_view value) const {
 }
 
 bool Matcher::matches_network(std::string_view value) const {
-  if (value == text) return true;
+  if (value == text || is_only_text) return value == text;
   const auto address = Address::parse(value);
   return address && network && network->contains(Network::of(*address, Network::bits_max));
 }

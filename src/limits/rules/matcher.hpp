@@ -31,6 +31,7 @@ struct Matcher {
   Kind kind = Kind::equal;
   std::string text;                     ///< without the `*` of `any` and `prefix`
   std::optional<Network> network = {};  ///< only for kind `network`
+  bool is_only_text = false;  ///< kind `network` matches only its own text, as in envoyproxy/ratelimit
 
   /// Reads a value as it is written in the rules file. Several `*` in a row are one.
   static Matcher read(std::string key, std::string written);

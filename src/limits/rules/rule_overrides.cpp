@@ -104,7 +104,7 @@ std::uint64_t RuleOverrides::rank(std::span<const Matcher> match, bool runtime, 
   const std::uint64_t keys_missing = match_keys_max - std::min(match.size(), match_keys_max);
   std::uint64_t bits_missing = 0;  // of networks: a smaller one is a better match
   for (const Matcher& matcher : match)
-    if (matcher.network) bits_missing += Network::bits_max - matcher.network->bits();
+    if (matcher.network && !matcher.is_only_text) bits_missing += Network::bits_max - matcher.network->bits();
   return (names_wholly(match, rule_) ? 0 : std::uint64_t{1} << 63) | (runtime ? 0 : std::uint64_t{1} << 62) |
          keys_missing << 48 | bits_missing << 32 | order;
 }

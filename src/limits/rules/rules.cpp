@@ -41,4 +41,12 @@ std::uint32_t RuleSet::window_s_smallest() const {
   return smallest;
 }
 
+void add_to_counted_path(std::string& path, std::string_view key) {
+  path += '.';
+  for (const char c : key) {
+    if (c == '.' || c == '\\') path += '\\';
+    path += c;
+  }
+}
+
 }  // namespace starling

@@ -162,6 +162,10 @@ struct Rule {
   CalendarId calendar_for(Period period) const;
 };
 
+/// A path is mostly the name of the imported rule that matches all values, which so keeps the counters that
+/// it has in 0.2.0. It is in the keys of counters, and must never change.
+void add_to_counted_path(std::string& path, std::string_view key);
+
 struct PriceList;
 
 struct RuleSet {
@@ -171,7 +175,7 @@ struct RuleSet {
   std::shared_ptr<const PriceList> prices = {};  ///< of all domains; null: there are none
   /// Sorted. Further domains that have no rule. Limits that come with requests apply in them.
   std::vector<std::string> empty_domains = {};
-  bool is_of_reference = false;  ///< such limits count for each descriptor, as with `Rule::counted_path`
+  bool is_of_reference = false;  ///< such limits count as with `Rule::counted_path`
 
   /// What a node without a rules file enforces: each principal, 100 requests per 10 s.
   static RuleSet built_in();
