@@ -1,5 +1,5 @@
 # Builds an image that contains only Starling: its static binary, licences, and one user. Run in the top folder:
-#     docker build -f k8s/Dockerfile -t starling:0.2.0 .
+#     docker build -f k8s/Dockerfile -t starling:0.3.0 .
 # scripts/image-root selects the files. tests/integration/test_image.py starts the same files in a namespace. scripts/package makes
 # the same image without a container engine; it reads the last stage below.
 FROM debian:bookworm AS build
