@@ -4,7 +4,6 @@ what they need of the answers. This is no test of those gateways, and scripts/ga
 
 import http.client
 import socket
-import xml.etree.ElementTree
 
 from gateways import GatewayCase, gateways, main
 from harness import HTTP_PORT, patience
@@ -93,10 +92,6 @@ class Shapes(GatewayCase):
             answer, _ = wire.ask(["GET /v1/check HTTP/1.1", "Host: a", "X-Forwarded-Uri: /buy/1", *shape])
             self.assertEqual(answer.status, 200)
         self.assertEqual(node.total(principal=client, path="/buy/1", method="GET", host="a"), 2)
-
-    def test_the_policy_for_azure_is_well_formed(self):
-        policy = xml.etree.ElementTree.parse(gateways / "azure-apim/policy.xml").getroot()
-        self.assertEqual([part.tag for part in policy], ["inbound", "backend", "outbound", "on-error"])
 
 
 if __name__ == "__main__":

@@ -6,8 +6,10 @@
   the node's container:
       STARLING_HTTP_PORT=8090            STARLING_GRPC_PORT=8091
       POLICY_RATE_LIMIT_SYNC_PORT=4390   NEIGHBORHOOD_HEARTBEAT_PORT=4391     (the same on all nodes)
-  The URL below uses port 8090. If the nodes run in their own pods, they keep their default ports, and the URL names their Service:
+  The URLs below use port 8090. If the nodes run in their own pods, they keep their default ports, and the URLs name their Service:
   http://starling.default.svc.cluster.local:8080
+
+  rules.yaml has the rules for rate-limit-by-key, quota-by-key and llm-token-limit. Put this policy in their place.
 
   Tested: the node's answers to requests in this format. Not tested: API Management itself.
 
@@ -15,10 +17,12 @@
   - ignore-error="true": if the node does not answer, the response is null and the request passes, with a trace.
   - The ID of a subscription is a name, not its key. If you count a key (context.Subscription.Key), add after set-method:
         <set-header name="Starling-Secret" exists-action="override"><value>principal</value></set-header>
+  - The outbound part reports the cost of each call that has a lease: its bytes, and the tokens in the answer's `usage`. Remove what
+    you have no rule for. For a call that does not count, it gives the request back. Its first `when` is the increment-condition.
   - EscapeDataString: without it, a client could add parameters to the check through its key.
 
   This file uses the policy format `xml`. In the portal's editor and in the format `rawxml`, write " and & instead of the entities
-  in the `condition`.
+  in attributes.
 -->
 <policies>
   <inbound>
@@ -28,24 +32,21 @@
         context.Subscription != null ? context.Subscription.Id : context.Request.IpAddress))</set-url>
       <set-method>GET</set-method>
     </send-request>
+    <set-variable name="starling-status" value="@(context.Variables[&quot;starling&quot;] == null ? 0 : ((IResponse)context.Variables[&quot;starling&quot;]).StatusCode)" />
     <choose>
-      <when condition="@(context.Variables[&quot;starling&quot;] != null &amp;&amp; ((IResponse)context.Variables[&quot;starling&quot;]).StatusCode == 429)">
-        <return-response>
-          <set-status code="429" reason="Too Many Requests" />
-          <set-header name="Retry-After" exists-action="override">
-            <value>@(((IResponse)context.Variables["starling"]).Headers.GetValueOrDefault("Retry-After", "1"))</value>
-          </set-header>
-          <set-header name="Content-Type" exists-action="override">
-            <value>application/json</value>
-          </set-header>
-          <set-body>{"message":"rate limit exceeded"}</set-body>
-        </return-response>
+      <when condition="@((int)context.Variables[&quot;starling-status&quot;] == 200)">
+        <set-variable name="starling-lease" value="@(((IResponse)context.Variables[&quot;starling&quot;]).Headers.GetValueOrDefault(&quot;Starling-Lease&quot;, &quot;&quot;))" />
       </when>
-      <when condition="@(context.Variables[&quot;starling&quot;] == null || ((IResponse)context.Variables[&quot;starling&quot;]).StatusCode != 200)">
+      <when condition="@((int)context.Variables[&quot;starling-status&quot;] >= 400 &amp;&amp; (int)context.Variables[&quot;starling-status&quot;] &lt; 500)">
+        <!-- The node's answer as it is. A spent month has Starling-Begins-Anew instead of Retry-After, so that no client sleeps for
+             weeks. A check that the node refuses must not pass either. -->
+        <return-response response-variable-name="starling" />
+      </when>
+      <otherwise>
         <trace source="starling" severity="error">
           <message>no decision from the node; the request passes unchecked</message>
         </trace>
-      </when>
+      </otherwise>
     </choose>
   </inbound>
   <backend>
@@ -53,8 +54,44 @@
   </backend>
   <outbound>
     <base />
+    <choose>
+      <when condition="@(context.Variables.GetValueOrDefault&lt;string>(&quot;starling-lease&quot;, &quot;&quot;) != &quot;&quot;)">
+        <choose>
+          <when condition="@(context.Response.StatusCode &lt; 400)">
+            <!-- A body in chunks has no length here. Only JSON is read, so that no stream is held back; `-` is "not known". -->
+            <set-variable name="starling-cost" value="@{
+              long bytes = long.Parse(context.Request.Headers.GetValueOrDefault(&quot;Content-Length&quot;, &quot;0&quot;))
+                + long.Parse(context.Response.Headers.GetValueOrDefault(&quot;Content-Length&quot;, &quot;0&quot;));
+              string tokens = &quot;-&quot;;
+              if (context.Response.Headers.GetValueOrDefault(&quot;Content-Type&quot;, &quot;&quot;).StartsWith(&quot;application/json&quot;)) {
+                try {
+                  tokens = ((long?)context.Response.Body.As&lt;JToken>(preserveContent: true).SelectToken(&quot;usage.total_tokens&quot;) ?? 0).ToString();
+                } catch (Exception) { }
+              }
+              return &quot;bytes=&quot; + bytes + &quot;&amp;tokens=&quot; + tokens;
+            }" />
+          </when>
+          <otherwise>
+            <set-variable name="starling-cost" value="requests=-1&amp;bytes=0&amp;tokens=0" />
+          </otherwise>
+        </choose>
+        <send-one-way-request mode="new" timeout="5">
+          <set-url>@("http://127.0.0.1:8090/v1/report?starling-lease=" + context.Variables["starling-lease"] + "&amp;" + context.Variables["starling-cost"])</set-url>
+          <set-method>POST</set-method>
+        </send-one-way-request>
+      </when>
+    </choose>
   </outbound>
   <on-error>
     <base />
+    <!-- After an error the outbound part does not run. -->
+    <choose>
+      <when condition="@(context.Variables.GetValueOrDefault&lt;string>(&quot;starling-lease&quot;, &quot;&quot;) != &quot;&quot;)">
+        <send-one-way-request mode="new" timeout="5">
+          <set-url>@("http://127.0.0.1:8090/v1/report?starling-lease=" + context.Variables["starling-lease"] + "&amp;requests=-1&amp;bytes=0&amp;tokens=0")</set-url>
+          <set-method>POST</set-method>
+        </send-one-way-request>
+      </when>
+    </choose>
   </on-error>
 </policies>
