@@ -2,6 +2,7 @@
 # installed is skipped and prints what to install.
 foreach theme : [
   'caddy',
+  'azure',
   'calls',
   'compose',
   'envoy_ext_authz',
@@ -22,6 +23,7 @@ foreach theme : [
   'nginx_module',
   'page_script',
   'prometheus',
+  'reference',
   'shapes',
   'shells',
   'sites',

@@ -67,6 +67,18 @@ class RateLimit(EnvoyCase):
 
     # --- one node
 
+    def test_no_header_that_envoy_takes_lifts_the_limits(self):
+        def route(prefix, count):
+            return (other_route[:other_route.index("rate_limits:\n") + 13].replace("/other", prefix)
+                    + other_route.splitlines(keepends=True)[4] * count + other_route.splitlines(keepends=True)[6])
+        config = replaced(self.example("ratelimit.yaml"), before_routes, before_routes + route("/two", 2) + route("/many", 255), 1)
+        _, _, envoy = self.start({"per-key": "[{requests: 2, per: 366d}]"}, config=config)
+        for number, (path, size, passed) in enumerate((("/two", 59_000, 2), ("/many", 9000, 2), ("/many", 59_000, 0))):
+            headers = {"X-Api-Key": str(number), "X-Unknown": "x" * size}
+            statuses = together(lambda _, path=path, headers=headers: envoy.get(path, headers).status, range(8))
+            self.assertEqual(sorted(statuses), [200] * passed + [429] * (8 - passed), (path, size))
+        self.assertEqual(self.stats(envoy)[2:], (0, 0))
+
     def test_both_outcomes_carry_the_headers_of_envoy_and_of_the_node(self):
         (node,), app, envoy = self.start({"per-key": "[{requests: 3, per: 30d}]", "per-address": "[{requests: 1000, per: 1m}]"})
         for left in (2, 1, 0):

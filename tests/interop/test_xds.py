@@ -93,7 +93,7 @@ class Rules(XdsCase):
         server.send(response("5", {}).replace(b"RateLimitConfig", b"SomethingElse__"))
         wait_until("the advice", lambda: "of the type RateLimitConfig" in codes(node).get("xds_refused", ""))
         self.assertEqual(self.passed(node, 5, domain="shop", user="a"), 3)
-        server.publish("6", shop=[*users(4), descriptor("k" * 300, limit=1)])
+        server.publish("6", shop=[*users(4), descriptor("k*", limit=1)])
         wait_equal("the advice", lambda: list(codes(node)), ["xds_incomplete"])
 
     def test_texts_stay_texts_and_long_names_keep_their_counts(self):
@@ -105,6 +105,37 @@ class Rules(XdsCase):
         server.publish("2", shop=[descriptor(long, long, rules[1])])
         self.wait_version(node, "2")
         self.assertEqual(self.passed(node, 3, **{long: long, "rule-1": "a"}), 0)
+
+    def test_any_text_is_a_key_or_a_value(self):
+        texts = ["\U0001f3f4\U000e0067\U000e007f", "\\ud83d\\udc26", "a\0b\x1b\x7f", "\x85\u2028\ufeff\ufffe\uffff\U0010ffff", " ", "v" * 5000]
+        self.serve().publish("1", shop=[descriptor(text, text, limit=1) for text in texts])
+        ask = self.asker(grpc.insecure_channel(self.follower(1).wait_ready().address + ":8081", [("grpc.enable_http_proxy", 0)]))
+        for text in texts:
+            self.assertEqual([ask(rls.limit_request({text: text}, domain="shop")).overall_code for _ in range(2)], [rls.OK, rls.OVER_LIMIT])
+
+    def test_counts_follow_the_descriptor_also_for_secrets_and_corrections(self):
+        server, tenant = self.serve(), descriptor("tenant", "acme", descriptor("api_key", limit=5))
+        server.publish("1", shop=[tenant])
+        node = self.follower(1).wait_ready()
+        caller = {"tenant": "acme", "api_key": "sk-0123456789abcdef"}
+        self.assertEqual(self.passed(node, 3, **caller), 3)
+        server.publish("2", shop=[tenant, descriptor("tenant", "", descriptor("api_key", limit=2))])
+        self.wait_version(node, "2")
+        self.assertEqual(self.passed(node, 5, **caller), 2)
+        server.publish("3", shop=[tenant])
+        self.wait_version(node, "3")
+        by_fingerprint = {**caller, "api_key": self.fingerprint(caller["api_key"])}
+        self.assertEqual(node.total(**by_fingerprint), 5)
+        words = [f"{key}={value}" for key, value in by_fingerprint.items()]
+        self.starling("counters", "reset", "--server", node.address, "--rule", "shop.tenant_acme.api_key", *words)
+        self.assertEqual(self.passed(node, 9, **caller), 5)
+        self.assertNotIn("was edited", node.log())
+
+    def test_a_file_neither_lets_the_servers_rules_learn_nor_takes_one_from_another_domain(self):
+        self.serve().publish("1", shop=users(3))
+        text = 'domain: own\nlearning: true\nrules: [{name: shop.user, match: {user: "*"}, limits: [{requests: 1, per: 366d}]}]'
+        node = self.follower(1, config=self.rules(text)).wait_ready()
+        self.assertEqual([self.passed(node, 5, domain=domain, user="a") for domain in ("own", "shop")], [5, 3])
 
     def test_files_apply_beside_the_server_and_a_broken_one_does_not_hold_it_up(self):
         server = self.serve()
@@ -198,6 +229,45 @@ class AsRatelimit(XdsCase):
         self.assertEqual((allowed.overall_code, list(allowed.response_headers_to_add), denied.overall_code), (rls.OK, [], rls.OVER_LIMIT))
         wary = self.ratelimit(2, **environment, CONFIG_GRPC_XDS_SERVER_TLS_SAN="other.test")
         wait_until("the advice", lambda: "hostname mismatch" in codes(wary).get("xds_unreachable", ""))
+
+    def test_before_any_rules_the_answer_is_an_error_and_without_a_domain_it_may_be_unhealthy(self):
+        by_xds = {"CONFIG_TYPE": "GRPC_XDS_SOTW", "CONFIG_GRPC_XDS_SERVER_URL": self.at, "FORCE_START_WITHOUT_INITIAL_CONFIG": "true"}
+        node, wary = self.ratelimit(1, **by_xds).wait_live(), self.ratelimit(2, **by_xds, HEALTHY_WITH_AT_LEAST_ONE_CONFIG_LOADED="1")
+        ask = self.asker(grpc.insecure_channel(node.address + ":8081", [("grpc.enable_http_proxy", 0)]))
+        with self.assertRaises(grpc.RpcError) as raised:
+            ask(rls.limit_request({"user": "a"}))
+        self.assertEqual(raised.exception.code(), grpc.StatusCode.UNAVAILABLE)
+        server = self.serve()
+        for version, domains, is_ready in (("1", {"shop": []}, True), ("2", {}, False), ("3", {"shop": users(1)}, True)):
+            server.publish(version, **domains)
+            self.wait_version(wary.wait_live(), version)
+            self.wait_version(node, version)
+            self.assertEqual((wary.ready(), "xds_empty" in codes(node)), (is_ready, not is_ready))
+            self.assertEqual(ask(rls.limit_request({"user": "a"})).overall_code, rls.OK)
+
+    def test_all_files_below_the_directory_count_but_notes_and_backups(self):
+        text = "domain: %s\ndescriptors: [{key: user, shadow_mode: null, rate_limit: {unit: month, requests_per_unit: 2}}]\n"
+        top = self.directory / "limits/config"
+        for folder in ("..data/team", "old"):
+            (top / folder).mkdir(parents=True)
+        (top / "team").symlink_to("..data/team")
+        (top / "loop").symlink_to(".")
+        place = {"RUNTIME_ROOT": str(self.directory), "RUNTIME_SUBDIRECTORY": "limits", "USE_CALENDAR_MONTH_RATE_LIMIT": "true"}
+        node = self.ratelimit(1, **place, GRPC_MAX_CONNECTION_AGE="1.5h").wait_ready()
+        wait_until("the advice", lambda: "found none" in str(codes(node)))
+        files = {"a.yaml": "a", "team/b.yaml": "b", "c": "c", ".d.yaml": "d", "../config.yaml": "e", "old/a.yaml": "a", "a.yaml~": "a"}
+        for name, domain in files.items():
+            (top / name).write_text(text % domain)
+        (top / "README.md").write_text("Each file has a domain: one.\n* [x")
+        wait_equal("the rules", lambda: len(node.status()["rules"]), 5)
+        self.assertEqual([self.passed(node, 3, domain=domain, user="a") for domain in "abcde"], [2] * 5)
+        self.assertEqual(node.counters(domain="a", user="a")[0]["per"], "month")
+        node.wait_log('old/a.yaml: not read, because another file has the domain "a"')
+        (top / "c").write_text(text % "c" + "oops: 1")
+        wait_until("the advice", lambda: "oops" in codes(node).get("reload_refused", ""))
+        (top / "c").unlink()
+        crowded = self.ratelimit(2, **place, GRPC_PORT="9090", GRPC_MAX_CONNECTION_AGE="0")
+        self.assertIn(":6070", crowded.wait_log("listening admin-port"))
 
     def test_with_the_files_of_the_reference(self):
         (self.directory / "limits/config").mkdir(parents=True)

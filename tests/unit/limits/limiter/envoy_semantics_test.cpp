@@ -209,6 +209,29 @@ TEST_SUITE("limiter.envoy_semantics") {
     CHECK(world.decide_views().limits.empty());
   }
 
+  TEST_CASE("a rule of the reference counts by its path, and by its name for and with nodes of 0.2.0") {
+    const auto rules = [](std::string name, std::string value, std::string path) {
+      RuleSet set = rule_set({exact(std::move(name), {{"tenant", std::move(value)}}, {{9, 3600}})});
+      set.rules[0].counted_path = std::move(path);
+      return set;
+    };
+    const Entries acme{{"tenant", "acme"}};
+    LimiterWorld world(rules("test.tenant_acme", "acme", ""));
+    const auto used_with = [&](RuleSet set, Hits hits) {
+      world.limiter.replace_rules(IndexedRules(std::move(set), KeyedHash("test")));
+      return world.decide(acme, hits).limits[0].used;
+    };
+    CHECK(world.decide(acme, 1).allowed);
+    CHECK(used_with(rules("test.tenant_acme", "acme", "test.tenant"), 2) == 3);
+    world.limiter.set_has_old_peer(true);
+    CHECK(world.decide(acme, 4).limits[0].used == 7);
+    world.limiter.set_has_old_peer(false);
+    CHECK(used_with(rules("test.tenant_acme", "acme", ""), 0) == 5);  // what such a node sees
+    CHECK(used_with(rules("test.tenant", "*", ""), 0) == 2);          // the counter of the path
+    CHECK(used_with(rules("named", "a*", "test.tenant"), 0) == 2);
+    CHECK(world.decide(std::vector<Entries>{acme, acme}).limits[0].used == 4);
+  }
+
   TEST_CASE("shadow mode is learning: over the limit, passes, is told") {
     RuleSet set = rule_set({rule("r", {matcher("user", "*")}, {{1, 10}})});
     set.rules[0].learning = true;
