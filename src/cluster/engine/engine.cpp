@@ -212,6 +212,7 @@ Result<void> Engine::on_heartbeat(const Endpoint& from, std::size_t bytes_count,
     send_heartbeat(from, bytes_max, now, wall, effects);
   // After the reply, which a new peer needs before it takes a question.
   if (heard->peer != nullptr) {
+    membership_.ask_again(from, gossip_.has_missed_holdings(heard->peer->origin));
     clue_exchange_.on_heartbeat(*heard->peer, now, effects);
     roster_exchange_.on_heartbeat(*heard->peer, (*heartbeat)->roster, now, effects);
     if (state_ == EngineState::joining && (*heartbeat)->roster == 0 && keeps_roster())

@@ -223,6 +223,7 @@ void Gossip::on_heartbeat(const Membership::Heard& heard, const wire::Heartbeat&
   if (heartbeat.lists_holdings && !stream.holdings_complete) {
     if (stream.holdings_seen.size() < origins_max)
       for (const wire::Holding& holding : heartbeat.holdings) stream.holdings_seen.insert(holding.origin);
+    if (joining_) stream.holdings_heard += heartbeat.holdings.size();
     stream.holdings_complete = stream.holdings_seen.size() >= heartbeat.holdings_count;
     if (stream.holdings_complete) stream.holdings_seen.clear();
   }
@@ -335,6 +336,13 @@ bool Gossip::joined(const std::set<OriginId>& except) const {
     if (row == nullptr || row->watermark < stream->second.snapshot_target) return false;
   }
   return has_join_targets();
+}
+
+bool Gossip::has_missed_holdings(OriginId peer) const {
+  const auto stream = streams_.find(peer);
+  return stream != streams_.end() && !stream->second.holdings_complete &&
+         stream->second.holdings_heard > stream->second.holdings_seen.size() &&
+         stream->second.holdings_seen.size() < origins_max;
 }
 
 bool Gossip::has_join_targets() const {

@@ -127,6 +127,8 @@ class Gossip {
 
   /// True if everything that the live peers held when we first met them has arrived.
   bool joined(const std::set<OriginId>& except = {}) const;
+  /// True if the slices of the peer's holdings repeat, and one is still missing. It comes once per round.
+  bool has_missed_holdings(OriginId peer) const;
   /// Stops waiting for it. What arrives later is ordinary repair. Also decides under which origin this node
   /// counts in long windows.
   void finish_join();

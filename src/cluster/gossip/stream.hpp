@@ -41,6 +41,7 @@ struct Stream {
   Version snapshot_target;
   std::set<OriginId> holdings_seen;  ///< while joining; at most `origins_max`
   bool holdings_complete = false;
+  std::uint64_t holdings_heard = 0;  ///< while joining, with repeats
 
   Instant watched = never;  ///< when this stream is checked next; at or before each deadline above
 

@@ -43,6 +43,7 @@ struct Candidate {
   Instant next_heartbeat;
   Instant last_heartbeat;  ///< when we last sent one
   std::uint32_t unanswered_count = 0;
+  bool is_asked_again = false;  ///< see `Membership::ask_again`
 
   Absence absence;
   Foreigner foreigner;

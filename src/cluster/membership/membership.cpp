@@ -442,7 +442,9 @@ void Membership::greet(Instant now, Duration interval, Due& due) {
 }
 
 bool Membership::is_hurried(const Candidate& candidate, Instant now) const {
-  if (now >= hurried_until_ || candidate.unanswered_count >= hurried_tries_max) return false;
+  if (candidate.unanswered_count >= hurried_tries_max) return false;
+  if (candidate.is_asked_again) return now - candidate.last_heartbeat >= reply_interval_min;
+  if (now >= hurried_until_) return false;
   const Peer* peer = find(candidate.origin);
   return candidate.in_dns && !candidate.is_own() && (peer == nullptr || !peer->live()) &&
          !is_vacant(candidate) && !candidate.absence.refuses();
@@ -575,7 +577,8 @@ void Membership::compose(const Endpoint& to, wire::NodeState state, Instant now,
   if (candidate->unanswered_count < 1000) ++candidate->unanswered_count;
   Peer* recipient = find(candidate->origin);
   out.wants_answer = recipient != nullptr && recipient->live()
-                         ? now - recipient->last_heard > patience(*recipient).suspect || is_joining_large()
+                         ? now - recipient->last_heard > patience(*recipient).suspect || is_joining_large() ||
+                               candidate->is_asked_again
                          : is_hurried(*candidate, now);
   out.welcome = welcome_for(*candidate, now);
   if (!candidate->proven) return;  // an answer must not be larger than three times its question

@@ -128,6 +128,11 @@ class Membership {
     if (std::exchange(hurried_until_, end) != end) next_tick_ = std::min(next_tick_, now);
   }
 
+  /// While `is_wanted`, the peer at `at` is asked for heartbeats as fast as it answers.
+  void ask_again(const Endpoint& at, bool is_wanted) {
+    if (Candidate* candidate = addresses_.find(at)) candidate->is_asked_again = is_wanted;
+  }
+
   /// Fills in the fields of membership in a heartbeat to `to`, and records it as sent.
   void compose(const Endpoint& to, wire::NodeState state, Instant now, WallTime wall, wire::Heartbeat& out);
   /// Writes an answer to `heard.stranger` at `to`. By echoing it, the stranger can prove that it is there.
