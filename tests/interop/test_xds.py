@@ -3,6 +3,7 @@
 
 import os
 import pathlib
+import signal
 import sys
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "integration"))
@@ -262,12 +263,28 @@ class AsRatelimit(XdsCase):
         wait_equal("the rules", lambda: len(node.status()["rules"]), 5)
         self.assertEqual([self.passed(node, 3, domain=domain, user="a") for domain in "abcde"], [2] * 5)
         self.assertEqual(node.counters(domain="a", user="a")[0]["per"], "month")
-        node.wait_log('old/a.yaml: not read, because another file has the domain "a"')
+        node.wait_log('old/a.yaml: not read, because ' + f'{top}/a.yaml has the domain "a"')
         (top / "c").write_text(text % "c" + "oops: 1")
         wait_until("the advice", lambda: "oops" in codes(node).get("reload_refused", ""))
         (top / "c").unlink()
         crowded = self.ratelimit(2, **place, GRPC_PORT="9090", GRPC_MAX_CONNECTION_AGE="0")
         self.assertIn(":6070", crowded.wait_log("listening admin-port"))
+
+    def test_neither_a_copy_nor_an_emptied_file_changes_limits_in_silence(self):
+        text = "domain: shop\ndescriptors: [{key: user, rate_limit: {unit: year, requests_per_unit: %d}}]\n"
+        top = self.directory / "limits/config/team"
+        top.mkdir(parents=True)
+        (top / "a.bak").write_text(text % 9)
+        (top / "shop.yaml").write_text(text % 2)
+        (top / "z.yaml").write_text(text.replace("shop", "other") % 2)
+        node = self.ratelimit(1, RUNTIME_ROOT=str(self.directory), RUNTIME_SUBDIRECTORY="limits").wait_ready()
+        self.assertEqual(self.passed(node, 5, domain="shop", user="a"), 2)
+        for name, edited in (("copy.yaml", text % 9), ("shop.yaml", "")):
+            (top / name).write_text(edited)
+            node.signal(signal.SIGHUP)
+            wait_until("the refusal", lambda name=name: name in codes(node).get("reload_refused", ""))
+            self.assertEqual(self.passed(node, 5, domain="shop", user=name), 2)
+            (top / name).unlink()
 
     def test_with_the_files_of_the_reference(self):
         (self.directory / "limits/config").mkdir(parents=True)

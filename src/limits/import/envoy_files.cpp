@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <array>
+#include <map>
 #include <set>
 #include <string_view>
 
@@ -43,19 +44,24 @@ std::vector<SkippedFile> choose_envoy_files(std::vector<ImportText>& texts,
                                             bool merges_domains) {
   std::vector<SkippedFile> skipped;
   if (std::ranges::all_of(texts, is_plain, &ImportText::file)) return skipped;
-  std::set<std::string> known;
+  // 0.2.0 reads only plain files, so beside those the others must not stop a node.
+  const bool has_plain = std::ranges::any_of(texts, is_plain, &ImportText::file);
+  std::ranges::stable_partition(
+      texts, [&](const ImportText& text) { return is_plain(text.file) || !is_note_or_backup(text.file); });
+  std::map<std::string, std::string> files_of_domains;
   std::erase_if(texts, [&](const ImportText& text) {
     const std::set<std::string> domains = domains_in(text);
-    const auto repeated =
-        std::ranges::find_if(domains, [&](const std::string& each) { return known.contains(each); });
+    const auto repeated = std::ranges::find_if(
+        domains, [&](const std::string& each) { return files_of_domains.contains(each); });
+    const bool is_read_anyway = !has_plain && (text.file.ends_with(".yaml") || text.file.ends_with(".yml"));
     std::string why;
     if (domains.empty() && !is_meant_as_configuration(text))
       why = "it is no configuration with a `domain`";
     else if (repeated != domains.end() && (!merges_domains || is_note_or_backup(text.file)))
-      why = fmt::format("another file has the domain {}{}", in_quotes(*repeated),
-                        merges_domains ? "" : "; remove it, or set MERGE_DOMAIN_CONFIG=true");
-    if (why.empty() || is_plain(text.file)) {
-      known.insert(domains.begin(), domains.end());
+      why = fmt::format("{} has the domain {}{}", files_of_domains.at(*repeated), in_quotes(*repeated),
+                        merges_domains ? "" : "; remove one, or set MERGE_DOMAIN_CONFIG=true");
+    if (why.empty() || is_plain(text.file) || is_read_anyway) {
+      for (const std::string& domain : domains) files_of_domains.try_emplace(domain, text.file);
       return false;
     }
     skipped.push_back({.file = text.file, .why = "not read, because " + why});
