@@ -22,13 +22,19 @@ void NodeService::watch() {
   std::uint64_t refused = 0;
   std::uint64_t accept_failed = 0;
   std::uint64_t forwarded_ignored = 0;
+  std::uint64_t too_large = 0;
   for (const FrontEndStatus& front_end : views_.front_ends()) {
     refused += front_end.connections_refused;
     forwarded_ignored += front_end.forwarded_ignored;
-    for (const auto& [reason, count] : front_end.errors)
+    for (const auto& [reason, count] : front_end.errors) {
       if (reason == "accept_failed") accept_failed += count;
+      const bool is_size =
+          reason == "buffers_full" || reason == "message_too_large" || reason == "headers_too_large";
+      if (is_size && front_end.name != "admin") too_large += count;
+    }
   }
   node_.health().observe(Incident::connections_refused, refused);
+  node_.health().observe(Incident::requests_too_large, too_large);
   node_.health().observe(Incident::accept_failed, accept_failed);
   node_.health().observe(Incident::forwarded_ignored, forwarded_ignored);
 }

@@ -132,10 +132,11 @@ class Grpcio(ClusterCase):
         self.assertEqual(node.counters(principal="alice"), [])
 
     def test_a_large_message_is_decided_and_a_larger_one_is_denied(self):
-        _, client = self.one()
+        node, client = self.one()
         self.assertEqual(client.limit({"principal": "alice"}, *[{"other": "x" * 60_000}] * 69).overall_code, rls.OK)
         self.assertEqual(client.limit({"principal": "bob"}, *[{"other": "x" * 60_000}] * 70).overall_code, rls.OVER_LIMIT)
         self.assertEqual(client.limit({"principal": "bob"}).overall_code, rls.OK)
+        node.wait_log("requests were refused without a decision")
 
     def test_many_entries_and_long_values(self):
         node, client = self.one(5)

@@ -140,6 +140,10 @@ void Adviser::on_connections() {
         "{} connection(s) were closed {} to accept new ones, because the maximum number was open.",
         "Let gateways keep and share connections, add nodes, or raise LimitNOFILE= if the log says that it "
         "is too low.");
+  event(Incident::requests_too_large, "requests_too_large", AdviceList::over_later,
+        "{} request(s) were refused {} without a decision, because they were too large or too many large "
+        "ones came at once.",
+        "Lower the gateway's limit for headers, or send the node only the headers that the rules use.");
 }
 
 void Adviser::on_datagrams() {

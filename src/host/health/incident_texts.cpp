@@ -33,6 +33,10 @@ Words words_of(Incident incident) {
     case Incident::connections_refused:
       return {LogLevel::warn, seconds(10),
               "connections were closed to accept new ones, because the maximum number was open"};
+    case Incident::requests_too_large:
+      return {LogLevel::warn, seconds(10),
+              "requests were refused without a decision, because they were too large or too many large ones "
+              "came at once"};
     case Incident::send_failed:
       return {LogLevel::warn, seconds(10),
               "the kernel refused to send datagrams: check that there is a route to every peer"};

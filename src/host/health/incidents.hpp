@@ -28,6 +28,7 @@ enum class Incident : std::uint8_t {
   dns_failed,            ///< a round of DNS lookups did not list the whole neighborhood
   accept_failed,         ///< accept(2) failed
   connections_refused,   ///< closed at once: the maximum number of connections was open
+  requests_too_large,    ///< refused without a decision: for its size, or for lack of room
   send_failed,           ///< the kernel refused a datagram
   send_dropped,          ///< the send queue was full
   clock_skew,            ///< a peer's clock differs by more than a tenth of the smallest window

@@ -190,6 +190,7 @@ TEST_SUITE("health.status") {
         {Incident::truncated, "truncated"},
         {Incident::accept_failed, "accept_failed"},
         {Incident::connections_refused, "connections_refused"},
+        {Incident::requests_too_large, "requests_too_large"},
         {Incident::send_failed, "send_failed"},
         {Incident::send_dropped, "send_dropped"},
         {Incident::stood_still, "stood_still"},
