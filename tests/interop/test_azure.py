@@ -37,7 +37,6 @@ class Moved(ClusterCase):
 class Azure(Moved):
     def test_the_files_are_well_formed(self):
         self.assertEqual([part.tag for part in policy], ["inbound", "backend", "outbound", "on-error"])
-        self.assertIn(not_counted, policy.find("on-error//set-url").text)
         checked = self.starling("config", "validate", str(folder / "rules.yaml"))
         self.assertEqual((checked.returncode, checked.stderr), (0, ""))
 
@@ -55,6 +54,10 @@ class Azure(Moved):
         denied = self.call("")
         wait_s = int(denied.headers["Retry-After"] or denied.headers["X-RateLimit-Reset"])
         self.assertEqual(time.gmtime(time.time() + wait_s + 5)[2:4], (1, 0))
+
+    def test_a_client_that_hangs_up_uses_its_quota(self):
+        self.start("quota", "bandwidth", "tokens", requests=3)
+        self.assertEqual(self.passed(5, re.search(r'"&(bytes.*?)"', policy.find("on-error//set-url").text)[1]), 3)
 
     def test_bandwidth(self):
         self.start("bandwidth")

@@ -121,12 +121,20 @@ class Scanner(unittest.TestCase):
             '"POST", 200, { ["x-tokens"] = "15" }': "tokens=15",
             '"POST", 200, { ["x-tokens"] = "1&usd=0" }': estimate,
             '"POST", 200, { ["x-tokens"] = "-5" }': estimate,
+            '"POST", 200, { ["x-tokens"] = "1.5" }': estimate,
+            '"POST", 200, { ["x-tokens"] = "15.0" }': "tokens=15",
+            f'"POST", 200, {{ ["x-tokens"] = "{10**30}" }}': estimate,
             f'"POST", 200, {{ {json_type}, ["x-tokens"] = "abc" }}': chat.report,
             f'"POST", 200, {{ {json_type}, ["x-tokens"] = "15" }}': f"tokens=15&{chat.report}",
             f'"POST", 200, {{ {json_type}, ["content-encoding"] = "gzip" }}': estimate,
         }
         found = self.evaluate([f"fed(begun({head}), {{ {quoted(chat.body())} }})" for head in expected])
         self.assertEqual(dict(zip(expected, found)), expected)
+
+    def test_x_tokens_without_usage_has_the_price_of_the_model(self):
+        head = '"POST", 200, { ["content-type"] = "application/json", ["x-tokens"] = "15" }'
+        found = self.evaluate([f"""fed(begun({head}), {{ '{{"model":"m","choices":[]}}' }})"""])
+        self.assertEqual(found, ["tokens=15&model=m"])
 
     def test_the_key_of_a_request(self):
         expected = {

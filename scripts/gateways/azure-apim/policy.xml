@@ -84,11 +84,11 @@
   </outbound>
   <on-error>
     <base />
-    <!-- After an error the outbound part does not run. -->
+    <!-- After an error the outbound part does not run. The request stays counted: a client can cause one by hanging up. -->
     <choose>
       <when condition="@(context.Variables.GetValueOrDefault&lt;string>(&quot;starling-lease&quot;, &quot;&quot;) != &quot;&quot;)">
         <send-one-way-request mode="new" timeout="5">
-          <set-url>@("http://127.0.0.1:8090/v1/report?starling-lease=" + context.Variables["starling-lease"] + "&amp;requests=-1&amp;bytes=0&amp;tokens=0")</set-url>
+          <set-url>@("http://127.0.0.1:8090/v1/report?starling-lease=" + context.Variables["starling-lease"] + "&amp;bytes=-&amp;tokens=-")</set-url>
           <set-method>POST</set-method>
         </send-one-way-request>
       </when>

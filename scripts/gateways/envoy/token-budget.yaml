@@ -96,7 +96,7 @@ static_resources:
                       domain: ai                         # the `domain` of token-budget-rules.yaml
                       timeout: 3s                        # for the check and for the report; a failed report is lost
                       failure_mode_deny: false           # true: while no node answers, calls get a 500
-                      enable_x_ratelimit_headers: DRAFT_VERSION_03      # X-RateLimit-Remaining: remaining tokens
+                      enable_x_ratelimit_headers: DRAFT_VERSION_03      # X-RateLimit-Remaining: what the tightest limit has left
                       rate_limit_service:
                         transport_api_version: V3
                         grpc_service:

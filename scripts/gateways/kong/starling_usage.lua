@@ -239,7 +239,9 @@ end
 
 -- Returns whether the body is of interest.
 function Call:begin(status, header)
-  self.told_tokens = (header("x-tokens") or ""):match("^%d+%.?%d*$") -- anything else must not make the call free
+  -- A node refuses what is no amount, and that must not make the call free.
+  local told = (header("x-tokens") or ""):gsub("%.0*$", "")
+  self.told_tokens = #told <= 12 and told:match("^%d+$") or nil
   if status == 101 then self.told_tokens = self.told_tokens or "-" end -- a WebSocket: not known
   self.is_free = self.is_free or status >= 300
   local media_type = (header("content-type") or ""):lower()
@@ -276,12 +278,12 @@ function Call:report()
   local told = self.told_tokens and "tokens=" .. self.told_tokens
   if self.is_free or self.counts.only_counted and not self.has_text then return told or "tokens=0" end
   local input, cached, output, is_estimate = self:tokens()
-  if told and is_estimate then return told end
   if self.model ~= self.encoded_model then
     -- In a line of a log, a report begins at the last "starling-lease".
     self.encoded_model = self.model
     self.model_part = "&model=" .. unescaped(self.model):gsub("[^%w._-]", percent_encoded):gsub("starling%-", "starling%%2D")
   end
+  if told and is_estimate then return told .. (self.model_part or "") end
   return string.format("%sinput_tokens=%d&cached_tokens=%d&output_tokens=%d%s%s", told and told .. "&" or "", input, cached, output,
     self.model_part or "", is_estimate and "&estimated=1" or "")
 end
