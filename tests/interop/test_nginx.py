@@ -38,6 +38,8 @@ class Nginx(Contract, GatewayCase):
         substitutes["\nserver {"] = "\nlog_format outcome starling=$starling_outcome; server { access_log /dev/stderr outcome;"
         if variant.startswith("ask"):
             substitutes["limit.conf;"] = f"ask.conf; include {scratch}/denial.conf; include {scratch}/headers.conf;"
+        if variant in ("deny", "service"):  # with default buffers no client can make a check too long
+            substitutes["\nserver {"] = "\nlarge_client_header_buffers 4 4m;" + substitutes["\nserver {"]
         if variant == "redirect":  # with the line that sites for running calls may have
             limited = "auth_request_set $starling_lease $upstream_http_starling_lease; add_header Lease $starling_lease;"
             substitutes["proxy_pass http://backend;"] = (f"{limited} try_files /none @app; }} location @app {{ "
@@ -67,7 +69,7 @@ class Nginx(Contract, GatewayCase):
     def test_what_makes_no_sense_is_a_400_and_a_403_of_nginx_itself_stays_one(self):
         self.gateway(self.beside(1), variant="deny")
         with self.client() as client:
-            answer = client.get("/" + "p" * 8150, key="k" * 8150)  # more than a node takes
+            answer = client.get("/", key="k" * 2_200_000)  # more than a node takes
             self.assertEqual((answer.status, answer.headers["Retry-After"]), (400, None))
         with self.client(source=self.client_address(9)) as client:
             self.assertEqual(client.get("/", key="alice").status, 403)
@@ -112,7 +114,7 @@ class Nginx(Contract, GatewayCase):
                 self.assert_allowed(client.get("/", key="alice"), limit - passed - 1)
             for _ in range(limit):
                 self.assert_denied(client.get("/", key="alice"))
-            self.assertEqual(client.get("/" + "p" * 8150, key="k" * 8150).status, 400)
+            self.assertEqual(client.get("/", key="k" * 2_200_000).status, 400)
         self.assertEqual(node.total(principal="alice"), limit)
 
     def test_three_gateways_with_three_nodes_hold_one_limit(self):

@@ -50,14 +50,16 @@ TEST_SUITE("frontend.rls_answer") {
     CHECK(answer.retry_after_s() == 9);
   }
 
-  TEST_CASE("the last descriptor's bit counts like the first's, and there are no more statuses than bits") {
+  TEST_CASE(
+      "the last descriptor's bit counts like the first's, and a descriptor without a bit has no limit") {
     const std::array limits{limit("edge", std::uint64_t{1} << 63U | 1U, 4)};
     RlsAnswer answer{HeaderFamilies()};
     answer.assign({.limits = limits, .tightest = limits.data()}, 64, {});
     REQUIRE(answer.statuses().size() == 64);
     for (std::size_t i = 0; i < 64; ++i) CHECK(answer.statuses()[i].has_limit == (i == 0 || i == 63));
     answer.assign({.limits = limits, .tightest = limits.data()}, 65, {});
-    CHECK(answer.statuses().size() == 64);
+    REQUIRE(answer.statuses().size() == 65);
+    CHECK(!answer.statuses().back().has_limit);
   }
 
   TEST_CASE(

@@ -59,7 +59,7 @@ TEST_SUITE("grpc.memory") {
 
   TEST_CASE("headers that unfold to far more than a list may have end the connection") {
     Fixture fixture;
-    // An entry for HPACK's memory, and references to it: 65,536 bytes are some 61 of them.
+    // An entry for HPACK's memory, and references to it: 512 KiB are some 495 of them.
     const std::string value = std::string("\x7f\x81\x07", 3) + std::string(1'024, 'v');
     const std::string remember = std::string("\x40\x01", 2) + "a" + value;
     const auto is_closed = [&](std::size_t references_count, bool in_trailers) {
@@ -81,11 +81,11 @@ TEST_SUITE("grpc.memory") {
       }));
       return socket->is_over();
     };
-    CHECK(!is_closed(50, false));
-    CHECK(!is_closed(50, true));
+    CHECK(!is_closed(480, false));
+    CHECK(!is_closed(480, true));
     CHECK(fixture.errors(ErrorReason::protocol_violated) == 0);
-    CHECK(is_closed(70, false));
-    CHECK(is_closed(70, true));
+    CHECK(is_closed(510, false));
+    CHECK(is_closed(510, true));
     CHECK(fixture.errors(ErrorReason::protocol_violated) == 2);
     CHECK(fixture.is_well());
   }

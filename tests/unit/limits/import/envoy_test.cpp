@@ -108,7 +108,6 @@ TEST_SUITE("import.envoy") {
                  "6:12 note: value_to_metric: it only sets the names of metrics",
                  "6:35 not carried over: metadata: Envoy's service returns it to Envoy",
                  "6:49 note: descriptor: domain has no effect in this place",
-                 "7:26 not carried over: descriptor \"f\": the same key twice",
                  "9:26 not carried over: the same keys are used elsewhere in another order",
                  "10:3 note: no `rate_limit`", "10:25 note: shadow_mode: has no effect",
                  "12:3 note: never matches", "13:24 note: rate_limit: without `requests_per_unit`",
