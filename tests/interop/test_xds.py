@@ -279,10 +279,10 @@ class AsRatelimit(XdsCase):
         (top / "z.yaml").write_text(text.replace("shop", "other") % 2)
         node = self.ratelimit(1, RUNTIME_ROOT=str(self.directory), RUNTIME_SUBDIRECTORY="limits").wait_ready()
         self.assertEqual(self.passed(node, 5, domain="shop", user="a"), 2)
-        for name, edited in (("copy.yaml", text % 9), ("shop.yaml", "")):
+        for name, edited, told in (("copy.yaml", text % 9, "All files with this domain"), ("shop.yaml", "", "found nothing")):
             (top / name).write_text(edited)
             node.signal(signal.SIGHUP)
-            wait_until("the refusal", lambda name=name: name in codes(node).get("reload_refused", ""))
+            wait_until("the refusal", lambda told=told: told in codes(node).get("reload_refused", ""))
             self.assertEqual(self.passed(node, 5, domain="shop", user=name), 2)
             (top / name).unlink()
 

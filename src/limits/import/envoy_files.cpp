@@ -46,8 +46,9 @@ std::vector<SkippedFile> choose_envoy_files(std::vector<ImportText>& texts,
   if (std::ranges::all_of(texts, is_plain, &ImportText::file)) return skipped;
   // 0.2.0 reads only plain files, so beside those the others must not stop a node.
   const bool has_plain = std::ranges::any_of(texts, is_plain, &ImportText::file);
-  std::ranges::stable_partition(
-      texts, [&](const ImportText& text) { return is_plain(text.file) || !is_note_or_backup(text.file); });
+  std::stable_partition(texts.begin(), texts.end(), [&](const ImportText& text) {
+    return is_plain(text.file) || !is_note_or_backup(text.file);
+  });
   std::map<std::string, std::string> files_of_domains;
   std::erase_if(texts, [&](const ImportText& text) {
     const std::set<std::string> domains = domains_in(text);

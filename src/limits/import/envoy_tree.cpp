@@ -170,8 +170,9 @@ std::vector<EnvoyDescriptor> TreeReader::read_lists(std::span<const YamlNode* co
                .second)
         report_.error(
             item.place(),
-            fmt::format("the key {} is in this list twice with the same value; remove one of the two",
-                        in_quotes(descriptor->matcher.key)));
+            fmt::format("the key {} is in this list twice with the same value; remove one of the two{}",
+                        in_quotes(descriptor->matcher.key),
+                        lists.size() > 1 ? ". All files with this domain make one list" : ""));
       descriptors.push_back(std::move(*descriptor));
     }
   }
