@@ -35,7 +35,7 @@ class CounterReader {
   /// Nothing if the counter is no account, or does not count now. Without `needs_name` the name may be
   /// missing.
   std::optional<Reading> read(const CounterId& id, bool needs_name) const;
-  bool has_calls() const { return !call_lengths_.empty(); }
+  bool has_calls() const { return !call_lengths_.empty() || limiter_.usage().calls().has_former_leases(); }
 
  private:
   std::optional<Reading> read_named(const CounterId& id, CounterName name) const;

@@ -38,6 +38,7 @@ class Calls {
 
   /// A rule had this `lease` before an edit, so calls may still run in its windows.
   void remember(std::uint32_t lease_s);
+  bool has_former_leases() const { return !former_lengths_.empty(); }
 
   /// The calls that run under `at_once`. `begun`: the counter of the current window.
   Hits slots_taken(const CounterId& begun, const ClusterState& around, const CounterTable& counters) const;

@@ -83,10 +83,11 @@ Uncounted book_correction(const Account& account, Hits used, WallTime wall, Coun
   const Hits number = corrections_of(charged, counters) + 1;
   const std::array<std::pair<CounterId, Hits>, 5> steps{{
       {Refunds::mark_of(charged.window), 1},
+      // Before the charge: if a packet ended between the two, a refund that waits at a peer would take it.
+      {part_of(charged, Part::count), 1},
       {difference < 0 ? Refunds::id_of(charged) : charged, size(difference)},
       {part_of(charged, difference < 0 ? Part::as_refunds : Part::as_charges), size(difference)},
       {part_of(charged, corrected < 0 ? Part::lowers : Part::raises, number), size(corrected) + 1},
-      {part_of(charged, Part::count), 1},
   }};
   // Takes all rows first: half a correction would be a wrong count.
   for (const auto& [id, hits] : steps)

@@ -110,10 +110,12 @@ std::vector<OpenCalls::Hold> Leases::take_holds(const AppliedLimits& applied, co
     if (stands_for_holder(applied, i))
       begun = usage_.calls().open(account.holder, usage_.room_for_calls(account, around, counters),
                                   around.wall, counters);
-    if (begun)
-      holds.push_back({.account = account,
-                       .begun = *begun,
-                       .until = around.now + std::chrono::seconds(account.holder.lease_s)});
+    if (!begun) continue;
+    // The row for the end is taken now, because the table may be full by then. See also `postpone_if_full`.
+    (void)counters.add_own(ended_of(*begun), 0, around.wall);
+    holds.push_back({.account = account,
+                     .begun = *begun,
+                     .until = around.now + std::chrono::seconds(account.holder.lease_s)});
   }
   return holds;
 }
