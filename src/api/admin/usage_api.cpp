@@ -34,8 +34,8 @@ constexpr std::array<GapText, 7> gap_texts{{
     {"table_full", "this node's table has no room for counts of other nodes; raise --max-counters"},
     {"unknown_rule",
      "some counts have no rule and no name, and may belong to another rule or period; if an older version "
-     "has "
-     "counted them, a caller's next counted request names its row; else the names are on the way: ask again"},
+     "has counted them, a caller's next counted request names its row; else the names are on the way: "
+     "ask again"},
     {"not_in_sync",
      "this node may lack counts of other nodes; see `starling status`, and ask again or ask another node"},
 }};

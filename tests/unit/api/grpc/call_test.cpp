@@ -158,11 +158,10 @@ TEST_SUITE("grpc.call") {
   }
 
   TEST_CASE("headers above the bound are RESOURCE_EXHAUSTED, and the connection goes on") {
-    Fixture fixture;
+    Fixture fixture({.header_list_bytes_max = 16'384});  // the client sends at most 64 KiB
     const auto client = fixture.connect();
     Headers headers = headers_for(echo_path);
-    // One header many times: HPACK keeps the block small.
-    for (int i = 0; i < 140; ++i) headers.emplace_back("x-filler", std::string(1'000, 'x'));
+    for (int i = 0; i < 20; ++i) headers.emplace_back("x-" + std::to_string(i), std::string(1'000, 'x'));
     const Reply reply = fixture.reply_to(*client, client->ask(headers, message_of("x")));
     CHECK(reply.status() == "8");
     CHECK(fixture.errors(ErrorReason::headers_too_large) == 1);
