@@ -186,7 +186,7 @@ Result<Membership::Heard> Membership::on_heartbeat(const Endpoint& from, const w
   set_origin(*candidate, heartbeat.sender);
   census_stale_ = candidate->absence.on_heard(now) || census_stale_;
   // A foreigner is answered, so that it can decide about this node.
-  if (!lets_in(*candidate, heartbeat, is_direct, now))
+  if (!foreigners_.lets_in(*candidate, heartbeat, is_direct, now, census_stale_))
     return Heard{.reply_wanted = !is_for_us && may_reply(*candidate, heartbeat, now)};
   if (known != nullptr && is_for_us && speaks_from(heartbeat.sender, from.address))
     known->loss.on_heartbeat(heartbeat.number);
@@ -209,57 +209,6 @@ Result<Membership::Heard> Membership::on_heartbeat(const Endpoint& from, const w
   return heard;
 }
 
-bool Membership::lets_in(Candidate& from, const wire::Heartbeat& heartbeat, bool is_proven, Instant now) {
-  Foreigner& foreigner = from.foreigner;
-  const bool is_foreign =
-      options_.installation.is_foreign(heartbeat.installation) && find(heartbeat.sender) == nullptr;
-  if (const std::uint64_t installation = is_foreign ? heartbeat.installation : 0;
-      installation != foreigner.installation) {
-    census_stale_ = census_stale_ || foreigner.has_answered;
-    foreigner = {.installation = installation, .since = now};
-  }
-  if (!is_foreign) return true;
-  foreigner.welcome = is_proven ? heartbeat.welcome : wire::Welcome::none;
-  if (accepts_foreigner(from, now)) return true;
-  if (is_proven) {
-    census_stale_ = census_stale_ || !foreigner.has_answered;
-    foreigner.has_answered = true;
-    from.proven = from.suggested = false;  // it is greeted only while DNS or a peer names it
-  }
-  return false;
-}
-
-bool Membership::accepts_foreigner(const Candidate& at, Instant now) const {
-  return options_.installation.accepts(at, lists_self(), now) ||
-         std::any_of(peers_.begin(), peers_.end(), [&](const auto& item) {
-           return item.second.live() && item.second.installation == at.foreigner.installation;
-         });
-}
-
-wire::Welcome Membership::welcome_for(const Candidate& to, Instant now) const {
-  if (const Peer* peer = find(to.origin))
-    return options_.installation.is_foreign(peer->installation) ? wire::Welcome::accepted
-                                                                : wire::Welcome::none;
-  if (to.foreigner.installation == 0) return wire::Welcome::none;
-  if (accepts_foreigner(to, now)) return wire::Welcome::accepted;
-  return to.in_dns && lists_self() ? wire::Welcome::listed : wire::Welcome::none;
-}
-
-void Membership::on_vacancies(const wire::Heartbeat& heartbeat, Instant now) {
-  for (const wire::Vacancy& vacancy : heartbeat.vacancies) {
-    Candidate* candidate = addresses_.find(vacancy.at);
-    if (candidate == nullptr || candidate->is_own()) continue;
-    if (!vacancy.refuses && candidate->holder == 0) candidate->holder = heartbeat.installation;
-    if (candidate->origin != OriginId{}) continue;  // what this node has heard itself counts more
-    census_stale_ =
-        census_stale_ || !(vacancy.refuses ? candidate->absence.refuses() : candidate->absence.has_left());
-    if (vacancy.refuses)
-      candidate->absence.on_told_refusal(now);
-    else
-      candidate->absence.on_told_left();
-  }
-}
-
 Membership::Heard Membership::on_answer(const Endpoint& from, Candidate& candidate,
                                         const wire::Heartbeat& heartbeat, Instant now, WallTime wall,
                                         Effects& effects) {
@@ -273,7 +222,7 @@ Membership::Heard Membership::on_answer(const Endpoint& from, Candidate& candida
       if (heartbeat.clues != 0) suggested->suggested_at = now;  // 0.2.0 takes any foreigner for a peer
       census_stale_ = suggested->absence.on_heard(now) || census_stale_;
     }
-  on_vacancies(heartbeat, now);
+  census_stale_ = Vacancies::take(heartbeat, addresses_, now) || census_stale_;
   candidate.foreigner = {};
   candidate.holder = heartbeat.installation != 0 ? heartbeat.installation : options_.installation.id;
   on_own_addresses_of(from, heartbeat);
@@ -508,19 +457,8 @@ void Membership::age_candidates(Instant now) {
   vacancies_.clear();
   for (auto& [endpoint, candidate] : addresses_.all()) {
     census_stale_ = candidate.absence.tend(now) || census_stale_;
-    if (candidate.foreigner.has_answered && accepts_foreigner(candidate, now)) {
-      candidate.foreigner.has_answered = false;  // from now on it is missed
-      candidate.next_heartbeat = now;
-      candidate.unanswered_count = 0;
-      census_stale_ = true;
-    }
-    const Peer* peer = find(candidate.origin);
-    if (candidate.is_own() || (peer != nullptr && peer->live())) continue;
-    const bool was_ours = candidate.foreigner.has_answered && candidate.holder == options_.installation.id;
-    if (was_ours || (peer != nullptr ? peer->state == PeerState::left : candidate.absence.has_left()))
-      vacancies_.push_back({.at = endpoint, .refuses = false});
-    else if (candidate.absence.refuses_this_node())
-      vacancies_.push_back({.at = endpoint, .refuses = true});
+    census_stale_ = foreigners_.relents(candidate, now) || census_stale_;
+    vacancies_.consider(endpoint, candidate, find(candidate.origin));
   }
 }
 
@@ -580,16 +518,13 @@ void Membership::compose(const Endpoint& to, wire::NodeState state, Instant now,
                          ? now - recipient->last_heard > patience(*recipient).suspect || is_joining_large() ||
                                candidate->is_asked_again
                          : is_hurried(*candidate, now);
-  out.welcome = welcome_for(*candidate, now);
+  out.welcome = foreigners_.welcome_for(*candidate, now);
   if (!candidate->proven) return;  // an answer must not be larger than three times its question
   list_own_addresses(to, out);
   out.region = region_;
   if (recipient != nullptr && recipient->heartbeat == to)
     out.number = recipient->number_sent = HeartbeatLoss::after(recipient->number_sent);
-  // Each recipient gets all vacancies in turn.
-  const std::size_t first = out.number * wire::vacancies_per_heartbeat_max;
-  while (out.vacancies.size() < std::min(vacancies_.size(), wire::vacancies_per_heartbeat_max))
-    out.vacancies.push_back(vacancies_[(first + out.vacancies.size()) % vacancies_.size()]);
+  vacancies_.compose(out);
 
   // A rotating sample of the live peers, so that every peer learns of every other within N / sample
   // heartbeats.

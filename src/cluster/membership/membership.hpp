@@ -33,8 +33,10 @@
 #include "base/random.hpp"
 #include "base/result.hpp"
 #include "membership/address_book.hpp"
+#include "membership/foreigners.hpp"
 #include "membership/greetings.hpp"
 #include "membership/peer.hpp"
+#include "membership/vacancies.hpp"
 #include "wire/header.hpp"
 #include "wire/messages.hpp"
 
@@ -63,7 +65,13 @@ class Membership {
     bool asks_dns = false;  ///< the neighborhood has names, whose addresses may come from a cache
   };
 
-  Membership(Options options, Random& random) : options_(std::move(options)), random_(random) {}
+  Membership(Options options, Random& random)
+      : options_(std::move(options)),
+        random_(random),
+        foreigners_(options_.installation, *this),
+        vacancies_(options_.installation.id) {}
+  Membership(const Membership&) = delete;  // `foreigners_` refers to it
+  Membership& operator=(const Membership&) = delete;
 
   /// Takes over the addresses that DNS lists. `own`: those of them that belong to this machine, according to
   /// the kernel.
@@ -193,11 +201,6 @@ class Membership {
   /// Handles a heartbeat whose sender has proven that it is at `from` and receives our packets.
   Heard on_answer(const Endpoint& from, Candidate& candidate, const wire::Heartbeat& heartbeat, Instant now,
                   WallTime wall, Effects& effects);
-  /// Notes whether the sender is a foreigner (`installation.hpp`). True if it may become a peer.
-  bool lets_in(Candidate& from, const wire::Heartbeat& heartbeat, bool is_proven, Instant now);
-  bool accepts_foreigner(const Candidate& at, Instant now) const;
-  wire::Welcome welcome_for(const Candidate& to, Instant now) const;
-  void on_vacancies(const wire::Heartbeat& heartbeat, Instant now);
   void set_state(Peer& peer, PeerState state, Instant now, Effects& effects);
   void set_origin(Candidate& candidate, OriginId origin);
   void set_self(Candidate& candidate, bool is_self);
@@ -238,6 +241,8 @@ class Membership {
   Options options_;
   Random& random_;
   AddressBook addresses_;
+  Foreigners foreigners_;
+  Vacancies vacancies_;  // as of the last tick
   Greetings greetings_;
   std::vector<Endpoint> own_listed_;  // listed addresses of this machine that are reported to peers
   std::uint64_t last_clock_ns_ = 0;   // the newest clock that was sent
@@ -272,7 +277,6 @@ class Membership {
   // inquiries. The next tick begins there.
   OriginId inquire_next_;
   Endpoint greet_next_;     // the same for heartbeats to addresses that have never answered
-  std::vector<wire::Vacancy> vacancies_;  // as of the last tick
   OriginId exchange_next_;  // the first peer in the sample of the next heartbeat
 };
 
