@@ -1,11 +1,11 @@
 #include "engine/engine.hpp"
 
 #include <algorithm>
-#include <set>
 #include <utility>
 
 #include "base/check.hpp"
 #include "engine/counter_views.hpp"
+#include "engine/peer_views.hpp"
 #include "rules/rules_digest.hpp"
 
 namespace starling {
@@ -78,14 +78,17 @@ Engine::Engine(EngineOptions options, RuleSet rules, Instant now)
       rules_exchange_(options_.origin, membership_, gossip_.outbox()),
       decoder_(hash_.cluster_tag(), &unsealer_),
       plain_encoder_(hash_.cluster_tag()),
-      plain_decoder_(hash_.cluster_tag()) {
+      plain_decoder_(hash_.cluster_tag()),
+      lifecycle_({.has_neighborhood = options_.has_neighborhood,
+                  .join_timeout = options_.join_timeout,
+                  .unlisted_timeout = options_.unlisted_timeout}) {
   begin_join(now);
   spare_windows_.on_rules(limiter_.rules());
   STARLING_CHECK(options_.origin != OriginId{});
   show(options_.keys);
   options_.keys = {};  // the sealer and the unsealer have copies; this one is wiped
   if (options_.has_neighborhood) return;
-  state_ = EngineState::ready;
+  lifecycle_.on_ready();
   strict_.on_ready();
 }
 
@@ -215,7 +218,7 @@ Result<void> Engine::on_heartbeat(const Endpoint& from, std::size_t bytes_count,
     membership_.ask_again(from, gossip_.has_missed_holdings(heard->peer->origin));
     clue_exchange_.on_heartbeat(*heard->peer, now, effects);
     roster_exchange_.on_heartbeat(*heard->peer, (*heartbeat)->roster, now, effects);
-    if (state_ == EngineState::joining && (*heartbeat)->roster == 0 && keeps_roster())
+    if (state() == EngineState::joining && (*heartbeat)->roster == 0 && keeps_roster())
       roster_writer_.note_older_node(wall);
   }
   update_state(now, wall, effects);
@@ -233,13 +236,13 @@ Result<void> Engine::on_inquiry(const Endpoint& from, Instant now, Effects& effe
 
 void Engine::send_heartbeat(const Endpoint& to, std::size_t bytes_max, Instant now, WallTime wall,
                             Effects& effects) {
-  membership_.compose(to, static_cast<wire::NodeState>(state_), now, wall, heartbeat_);
+  membership_.compose(to, static_cast<wire::NodeState>(state()), now, wall, heartbeat_);
   send_composed(to, bytes_max, effects);
 }
 
 void Engine::answer_aside(const Endpoint& to, const Membership::Heard& heard, std::size_t bytes_max,
                           Instant now, WallTime wall, Effects& effects) {
-  membership_.compose_aside(to, heard, static_cast<wire::NodeState>(state_), now, wall, heartbeat_);
+  membership_.compose_aside(to, heard, static_cast<wire::NodeState>(state()), now, wall, heartbeat_);
   send_composed(to, bytes_max, effects);
 }
 
@@ -254,39 +257,17 @@ void Engine::send_composed(const Endpoint& to, std::size_t bytes_max, Effects& e
 }
 
 ClusterState Engine::cluster_state(Instant now, WallTime wall) const {
-  const std::uint64_t changes = membership_.live_changes() + gossip_.origins_changes();
-  if (live_origins_.changes != changes) [[unlikely]] {
-    live_origins_.changes = changes;
-    find_live_origins();
-  }
+  live_origins_.update(membership_, gossip_);
   return ClusterState{.now = now,
                       .wall = wall,
                       .nodes_count = membership_.nodes_count(),
                       .known_count = membership_.sharing_count(),
                       .rank = membership_.rank(),
                       .isolated = membership_.isolated(),
-                      .has_old_peer = live_origins_.has_old_peer,
+                      .has_old_peer = live_origins_.has_old_peer(),
                       .peer_delay = membership_.peer_delay(),
-                      .live_origins = &live_origins_.is_live,
-                      .distances = live_origins_.shares_by_demand ? &live_origins_.distances : nullptr};
-}
-
-void Engine::find_live_origins() const {
-  LiveOrigins& live = live_origins_;
-  live.has_old_peer = peer_without_secrets() != nullptr;  // both are newer than 0.2.0
-  live.is_live.assign(gossip_.origin_rows_count(), false);
-  live.distances.by_origin.resize(live.is_live.size());
-  live.distances.farthest = {};
-  live.shares_by_demand = membership_.region() != 0;
-  for (const auto& [origin, peer] : membership_.peers()) {
-    if (!peer.live()) continue;
-    live.shares_by_demand = live.shares_by_demand && peer.loss.is_counted();
-    live.distances.farthest = std::max(live.distances.farthest, peer.distance());
-    if (const auto index = gossip_.index_of(origin)) {
-      live.is_live[index->value] = true;
-      live.distances.by_origin[index->value] = peer.distance();
-    }
-  }
+                      .live_origins = &live_origins_.is_live(),
+                      .distances = live_origins_.distances()};
 }
 
 void Engine::settle(Instant now, WallTime wall) {
@@ -359,7 +340,7 @@ void Engine::on_tick(Instant now, WallTime wall, Effects& effects) {
   for (OverrideSync* sync : overrides_.syncs()) sync->on_tick(now, effects);
   const WallTime ended_by = expiry_clock_.at(now, wall);
   if (next_expiry_check_ <= now) {
-    live_origins_.changes.reset();
+    live_origins_.forget();
     settle(now, wall);
     overrides_.tend(now, wall, ended_by, effects);
     expire(ended_by, now);
@@ -379,7 +360,7 @@ void Engine::on_tick(Instant now, WallTime wall, Effects& effects) {
                                : Notice{.kind = Notice::Kind::peer_table_full, .detail = 1});
   }
   // A node without a neighborhood has nothing to wait for.
-  if (state_ == EngineState::ready && !gossip_.succession().decided()) gossip_.finish_join();
+  if (state() == EngineState::ready && !gossip_.succession().decided()) gossip_.finish_join();
   update_state(now, wall, effects);
 }
 
@@ -410,13 +391,10 @@ void Engine::expire(WallTime ended_by, Instant now) {
 }
 
 Instant Engine::next_deadline() const {
-  Instant next = std::min(
-      {membership_.next_deadline(), gossip_.next_deadline(), overrides_.overrides().sync.next_deadline(),
-       overrides_.corrections().sync.next_deadline(), next_expiry_check_, top_.next_deadline(),
-       clue_exchange_.next_deadline(), roster_exchange_.next_deadline(), strict_.next_deadline()});
-  if (state_ == EngineState::joining) next = std::min(next, join_deadline_);
-  if (state_ == EngineState::leaving) next = std::min(next, leave_deadline_);
-  return next;
+  return std::min({membership_.next_deadline(), gossip_.next_deadline(),
+                   overrides_.overrides().sync.next_deadline(), overrides_.corrections().sync.next_deadline(),
+                   next_expiry_check_, top_.next_deadline(), clue_exchange_.next_deadline(),
+                   roster_exchange_.next_deadline(), strict_.next_deadline(), lifecycle_.deadline()});
 }
 
 void Engine::on_resolved(std::span<const Endpoint> candidates, Instant now, Effects& effects,
@@ -425,37 +403,33 @@ void Engine::on_resolved(std::span<const Endpoint> candidates, Instant now, Effe
 }
 
 void Engine::update_state(Instant now, WallTime wall, Effects& effects) {
-  if (state_ == EngineState::joining) {
-    if (waits_for_dns_ && (membership_.nodes_count() > 1 || membership_.lists_self())) {
-      waits_for_dns_ = false;
-      join_deadline_ = now + options_.join_timeout;
-    }
+  if (state() == EngineState::joining) {
+    if (waits_for_dns() && (membership_.nodes_count() > 1 || membership_.lists_self()))
+      lifecycle_.on_found(now);
     const bool complete =
         membership_.everybody_listed_is_here() && gossip_.joined() && overrides_.overrides().sync.joined();
-    if (!(complete && roster_exchange_.joined()) && now < join_deadline_) return;
-    state_ = EngineState::ready;
+    if (!(complete && roster_exchange_.joined()) && now < lifecycle_.deadline()) return;
+    lifecycle_.on_ready();
     strict_.on_ready();
     gossip_.finish_join();
     overrides_.apply_if_changed(now, wall);  // overrides received while joining apply to the first request
     effects.notify(Notice{.kind = complete ? Notice::Kind::became_ready : Notice::Kind::join_timed_out});
-  } else if (state_ == EngineState::leaving && leave_deadline_ != never) {
+  } else if (state() == EngineState::leaving && lifecycle_.deadline() != never) {
     const bool told =
         !strict_.has_waiting() && gossip_.everything_acked() && roster_exchange_.next_deadline() == never &&
         overrides_.overrides().sync.everything_told() && overrides_.corrections().sync.everything_told();
-    if (told || now >= leave_deadline_) say_goodbye(now, wall, effects);
+    if (told || now >= lifecycle_.deadline()) say_goodbye(now, wall, effects);
   }
 }
 
 void Engine::begin_leave(Instant now, Effects& effects) {
-  if (state_ == EngineState::leaving || state_ == EngineState::left) return;
-  state_ = EngineState::leaving;
-  gossip_.begin_leave(now, effects);
+  if (lifecycle_.begin_leave()) gossip_.begin_leave(now, effects);
 }
 
 void Engine::say_goodbye(Instant now, WallTime wall, Effects& effects) {
   clue_exchange_.push(now, effects);
   roster_exchange_.push(now, effects);
-  state_ = EngineState::left;
+  lifecycle_.on_left();
   for (int i = 0; i < goodbyes_count; ++i)
     for (const auto& [origin, peer] : membership_.peers())
       if (peer.live()) send_heartbeat(peer.heartbeat, wire::datagram_bytes_max, now, wall, effects);
@@ -535,67 +509,7 @@ Address Engine::listed_as() const {
 }
 
 std::vector<PeerView> Engine::peers(Instant now) const {
-  const auto ms_since = [&](Instant then) {
-    return std::chrono::duration_cast<milliseconds>(now - then).count();
-  };
-  const auto is_heard = [&](const Candidate& at) {
-    return at.heard_sent_ns != 0 && now - at.heard_at < seconds(10);
-  };
-  std::set<OriginId> listed;
-  for (const auto& [endpoint, candidate] : membership_.addresses().all())
-    if (candidate.in_dns) listed.insert(candidate.origin);
-  std::vector<PeerView> views;
-  for (const auto& [origin, peer] : membership_.peers()) {
-    const Gossip::Lag lag = gossip_.lag(peer, now);
-    PeerView view{.name = peer.name,
-                  .heartbeat = peer.heartbeat,
-                  .sync = peer.sync,
-                  .origin = origin,
-                  .state = name(peer.state),
-                  .age_ms = ms_since(peer.first_alive),
-                  .heard_ms_ago = ms_since(peer.last_heard),
-                  .rtt_us = std::nullopt,
-                  .lag_ms = std::chrono::duration_cast<milliseconds>(lag.behind).count(),
-                  .missing_versions = lag.missing_versions,
-                  .unacked_versions = lag.unacked_versions,
-                  .clock_skew_ms = peer.clock_skew_ms,
-                  .software = peer.software,
-                  .key = peer.key,
-                  .rules_digest = peer.rules_digest,
-                  .counts_as = gossip_.counts_as(origin),
-                  .is_listed = listed.contains(origin),
-                  .node_state = static_cast<EngineState>(peer.node_state),
-                  .loss_percent = peer.loss.percent()};
-    if (const Candidate* at = membership_.addresses().find(peer.heartbeat)) {
-      view.replaced = !peer.live() && at->origin != OriginId{} && at->origin != origin;
-      view.heard = at->origin == origin && is_heard(*at) && !peer.hears_us &&
-                   at->heard_at - peer.last_answer > seconds(1);
-    }
-    if (const VitalsExchange::Known* known = peer.live() ? vitals_.find(origin) : nullptr) {
-      view.figures = known->figures;
-      view.figures_ms_ago = ms_since(known->received_at);
-      view.unanswered_count = known->unanswered_count;
-    }
-    if (peer.rtt) view.rtt_us = std::chrono::duration_cast<std::chrono::microseconds>(*peer.rtt).count();
-    views.push_back(std::move(view));
-  }
-  for (const auto& [endpoint, candidate] : membership_.addresses().all()) {
-    if (candidate.is_own() || membership_.find(candidate.origin) != nullptr) continue;
-    PeerView view;
-    view.heartbeat = endpoint;
-    view.sync.address = endpoint.address;
-    view.state = "candidate";
-    view.expected = candidate.in_dns || (candidate.suggested && now - candidate.last_vouched < seconds(10));
-    view.is_foreign = candidate.foreigner.installation != 0;
-    view.expected = view.expected && !membership_.is_vacant(candidate);
-    view.refuses = candidate.absence.refuses();
-    view.heard = is_heard(candidate) && !view.is_foreign;
-    view.heard_ms_ago = ms_since(candidate.heard_sent_ns == 0 ? candidate.last_vouched : candidate.heard_at);
-    views.push_back(std::move(view));
-  }
-  std::stable_sort(views.begin(), views.end(),
-                   [](const PeerView& a, const PeerView& b) { return a.heartbeat < b.heartbeat; });
-  return views;
+  return peer_views(membership_, gossip_, vitals_, now);
 }
 
 std::vector<CounterView> Engine::counters(const Request& request, WallTime wall) {
@@ -613,7 +527,7 @@ std::vector<CounterView> Engine::counters(const Request& request, WallTime wall)
 bool Engine::is_in_sync(Instant now) const {
   // Counts on their way are normal. After this time repair has had its turn, too.
   constexpr Duration behind_max = std::chrono::seconds(2);
-  if (state_ != EngineState::ready || membership_.sharing_count() > membership_.nodes_count() ||
+  if (state() != EngineState::ready || membership_.sharing_count() > membership_.nodes_count() ||
       !gossip_.has_join_targets())
     return false;
   return std::none_of(membership_.peers().begin(), membership_.peers().end(), [&](const auto& item) {

@@ -41,6 +41,8 @@
 #include "counter/counter_table.hpp"
 #include "engine/counter_store.hpp"
 #include "engine/expiry_clock.hpp"
+#include "engine/lifecycle.hpp"
+#include "engine/live_origins.hpp"
 #include "engine/rules_exchange.hpp"
 #include "engine/runtime_overrides.hpp"
 #include "engine/spare_windows.hpp"
@@ -93,13 +95,10 @@ class Engine {
   Engine(EngineOptions options, RuleSet rules, Instant now);
   /// Restarts `join_timeout`. Call it when the node can receive packets: on an overloaded machine, creating
   /// the tables alone may take longer than the timeout.
-  void begin_join(Instant now) {
-    waits_for_dns_ = options_.has_neighborhood && options_.unlisted_timeout > options_.join_timeout;
-    join_deadline_ = now + (waits_for_dns_ ? options_.unlisted_timeout : options_.join_timeout);
-  }
+  void begin_join(Instant now) { lifecycle_.begin_join(now); }
   /// True while the node joins, reaches no peer and is not listed. DNS may then answer from a cache that is
   /// older than all nodes that run.
-  bool waits_for_dns() const { return waits_for_dns_ && state_ == EngineState::joining; }
+  bool waits_for_dns() const { return lifecycle_.waits_for_dns(); }
 
   /// Handles a datagram that arrived on one of this node's two UDP ports.
   /// Errors: any ErrorCode. `EngineCounts::dropped` counts them by code.
@@ -229,9 +228,9 @@ class Engine {
   void begin_leave(Instant now, Effects& effects);
   /// Call it when no more requests will come. Sends LEAVE messages when every live peer has all counts and
   /// overrides of this node, or at `deadline`.
-  void finish_leave(Instant deadline) { leave_deadline_ = deadline; }
+  void finish_leave(Instant deadline) { lifecycle_.finish_leave(deadline); }
 
-  EngineState state() const { return state_; }
+  EngineState state() const { return lifecycle_.state(); }
   OriginId origin() const { return options_.origin; }
   /// An address of the neighborhood that leads to this node; unspecified if none is known.
   Address listed_as() const;
@@ -295,7 +294,6 @@ class Engine {
   void publish(std::span<const Charge> charges, Instant now);
   CountedDecision conclude(const Request& request, const ClusterState& around, BeginsCall begins);
   void settle(Instant now, WallTime wall);
-  void find_live_origins() const;
   bool keeps_roster() const { return spare_windows_.has_calendars() || roster_.end() > 0; }
   bool is_in_sync(Instant now) const;
 
@@ -323,11 +321,9 @@ class Engine {
   wire::Decoder decoder_;
   wire::Encoder plain_encoder_;  // for what is saved
   wire::Decoder plain_decoder_;
-  EngineState state_ = EngineState::joining;
+  Lifecycle lifecycle_;
+  mutable LiveOrigins live_origins_;
   EngineCounts counts_;  // only what the engine itself counts; `counts()` adds the rest
-  Instant join_deadline_{};
-  bool waits_for_dns_ = false;
-  Instant leave_deadline_ = never;
   ExpiryClock expiry_clock_;
   SpareWindows spare_windows_;
   Instant next_expiry_check_{};
@@ -335,16 +331,6 @@ class Engine {
   Instant table_full_noticed_{};
   std::uint64_t counters_refused_reported_ = 0;
   bool table_full_ = false;
-  /// Read for every decision, but computed only if a node or an origin has come or gone, and for the
-  /// distances four times a second.
-  struct LiveOrigins {
-    std::optional<std::uint64_t> changes;
-    std::vector<bool> is_live;  // by OriginIndex
-    Distances distances;
-    bool shares_by_demand = false;
-    bool has_old_peer = false;
-  };
-  mutable LiveOrigins live_origins_;
   Membership::Due due_;        // scratch
   wire::Heartbeat heartbeat_;  // scratch
 };

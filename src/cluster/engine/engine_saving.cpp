@@ -21,8 +21,8 @@ void Engine::save_anew() {
 }
 
 std::vector<std::byte> Engine::will(Instant now, WallTime wall) {
-  if (state_ != EngineState::left || gossip_.left_behind().empty()) return {};
-  membership_.compose({}, static_cast<wire::NodeState>(state_), now, wall, heartbeat_);
+  if (state() != EngineState::left || gossip_.left_behind().empty()) return {};
+  membership_.compose({}, static_cast<wire::NodeState>(state()), now, wall, heartbeat_);
   heartbeat_.bequests = gossip_.left_behind();
   const std::span<const std::byte> datagram = plain_encoder_.encode(heartbeat_);
   return {datagram.begin(), datagram.end()};
