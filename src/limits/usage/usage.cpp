@@ -128,7 +128,7 @@ void Usage::on_moving(CounterRow row, const CounterTable& counters) {
 }
 
 void Usage::settle(const ClusterState& around, CounterTable& counters) {
-  // A full table may have refused the rest of a correction, whose first part looks like a charge.
+  // A full table may have refused the number of a correction and taken its charge.
   if (counters.full()) arrived_.clear();
   absl::flat_hash_map<CounterId, Hits> taken_to;  // of what others have counted; each hit serves one refund
   for (const auto& refund : refunds_.waiting()) {
