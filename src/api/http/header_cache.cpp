@@ -5,7 +5,8 @@
 
 namespace starling::http {
 
-std::size_t HeaderCache::recall(std::string_view input, RequestView& request) const {
+// Most requests take this way. Whether g++ inlines even `substr` depends on the size of the whole library.
+[[gnu::flatten]] std::size_t HeaderCache::recall(std::string_view input, RequestView& request) const {
   const std::size_t line_bytes = input.find('\r');
   if (bytes_.empty() || line_bytes == std::string_view::npos || !input.substr(line_bytes).starts_with(bytes_))
     return 0;
