@@ -6,6 +6,7 @@
 
 #include <cstdlib>
 #include <functional>
+#include <memory>
 #include <utility>
 
 #include "admin/token_file.hpp"
@@ -42,17 +43,21 @@ std::string as_it_was_said(std::string message, const ReferenceEnvironment& refe
   return message;
 }
 
-ConfigWatcher::Understand understand_as_envoy(xds::EnvoyModes modes, const std::string& directory,
-                                              EnvoyFolder folder) {
-  return [modes, directory, folder](const ConfigTexts& texts) {
+/// The watcher reads one configuration at a time, so `choice` needs no lock.
+ConfigWatcher::Understand understand_as_envoy(xds::EnvoyModes modes,
+                                              const std::shared_ptr<EnvoyFileChoice>& choice) {
+  return [modes, choice](const ConfigTexts& texts) {
     std::vector<ImportText> files;
     for (const ConfigText& text : texts) files.push_back({.file = text.file, .text = text.text});
-    const auto skipped =
-        choose_envoy_files(files, std::bind_front(is_plain_config_file, directory), folder.merges_domains);
+    const auto skipped = choice->choose(files);
     auto config = xds::read_envoy_config(files, modes);
-    if (config)
-      for (const SkippedFile& each : skipped)
+    if (config) {
+      choice->on_accepted(files);
+      for (const SkippedFile& each : skipped) {
         config->warnings.push_back({.file = each.file, .message = each.why});
+        if (each.has_limits) config->unread.push_back(config->warnings.back().to_string());
+      }
+    }
     return std::move(config).map_error([](const std::vector<ConfigError>& errors) {
       ConfigProblems problems;
       for (const ConfigError& error : errors) problems.lines.push_back(error.to_string());
@@ -71,9 +76,11 @@ tl::expected<NodeInputs, StartError> read_node_inputs(const std::map<std::string
   if (as_reference) in.reference = *reference;
   const bool has_envoy_files = reference->has_envoy_files && !flags.contains("config");
   const std::string config = config_path(flags, in.environment);
+  const auto choice = std::make_shared<EnvoyFileChoice>(std::bind_front(is_plain_config_file, config),
+                                                        reference->folder.merges_domains);
   if (has_envoy_files) {
     in.envoy = reference->folder;
-    in.understand = understand_as_envoy(reference->modes, config, reference->folder);
+    in.understand = understand_as_envoy(reference->modes, choice);
   }
   if (!config.empty()) {
     auto read = read_config_texts(config, in.envoy);
@@ -92,7 +99,7 @@ tl::expected<NodeInputs, StartError> read_node_inputs(const std::map<std::string
   xds::EnvoyModes modes = reference->modes;
   modes.admission = settings.envoy_admission;
   if (has_envoy_files) {  // they were read before the settings
-    in.understand = understand_as_envoy(modes, config, reference->folder);
+    in.understand = understand_as_envoy(modes, choice);
     for (Rule& rule : in.file.rules.rules) rule.admission = modes.admission;
   }
 

@@ -81,6 +81,8 @@ class NodeProcess {
               log),
         front_ends_(loop, loop_meter_, node_, settings_, log, admin::WriteAccess(std::move(inputs.token)),
                     descriptors_to_connections(settings_, log)) {
+    node_.health().facts().has_envoy_files = inputs.envoy.has_value();
+    node_.health().facts().unread_files = inputs.file.unread;
     node_.health().edits().dispose_by(
         [&loop](std::shared_ptr<const void> old) { delete_in_background(loop, std::move(old)); });
   }

@@ -2,7 +2,10 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+#include <array>
 #include <cstdint>
+#include <string_view>
 
 #include "admin/override_reach.hpp"
 #include "health/override_texts.hpp"
@@ -19,6 +22,9 @@ std::string NodeService::metrics() {
 }
 
 void NodeService::watch() {
+  constexpr std::array<std::string_view, 7> size_errors{
+      "body_too_large",   "buffers_full",      "frame_too_large", "headers_too_large",
+      "headers_too_many", "message_too_large", "target_too_long"};
   std::uint64_t refused = 0;
   std::uint64_t accept_failed = 0;
   std::uint64_t forwarded_ignored = 0;
@@ -28,8 +34,7 @@ void NodeService::watch() {
     forwarded_ignored += front_end.forwarded_ignored;
     for (const auto& [reason, count] : front_end.errors) {
       if (reason == "accept_failed") accept_failed += count;
-      const bool is_size =
-          reason == "buffers_full" || reason == "message_too_large" || reason == "headers_too_large";
+      const bool is_size = std::ranges::find(size_errors, reason) != size_errors.end();
       if (is_size && front_end.name != "admin") too_large += count;
     }
   }

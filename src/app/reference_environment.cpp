@@ -110,11 +110,17 @@ void ReferenceReader::read_ports() {
     return text == "0.0.0.0" || text == "::" || text == "[::]";
   };
   if (!is_any(host)) set("BIND", host == "localhost" ? "127.0.0.1" : host);
-  if (const std::string other = take("HOST", host); other != host && !(is_any(other) && is_any(host)))
-    out_.not_supported.push_back(last_);
+  const auto differs = [&](const std::string& other) {
+    return other != host && !(is_any(other) && is_any(host));
+  };
+  if (differs(take("HOST", host))) out_.not_supported.push_back(last_);
   if (!is_on("USE_PROMETHEUS")) return;
   const std::string address = take("PROMETHEUS_ADDR");
-  set("METRICS_PORT", address.substr(address.rfind(':') + 1));
+  const std::size_t colon = address.rfind(':');
+  set("METRICS_PORT", address.substr(colon + 1));
+  if (const std::string other = address.substr(0, colon == std::string::npos ? 0 : colon);
+      !other.empty() && differs(other))
+    out_.not_supported.push_back(last_);
   if (take("PROMETHEUS_PATH", "/metrics") != "/metrics") out_.not_supported.push_back(last_);
 }
 

@@ -50,6 +50,7 @@ void Reloader::on_config(ConfigFile config, ConfigWatcher::Sequel sequel) {
   for (const ConfigError& warning : config.warnings) log_->warn("{}", warning.to_string());
   if (const std::string names = settings_changed(*loaded); !names.empty())
     log_->warn("settings: {} changed in {}; restart the node to apply the change", names, options_.path);
+  node_.health().facts().unread_files = std::move(config.unread);
   sequel();  // replaces the rules
   log_->info({{"rules", node_.rules()->rules.size()}, {"from", options_.path}}, "rules reloaded");
 }

@@ -127,8 +127,8 @@ void Doctor::check_peers() {
       "answers from " + of_peers(peers_.size()));
   compare("sync port", {"sync_blocked", "peer_lag"}, "answers from " + of_peers(answering));
   compare("clocks", {"clock_skew"}, fmt::format("within {:.0f} ms of this node's", skew_ms));
-  if (!fails("rules", {"reload_refused", "config_vanished", "xds_unreachable", "xds_refused", "xds_silent",
-                       "rules_differ", "rules_changing"}))
+  if (!fails("rules", {"reload_refused", "config_vanished", "file_not_read", "xds_unreachable", "xds_refused",
+                       "xds_silent", "rules_differ", "rules_changing"}))
     add("rules", "ok",
         fmt::format("{} from {}{}", text_of(status_, "rules_count"), text_of(status_, "rules_from"),
                     peers_.empty() ? "" : "; the same on " + of_peers(with_rules)));

@@ -76,8 +76,8 @@ std::optional<std::vector<ImportText>> read_all(const std::vector<std::string>& 
     }
     std::vector<ImportText> found;
     for (ConfigText& file : *files) found.push_back({std::move(file.file), std::move(file.text)});
-    for (const SkippedFile& each :
-         choose_envoy_files(found, std::bind_front(is_plain_config_file, path), true))
+    const EnvoyFileChoice choice(std::bind_front(is_plain_config_file, path), true);
+    for (const SkippedFile& each : choice.choose(found))
       fmt::print(stderr, "starling: {}: {}\n", shown(each.file), each.why);
     std::ranges::move(found, std::back_inserter(texts));
   }

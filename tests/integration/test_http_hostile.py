@@ -95,6 +95,7 @@ class BadRequests(HostileCase):
                 self.assertIn(b'{"message":"', answer)
                 counted[reason] = counted.get(reason, 0) + 1
                 self.assertEqual(self.errors(node), counted)
+        wait_until("the advice", lambda: "3 request(s) were refused" in str(node.status()["advice"]))
         for data in (head, b"GET /v1/check", b"G"):
             self.assertEqual(self.tell(node, data), b"")
         self.assertEqual(self.errors(node), {**counted, "head_truncated": 3})

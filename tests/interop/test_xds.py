@@ -286,6 +286,34 @@ class AsRatelimit(XdsCase):
             self.assertEqual(self.passed(node, 5, domain="shop", user=name), 2)
             (top / name).unlink()
 
+    def test_files_in_force_stay_beside_a_file_at_the_top(self):
+        text = "domain: shop\ndescriptors: [{key: user, rate_limit: {unit: year, requests_per_unit: %d}}]\n"
+        top = self.directory / "limits/config"
+        (top / "team").mkdir(parents=True)
+        (top / "a.yaml").write_text(text.replace("shop", "other") % 2)
+        (top / "gone.yaml").symlink_to("nothing")
+        (top / "team/shop").write_text(text % 2)
+        node = self.ratelimit(1, RUNTIME_ROOT=str(self.directory), RUNTIME_SUBDIRECTORY="limits").wait_ready()
+        for name, edited, code in (("copy", text % 9, "file_not_read"), ("shop", "", "reload_refused")):
+            (top / "team" / name).write_text(edited)
+            node.signal(signal.SIGHUP)
+            wait_until("the advice", lambda name=name, code=code: f"team/{name}" in codes(node).get(code, ""))
+            self.assertEqual(self.passed(node, 5, domain="shop", user=name), 2)
+        self.assertIn("config import --from envoy", codes(node)["reload_refused"])
+        self.assertNotIn("MERGE_DOMAIN_CONFIG", codes(node)["file_not_read"])
+
+    def test_backups_are_merged_where_the_reference_merges_them(self):
+        text = "domain: shop\ndescriptors: [{key: user, %s rate_limit: {unit: year, requests_per_unit: %d}}]\n"
+        top = self.directory / "limits/config"
+        top.mkdir(parents=True)
+        for name, content in {"a.yaml": ("", 4), "a.yaml~": ("", 9), "b.orig": ("value: b,", 2), "copy": ("", 9)}.items():
+            (top / name).write_text(text % content)
+        node = self.ratelimit(1, RUNTIME_ROOT=str(self.directory), RUNTIME_SUBDIRECTORY="limits", MERGE_DOMAIN_CONFIG="true",
+                              USE_PROMETHEUS="true", PROMETHEUS_ADDR="192.0.2.1:19001").wait_ready()
+        self.assertEqual([self.passed(node, 9, domain="shop", user=user) for user in "ab"], [4, 2])
+        self.assertRegex(codes(node)["file_not_read"], "of 1 file.*/copy: not read")
+        self.assertIn("PROMETHEUS_ADDR", node.wait_log("Starling does not do"))
+
     def test_with_the_files_of_the_reference(self):
         (self.directory / "limits/config").mkdir(parents=True)
         text = "domain: shop\ndescriptors: [{key: user, rate_limit: {unit: year, requests_per_unit: %d}}]\n"

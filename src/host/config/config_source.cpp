@@ -58,6 +58,12 @@ tl::expected<std::vector<std::string>, ConfigProblems> files_in(const std::strin
   if (error) return unreadable(directory, error.message());
   std::sort(files.begin(), files.end());
   if (envoy) {
+    // The reference passes over a link to nothing. If all are such, the files are only away.
+    const auto is_dangling = [](const std::string& file) {
+      std::error_code ignored;
+      return fs::status(file, ignored).type() == fs::file_type::not_found;
+    };
+    if (!std::ranges::all_of(files, is_dangling)) std::erase_if(files, is_dangling);
     for (std::string& file : envoy->files_below(directory, config_files_max))
       if (!is_plain_config_file(directory, file)) files.push_back(std::move(file));
     if (files.size() > config_files_max)

@@ -69,6 +69,9 @@ void Adviser::on_decisions() {
 }
 
 void Adviser::on_configuration() {
+  if (const auto& unread = status_.unread_files; !unread.empty())
+    out_.add("file_not_read", "The limits of {} file(s) are not in force. {}.", unread.size(),
+             unread.front());
   if (status_.reload_error.empty()) return;
   if (status_.config_vanished)
     out_.add(
@@ -80,8 +83,8 @@ void Adviser::on_configuration() {
     out_.add(
         "reload_refused",
         "The last reload was refused and the old rules are in force: {}. Correct the file; the node reloads "
-        "it automatically. `starling config validate` checks a file beforehand.",
-        status_.reload_error);
+        "it automatically. `starling config {}` checks a file beforehand.",
+        status_.reload_error, status_.has_envoy_files ? "import --from envoy" : "validate");
 }
 
 void Adviser::on_standstill() {
@@ -141,9 +144,10 @@ void Adviser::on_connections() {
         "Let gateways keep and share connections, add nodes, or raise LimitNOFILE= if the log says that it "
         "is too low.");
   event(Incident::requests_too_large, "requests_too_large", AdviceList::over_later,
-        "{} request(s) were refused {} without a decision, because they were too large or too many large "
+        "{} request(s) were refused {}, because they were too large or too many large "
         "ones came at once.",
-        "Lower the gateway's limit for headers, or send the node only the headers that the rules use.");
+        "Lower the gateway's limits for targets and headers, or send the node only the headers that the "
+        "rules use.");
 }
 
 void Adviser::on_datagrams() {

@@ -35,7 +35,7 @@ Words words_of(Incident incident) {
               "connections were closed to accept new ones, because the maximum number was open"};
     case Incident::requests_too_large:
       return {LogLevel::warn, seconds(10),
-              "requests were refused without a decision, because they were too large or too many large ones "
+              "requests were refused, because they were too large or too many large ones "
               "came at once"};
     case Incident::send_failed:
       return {LogLevel::warn, seconds(10),

@@ -68,6 +68,8 @@ struct NodeStatus {
   std::string rules_from;                                              ///< the file, or "built-in"
   std::string reload_error;      ///< of the last reload; empty: it succeeded
   bool config_vanished = false;  ///< `reload_error` means that the configuration could not be read
+  bool has_envoy_files = false;  ///< the rules come from files of envoyproxy/ratelimit
+  std::vector<std::string> unread_files;  ///< as `ConfigFile::unread`
   struct Reloads {
     std::uint64_t ok = 0;                     ///< rules replaced while running
     std::uint64_t failed = 0;                 ///< refused: a bad or unreadable file

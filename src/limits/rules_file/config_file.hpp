@@ -52,6 +52,7 @@ struct ConfigFile {
   bool has_rules = false;  ///< false: there was no `rules:` key, and `rules` is the built-in set
   std::vector<ConfigSetting> settings;
   std::vector<ConfigError> warnings;  ///< at most `config_warnings_max`, in the order of the files
+  std::vector<std::string> unread = {};  ///< those of them that tell of a file whose limits are left out
 };
 
 struct ConfigText {
