@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "usage/corrections.hpp"
-#include "usage/lease_marks.hpp"
 #include "usage/settlement.hpp"
 
 namespace starling {
@@ -153,7 +152,8 @@ Uncounted Leases::end(LeaseEnd how, std::span<const CallCost> costs, const Appli
   const bool has_booked = !settlement.bookings().empty();
   const Hits room = has_booked || (lease.has_slots && lease.lender != self_) ? 0 : hits_max;
   const LeaseMark mark(hash_, lease.lender, lease.number);
-  mark.set(LeaseMark::window_at(lease, around.wall), room, around.wall, counters, usage_.charges());
+  const Window window = LeaseMark::window_at(lease, around.wall);
+  if (!mark.set(window, room, around.wall, counters, usage_.charges())) refused_marks_.keep(mark, window);
   if (lease.is_old) mark.set(LeaseMark::old_window(lease), room, around.wall, counters, usage_.charges());
   if (has_booked)
     receipts_.keep(mark, std::move(settlement.bookings()),
@@ -236,6 +236,7 @@ void Leases::expire(std::uint64_t number, const ClusterState& around, CounterTab
 void Leases::settle(const Receipts::YieldsTo& yields_to, const ClusterState& around, CounterTable& counters) {
   for (const std::uint64_t number : open_.take_returned()) release(open_.end(number), around, counters);
   while (const auto overdue = open_.next_overdue(around.now)) expire(*overdue, around, counters);
+  refused_marks_.retry(around.wall, counters, usage_.charges());
   receipts_.settle(yields_to, usage_, around, counters);
   relayed_.settle(usage_, around, counters);
 }

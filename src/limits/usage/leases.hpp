@@ -11,6 +11,7 @@
 
 #include "usage/applied_limits.hpp"
 #include "usage/lease.hpp"
+#include "usage/lease_marks.hpp"
 #include "usage/open_calls.hpp"
 #include "usage/receipts.hpp"
 #include "usage/relayed_refunds.hpp"
@@ -78,6 +79,7 @@ class Leases {
   Usage& usage_;
   OpenCalls open_;
   Receipts receipts_;
+  RefusedMarks refused_marks_;
   RelayedRefunds relayed_;
   CallTotals totals_;
   // Of the current request.

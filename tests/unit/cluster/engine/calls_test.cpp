@@ -93,6 +93,34 @@ TEST_SUITE("engine.calls") {
     CHECK(net.end(0, second) == LeaseEnd::ended);
   }
 
+  TEST_CASE("a lease that comes back to full tables counts once and ends its call when they have room") {
+    RuleSet rules = budget(10'000, 10);
+    rules.rules[0].at_once = 1;
+    Calls3 net(rules, 0);
+    for (std::uint64_t origin = 1; origin <= 3; ++origin) {
+      EngineOptions options = net.options_for(OriginId{origin});
+      options.counters_max = 100;
+      net.add(options);
+    }
+    net.settle();
+    const std::string lease = net.begin(0);
+    net.pass(seconds(1));
+    for (std::size_t side = 0; side < 3; ++side) {
+      Engine& engine = *net.sides[side].engine;
+      engine.replace_rules(one_limit(1000, 7));
+      for (int i = 0; i < 100; ++i) net.ask_at(side, 1, std::to_string(i));
+      engine.replace_rules(rules);
+      REQUIRE_FALSE(engine.has_room());
+    }
+    for (const std::size_t side : {1U, 2U}) CHECK(net.end(side, lease, 100) == LeaseEnd::ended);
+    net.pass(seconds(25));
+    for (std::size_t side = 0; side < 3; ++side) {
+      const CountedDecision decision = net.ask_at(side, 0);
+      CHECK(decision.allowed);
+      CHECK(decision.limits[0].used == 100);
+    }
+  }
+
   TEST_CASE("what is no lease frees nothing and is told") {
     Calls3 net(slots(1), 1);
     const std::string lease = net.begin(0);
