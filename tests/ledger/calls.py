@@ -16,6 +16,7 @@ class Call:
     lease_ms: Span  # the manual does not say whether an edit of `lease` reaches calls that run
     is_certain: bool
     is_orphan: bool = False  # its node has stopped
+    is_unseen: bool = False  # by a node that has started after an edit of `lease`
     is_paid: bool = False  # a cost without a lease stands for it
     may_be_paid: bool = False
 
@@ -39,6 +40,9 @@ class Calls:
         """How many hold the mean cost."""
         unpaid = [each for each in self.open if not each.is_paid]
         return self._count(now, unpaid, [each for each in unpaid if each.terms.rule.expected_cost])
+
+    def has_unseen(self) -> bool:
+        return any(each.is_unseen for each in self.open)
 
     def end(self, call: Call, now: int) -> None:
         if call in self.open and not call.is_orphan:  # costs without a lease can still be taken for an orphan

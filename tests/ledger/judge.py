@@ -42,6 +42,7 @@ class Judge:
         self._is_virtual = isinstance(cluster, Engines)
         self._ledger = Ledger(story.rules, has_exact_clock=self._is_virtual)
         self._clerk = Clerk(cluster, self._ledger)
+        self._filled_until = 0
         self._files = [story.rules]
         self.played: list[Step] = []
 
@@ -77,6 +78,8 @@ class Judge:
             case Restart():
                 self._cluster.restart(step)
                 self._ledger.stop(step.nodes)
+                if SMALL_NODE in step.nodes and self._cluster.now() < self._filled_until:
+                    self._engines().wait(FETCHED_WITHIN_MS)  # its peers fill its table again with the ended window
             case Lose():
                 self._lose(step)
             case Together():
@@ -139,6 +142,7 @@ class Judge:
         expiry = FILLERS[step.filler].around(engines.now())[1]
         engines.wait(FETCHED_WITHIN_MS)
         self._ledger.now = engines.now()
+        self._filled_until = max(self._filled_until, expiry)
         self._ledger.make_room(crowded_until=max(expiry, self._ledger.now))
 
     @contextlib.contextmanager

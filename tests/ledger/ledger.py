@@ -220,7 +220,8 @@ class Ledger:
         for calls in self.calls.values():
             for call in calls.open:
                 call.is_orphan |= call.node in nodes
-                call.is_certain &= call.lease_ms.low == call.lease_ms.high  # else the new nodes do not see it
+                call.is_unseen |= call.lease_ms.low != call.lease_ms.high
+                call.is_certain &= not call.is_unseen
             calls.doubt_payments()
         if len(nodes) < len(NODES):
             return

@@ -74,6 +74,8 @@ class Verdict:
         reasons = reasons_at_once(running, terms.at_once)
         if self._is_full and terms.rule.when_full == "deny":
             reasons["full"] = exactly(CALL_WAIT_MS)
+        if terms.rule.admission == "strict" and "limit" in reasons and self._ledger.calls[terms.owner].has_unseen():
+            reasons["unproved"] = exactly(CALL_WAIT_MS)
         expect("reason of at_once", about, reasons, row["denial"])
         if row["denial"] != "full":
             expect("remainder of at_once", about, (exactly(terms.at_once) - running - self._new_calls).at_least(0), row["remaining"])
