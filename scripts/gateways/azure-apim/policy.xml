@@ -62,8 +62,9 @@
             <set-variable name="starling-cost" value="@{
               long bytes = long.Parse(context.Request.Headers.GetValueOrDefault(&quot;Content-Length&quot;, &quot;0&quot;))
                 + long.Parse(context.Response.Headers.GetValueOrDefault(&quot;Content-Length&quot;, &quot;0&quot;));
-              string tokens = &quot;-&quot;;
-              if (context.Response.Headers.GetValueOrDefault(&quot;Content-Type&quot;, &quot;&quot;).StartsWith(&quot;application/json&quot;)) {
+              string type = context.Response.Headers.GetValueOrDefault(&quot;Content-Type&quot;, &quot;&quot;);
+              string tokens = type.Contains(&quot;json&quot;) || type.Contains(&quot;event-stream&quot;) ? &quot;-&quot; : &quot;0&quot;;
+              if (type.StartsWith(&quot;application/json&quot;)) {
                 try {
                   tokens = ((long?)context.Response.Body.As&lt;JToken>(preserveContent: true).SelectToken(&quot;usage.total_tokens&quot;) ?? 0).ToString();
                 } catch (Exception) { }
