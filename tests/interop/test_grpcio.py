@@ -136,7 +136,7 @@ class Grpcio(ClusterCase):
         self.assertEqual(client.limit({"principal": "alice"}, *[{"other": "x" * 60_000}] * 69).overall_code, rls.OK)
         self.assertEqual(client.limit({"principal": "bob"}, *[{"other": "x" * 60_000}] * 70).overall_code, rls.OVER_LIMIT)
         self.assertEqual(client.limit({"principal": "bob"}).overall_code, rls.OK)
-        node.wait_log("requests were refused without a decision")
+        node.wait_log("requests were refused, because they were too large")
 
     def test_many_entries_and_long_values(self):
         node, client = self.one(5)

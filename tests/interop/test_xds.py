@@ -301,6 +301,9 @@ class AsRatelimit(XdsCase):
             self.assertEqual(self.passed(node, 5, domain="shop", user=name), 2)
         self.assertIn("config import --from envoy", codes(node)["reload_refused"])
         self.assertNotIn("MERGE_DOMAIN_CONFIG", codes(node)["file_not_read"])
+        (top / ".gitkeep").touch()
+        later = self.ratelimit(2, RUNTIME_ROOT=str(self.directory), RUNTIME_SUBDIRECTORY="limits").wait_ready()
+        self.assertRegex(codes(later)["file_not_read"], "of 1 file.*team/shop: not read")
 
     def test_backups_are_merged_where_the_reference_merges_them(self):
         text = "domain: shop\ndescriptors: [{key: user, %s rate_limit: {unit: year, requests_per_unit: %d}}]\n"

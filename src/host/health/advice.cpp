@@ -146,7 +146,7 @@ void Adviser::on_connections() {
   event(Incident::requests_too_large, "requests_too_large", AdviceList::over_later,
         "{} request(s) were refused {}, because they were too large or too many large "
         "ones came at once.",
-        "Lower the gateway's limits for targets and headers, or send the node only the headers that the "
+        "Lower the gateway's limits for the size of requests, or send the node only the headers that the "
         "rules use.");
 }
 

@@ -38,6 +38,11 @@ bool is_meant_as_configuration(const ImportText& text) {
          !has(std::string_view("\0", 1));
 }
 
+/// Not `.gitkeep`.
+bool looks_emptied(const ImportText& text) {
+  return text.text.empty() && text.file[text.file.rfind('/') + 1] != '.';
+}
+
 bool can_be_merged(const ImportText& text, std::span<const ImportText* const> others) {
   std::vector<ImportText> all{text};
   for (const ImportText* other : others) all.push_back(*other);
@@ -90,7 +95,7 @@ std::vector<SkippedFile> EnvoyFileChoice::choose(std::vector<ImportText>& texts)
     else
       skipped.push_back({.file = text->file,
                          .why = "not read, because " + why,
-                         .has_limits = rank != Rank::backup && !domains.empty()});
+                         .has_limits = rank != Rank::backup && (!domains.empty() || looks_emptied(*text))});
   }
   std::erase_if(texts, [&](const ImportText& text) {
     return std::ranges::find(skipped, text.file, &SkippedFile::file) != skipped.end();
