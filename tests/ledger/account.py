@@ -13,7 +13,7 @@ class Rest(NamedTuple):
     node: int
     amount: Span
     until: Span
-    behind: int = 0  # charges that it may still take: its node had no room for them, or they met a sum below 0
+    behind: int = 0  # charges that it may still take: its node had no room for them, they met a sum below 0, or a rival took them
 
 
 class Account(NamedTuple):
@@ -39,7 +39,7 @@ class Account(NamedTuple):
         taken += Span(0, sum(each.behind for each in waiting))
         share = exactly(amount) if len(waiting) == 1 and full_node is None else Span(0, amount)
         rests = [each._replace(amount=each.amount | ZERO, behind=min(each.behind + amount, each.amount.high))
-                 if each.behind or each.node == full_node or self.used.low < 0
+                 if each.behind or each.node == full_node or self.used.low < 0 or len(by_node) > 1
                  else each._replace(amount=(each.amount - share).at_least(0)) for each in waiting]
         if self.used.low < 0:  # "at most what is counted there"
             taken |= taken.at_most(max(0, self.used.low + amount))
@@ -97,4 +97,5 @@ class Account(NamedTuple):
 
     def seen_as(self, used: int) -> "Account":
         """What the manual left open is decided once all nodes show it. They show no number below 0."""
-        return self._replace(used=exactly(used) if used else self.used.at_most(0), outcomes=())
+        may_go = min(used, sum(each.behind for each in self.rests))
+        return self._replace(used=Span(used - may_go, used) if used else self.used.at_most(0), outcomes=())

@@ -147,6 +147,7 @@ class Ledger:
         for call in lease.calls:
             if call.node == self.full_node:  # it hears of the end when it has room
                 call.is_certain = False
+                self.calls[call.terms.owner].doubt_cost_of(call, self.now)  # or at once, if the row for that is there
                 self._unheard_ends.append(call)
             else:
                 self.calls[call.terms.owner].end(call, self.now)
