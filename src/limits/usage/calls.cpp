@@ -98,7 +98,10 @@ Hits Calls::mean_cost(const Holder& holder, WallTime wall, const CounterTable& c
 
 std::optional<CounterId> Calls::open(const Holder& holder, Hits room, WallTime wall, CounterTable& counters) {
   const CounterId id = of(holder.caller, CallCount::opened, Window::at(wall, call_window_s(holder.lease_s)));
-  return charges_.raise(id, 1, room, wall, counters) ? std::optional(id) : std::nullopt;
+  if (!charges_.raise(id, 1, room, wall, counters)) return std::nullopt;
+  // The table may be full when the call is closed. A later cost without a lease would then free no call.
+  (void)counters.add_own(of(holder.caller, CallCount::closed, id.window), 0, wall);
+  return id;
 }
 
 void Calls::end(const CounterId& begun, Hits room, CounterTable& counters) {

@@ -128,8 +128,9 @@ void Usage::on_moving(CounterRow row, const CounterTable& counters) {
 }
 
 void Usage::settle(const ClusterState& around, CounterTable& counters) {
-  // A full table may have refused the number of a correction and taken its charge.
-  if (counters.full()) arrived_.clear();
+  // A full table may refuse the number of a correction, and get its charge first. No refund may take that.
+  if (counters.full())
+    for (const auto& refund : refunds_.waiting()) refund->until = around.now;
   absl::flat_hash_map<CounterId, Hits> taken_to;  // of what others have counted; each hit serves one refund
   for (const auto& refund : refunds_.waiting()) {
     const CounterId& id = refund->account.counter;
