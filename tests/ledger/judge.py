@@ -128,6 +128,8 @@ class Judge:
         if lease and isinstance(first, End) and lease.is_late_at(self._cluster.now() + REPAIRED_WITHIN_MS):
             ledger.count(first.node, lease, first.amounts)
         ledger.one_applies(before, if_first)
+        if lease:
+            ledger.let_take_back_wait(before, (first.node, second.node), self._cluster.now())
         ledger.allow_for_overlap(before)
 
     def _fill(self, step: Full) -> None:

@@ -6,7 +6,7 @@ from collections import defaultdict
 from dataclasses import dataclass
 from typing import NamedTuple
 
-from account import Account
+from account import Account, Rest
 from calls import NOTICED_WITHIN_MS, Call, Calls
 from rules import Limit, Rules
 from span import ZERO, Span, exactly
@@ -205,6 +205,14 @@ class Ledger:
             old = before.get(key, EMPTY)
             moved = account.charged - old.charged + account.given_back - old.given_back
             self.accounts[key] = account._replace(charged=account.charged + moved, given_back=account.given_back + moved) if moved else account
+
+    def let_take_back_wait(self, before: Accounts, nodes: tuple[int, int], now: int) -> None:
+        """A waiting refund may take the cost of the node that loses a lease. Both give it back, or that node's refund waits instead."""
+        for key, account in self.accounts.items():
+            if account.rests and account != before.get(key, EMPTY):
+                amount = Span(0, sum(each.amount.high for each in account.rests))
+                rests = (Rest(node, amount, Span(now, now + REFUND_WAITS_MS + NOTICED_WITHIN_MS)) for node in nodes)
+                self.accounts[key] = account._replace(used=account.used - amount, rests=(*account.rests, *rests), outcomes=())
 
     def edit(self, rules: Rules) -> None:
         self._let_ended_windows_go()

@@ -19,6 +19,7 @@ class Verdict:
         self._rows = {(row["rule"], per_of(row)): row for row in answer["limits"] if not row["unlimited"]}
         self._new_calls = Span(int(begins_call and not is_full), 1) if answer["allowed"] else ZERO
         self._used_up: list[Json] = []  # rows that deny only because `count_denied: all` has charged this request
+        self._may_lack_proof = False
         self._slack = Span(-answer.get("slack_ms", 0), answer.get("slack_ms", 0))
 
     def uncounted(self) -> set[tuple[str, str]]:
@@ -28,6 +29,7 @@ class Verdict:
         limits = {(terms.rule.name, limit.window.per): (limit.amount, terms.enforced) for terms in applied for limit in terms.limits}
         limits |= {(terms.rule.name, AT_ONCE): (terms.at_once, terms.enforced) for terms in applied if terms.at_once}
         expect("limits", user, [limits], {name: (row["limit"], row["enforced"]) for name, row in self._rows.items()})
+        self._may_lack_proof = any(map(self._is_held_unseen, applied))
         waits = [self._wait_of_rule(terms) for terms in applied]
         denying = {row["rule"] for row in self._rows.values() if row["denial"] != "none" and row["enforced"] and row not in self._used_up}
         expect("verdict", user, [not any_denies(applied, denying)], self._answer["allowed"])
@@ -35,6 +37,11 @@ class Verdict:
             alternatives = [wait for terms, wait in zip(applied, waits) if terms.rule.quota_mode]
             others = [wait for terms, wait in zip(applied, waits) if not terms.rule.quota_mode]
             expect("wait", user, greatest([*others, least(alternatives or [ZERO])]) + self._slack, self._answer["wait_ms"] or NEVER.low)
+
+    def _is_held_unseen(self, terms: Terms) -> bool:
+        """Only peers may know that all places are taken. The proof is one for all strict limits of a request."""
+        calls = self._ledger.calls[terms.owner]
+        return terms.rule.admission == "strict" and 0 < terms.at_once <= calls.slots(self._ledger.now).high and calls.has_unseen()
 
     def _wait_of_rule(self, terms: Terms) -> Span:
         waits = [self._compare_limit(terms, limit) for limit in terms.limits]
@@ -45,6 +52,8 @@ class Verdict:
         row, about = self._rows[terms.rule.name, limit.window.per], (terms.user, terms.rule.name, limit)
         usage, hits = self._ledger.usage(terms, limit), terms.charge_of(self._hits)
         reasons = usage.reasons(hits)
+        if self._may_lack_proof and terms.rule.admission == "strict":
+            reasons["unproved"] = exactly(min(CALL_WAIT_MS, usage.left_ms))
         may_lack_room = self._is_full and (not usage.booked.low or terms.lease_ms)
         if may_lack_room and terms.rule.when_full == "deny":
             reasons["full"] = exactly(min(FULL_WAIT_MS, usage.left_ms))
@@ -74,7 +83,7 @@ class Verdict:
         reasons = reasons_at_once(running, terms.at_once)
         if self._is_full and terms.rule.when_full == "deny":
             reasons["full"] = exactly(CALL_WAIT_MS)
-        if terms.rule.admission == "strict" and "limit" in reasons and self._ledger.calls[terms.owner].has_unseen():
+        if self._may_lack_proof and terms.rule.admission == "strict":
             reasons["unproved"] = exactly(CALL_WAIT_MS)
         expect("reason of at_once", about, reasons, row["denial"])
         if row["denial"] != "full":
