@@ -169,6 +169,10 @@ TEST_SUITE("sim.strict") {
     for (const std::uint64_t seed : {920'263, 920'605, 924'889}) CHECK(StrictRun(seed).run() == "");
   }
 
+  TEST_CASE("many claims do not hide that a peer has left") {
+    CHECK(StrictRun(1'033'746).run() == "");
+  }
+
   TEST_CASE("a large cluster denies nothing while many nodes join, or in a burst at two nodes") {
     for (const std::uint64_t seed : {922'200, 923'200, 924'000}) CHECK(StrictRun(seed).run() == "");
   }

@@ -24,6 +24,9 @@ constexpr Duration table_full_notice_interval = seconds(10);
 constexpr std::size_t answer_factor_max = 3;
 /// LEAVE messages to each peer. They may be lost, and are not acknowledged.
 constexpr int goodbyes_count = 2;
+/// Between heartbeats to a peer that has answered no claim. Only the last few clocks prove an answer, so one
+/// heartbeat for each claim would make this node ignore the peer, even its LEAVE message.
+constexpr Duration greeting_interval_min = milliseconds(25);
 
 }  // namespace
 
@@ -331,9 +334,12 @@ void Engine::on_tick(Instant now, WallTime wall, Effects& effects) {
   const ClusterState around = cluster_state(now, wall);
   limiter_.set_has_old_peer(around.has_old_peer);
   strict_.on_tick(around, effects);
-  for (const OriginId origin : strict_.take_ungreeted())
-    if (const Peer* peer = membership_.find(origin))
+  for (const OriginId origin : strict_.take_ungreeted()) {
+    const Peer* peer = membership_.find(origin);
+    const Candidate* at = peer != nullptr ? membership_.addresses().find(peer->heartbeat) : nullptr;
+    if (at != nullptr && now - at->last_heartbeat >= greeting_interval_min)
       send_heartbeat(peer->heartbeat, wire::datagram_bytes_max, now, wall, effects);
+  }
   if (clue_exchange_.next_deadline() <= now) clue_exchange_.push(now, effects);
   if (roster_exchange_.next_deadline() <= now) roster_exchange_.push(now, effects);
   gossip_.on_tick(now, effects);
