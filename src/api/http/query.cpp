@@ -8,15 +8,16 @@
 
 #include "base/amount_text.hpp"
 #include "base/percent_encoding.hpp"
+#include "base/shown_text.hpp"
 
 namespace starling::http {
 namespace {
 
 /// Maximum length of a client's text in an error message.
-constexpr std::size_t shown_bytes_max = 64;
+constexpr std::size_t quoted_bytes_max = 64;
 
-std::string_view shown(std::string_view text) {
-  return text.substr(0, shown_bytes_max);
+[[gnu::cold]] std::string quotable(std::string_view text) {
+  return shown(text.substr(0, quoted_bytes_max));
 }
 
 /// Cold, to keep the formatting code out of the path of valid queries.
@@ -59,16 +60,16 @@ tl::expected<void, std::string> set_reserved(CheckQuery& query, unsigned which, 
     query.is_refund = value.starts_with('-');
     const auto number = parse_hits(value.substr(query.is_refund ? 1 : 0));
     if (!number)
-      return fail("hits: expected a number from 0 to {}, found '{}'", query_hits_max, shown(value));
+      return fail("hits: expected a number from 0 to {}, found '{}'", query_hits_max, quotable(value));
     query.hits = *number;
   }
   if (which == deny_status) {
     if (value != "403" && value != "429")
-      return fail("deny_status: expected 403 or 429, found '{}'", shown(value));
+      return fail("deny_status: expected 403 or 429, found '{}'", quotable(value));
     query.deny_status = value == "403" ? 403 : 429;
   }
   if (which == explain) {
-    if (value != "0" && value != "1") return fail("explain: expected 0 or 1, found '{}'", shown(value));
+    if (value != "0" && value != "1") return fail("explain: expected 0 or 1, found '{}'", quotable(value));
     query.explain = value == "1";
   }
   return {};
@@ -134,11 +135,11 @@ tl::expected<std::span<Entry>, std::string> parse_query(std::string_view raw, Qu
       if (!decoded) return tl::unexpected<std::string>(decoded.error());
       *part = *decoded;
     }
-    if (parameter.key.empty()) return fail("query: expected key=value, found '{}'", shown(parameter.text));
+    if (parameter.key.empty()) return fail("query: expected key=value, found '{}'", quotable(parameter.text));
 
     const auto known = std::span(scratch.entries).first(count);
     if (std::any_of(known.begin(), known.end(), [&](const Entry& e) { return e.key == parameter.key; }))
-      return fail("query: expected every key once, found '{}' twice", shown(parameter.key));
+      return fail("query: expected every key once, found '{}' twice", quotable(parameter.key));
     if (count == query_parameters_max)
       return fail("query: expected at most {} entries, found more", query_entries_max);
     scratch.entries[count++] = Entry{.key = parameter.key, .value = parameter.value};
