@@ -36,7 +36,8 @@ tl::expected<std::string_view, std::string> decode(std::string_view text, std::s
       continue;
     }
     const int byte = percent_decoded(text.substr(i));
-    if (byte < 0) return fail("query: expected '%' and two hex digits, found '{}'", text.substr(i, 3));
+    if (byte < 0)
+      return fail("query: expected '%' and two hex digits, found '{}'", quotable(text.substr(i, 3)));
     arena += static_cast<char>(byte);
     i += 2;
   }
