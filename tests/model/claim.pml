@@ -256,7 +256,7 @@ inline on_answers(c) {
   fi
 }
 
-/* Node n sees a new peer. The requests of its claims come again as new ones. */
+/* Node n sees a new peer. Its claims keep their answers, and ask that peer too. */
 inline on_members(n, peer) {
   node[n].sees[peer] = true;
   if
@@ -266,12 +266,16 @@ inline on_members(n, peer) {
 #ifndef BROKEN_GRANTS_SURVIVE_JOIN
   node[n].granted = 0;
 #endif
-  k = 0;
-  do
-  :: k < open_count && claim[k].owner == n -> end_claim(k)
-  :: k < open_count && claim[k].owner != n -> k++
-  :: else -> break
-  od;
+  for (k : 0 .. CLAIMS - 1) {
+    if
+    :: k < open_count && claim[k].owner == n ->
+#ifndef BROKEN_NEW_PEER_NOT_ASKED
+      claim[k].told[peer] = NONE;
+#endif
+      claim[k].attempt = min(claim[k].attempt, REPEATED)  /* that peer may begin an earlier claim */
+    :: else
+    fi
+  }
   skip
 }
 

@@ -174,7 +174,8 @@ TEST_SUITE("sim.strict") {
   }
 
   TEST_CASE("a large cluster denies nothing while many nodes join, or in a burst at two nodes") {
-    for (const std::uint64_t seed : {922'200, 923'200, 924'000}) CHECK(StrictRun(seed).run() == "");
+    for (const std::uint64_t seed : {922'200, 923'200, 924'000, 1'125'000})
+      CHECK(StrictRun(seed).run() == "");
   }
 
   TEST_CASE("drawn runs keep the promises of strict admission") {

@@ -58,6 +58,7 @@ SEARCHES = (
     Search("broken_own_not_counted", FREE_PARTS, violates="within_limit"),
     Search("broken_clock_stands", FREE_PARTS, violates="within_limit"),
     Search("broken_free_part_stays", Sizes(nodes=2, limit=4, claims=1), violates="within_limit"),
+    Search("broken_new_peer_not_asked", JOIN_WITH_FREE_PARTS, violates="within_limit"),
     Search("broken_grants_survive_join", JOIN_WITH_FREE_PARTS, violates="within_limit"),
     Search("broken_new_node_keeps", JOIN_WITH_FREE_PARTS, violates="within_limit"),
     Search("broken_ceilings_deny", THREE_NODES, violates="denial_is_right"),

@@ -15,6 +15,10 @@ std::uint64_t ns_of(Instant now) {
   return static_cast<std::uint64_t>(now.time_since_epoch().count());
 }
 
+std::size_t parts_count_of(const std::vector<Want>& wants) {
+  return (wants.size() - 1) / wire::stakes_per_claim_max + 1;
+}
+
 std::span<const Want> part_of(const std::vector<Want>& wants, std::size_t part) {
   const std::size_t first = std::min(part * wire::stakes_per_claim_max, wants.size());
   return std::span(wants).subspan(first, std::min(wire::stakes_per_claim_max, wants.size() - first));
@@ -52,7 +56,7 @@ wire::Stake ClaimExchange::stake_of(const Want& want, bool is_first, const Clust
 
 void ClaimExchange::ask(std::uint64_t time, Open& claim, const ClusterState& around, Effects& effects) {
   const auto& voters = voters_.all();
-  const std::size_t parts_count = (claim.wants.size() - 1) / wire::stakes_per_claim_max + 1;
+  const std::size_t parts_count = parts_count_of(claim.wants);
   claim.answers.resize(parts_count * voters.size());
   claim.owed_count = 0;
   wire::Claim question{
@@ -197,6 +201,20 @@ void ClaimExchange::ask_again(std::uint64_t time, const ClusterState& around, Ef
   if (++claim.attempt < 3) return ask(time, claim, around, effects);
   claim.ask_at = around.now + attempt_pause * (claim.attempt - 2);
   next_deadline_ = std::min(next_deadline_, claim.ask_at);
+}
+
+void ClaimExchange::on_joined(std::span<const std::size_t> moved, Instant now) {
+  const std::size_t voters_count = voters_.all().size();
+  for (auto& [time, claim] : open_) {
+    if (claim.questions_count == 0) continue;  // it pauses between two attempts
+    const std::size_t parts_count = parts_count_of(claim.wants);
+    std::vector<Answer> answers(parts_count * voters_count);
+    for (std::size_t i = 0; i < claim.answers.size(); ++i)
+      answers[i / moved.size() * voters_count + moved[i % moved.size()]] = std::move(claim.answers[i]);
+    claim.answers = std::move(answers);
+    claim.owed_count += parts_count * (voters_count - moved.size());
+    claim.ask_at = next_deadline_ = now;
+  }
 }
 
 void ClaimExchange::end(std::uint64_t time) {

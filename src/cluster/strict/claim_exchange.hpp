@@ -11,6 +11,7 @@
 #include <absl/container/flat_hash_map.h>
 #include <absl/container/inlined_vector.h>
 #include <map>
+#include <span>
 #include <vector>
 
 #include "strict/allowances.hpp"
@@ -47,6 +48,8 @@ class ClaimExchange {
   /// The claim keeps its time, and so its place. This time the peers give up all of their allowances.
   void ask_again(std::uint64_t time, const ClusterState& around, Effects& effects);
   void end(std::uint64_t time);
+  /// Open claims keep their answers, and wait for the new voters too. `moved`: as `Voters::moved`.
+  void on_joined(std::span<const std::size_t> moved, Instant now);
 
   bool is_claimed(const Account& account) const { return by_key_.contains(strict_key(account)); }
   std::size_t size() const { return open_.size(); }

@@ -35,7 +35,14 @@ void StrictAdmission::on_ready() {
 void StrictAdmission::refresh(Instant now) {
   is_in_use_ = true;
   if (is_ready_ && !has_met_all_) on_ready();
-  if (voters_.refresh()) begin_anew();
+  const bool has_changed = voters_.refresh();
+  if (const auto& moved = voters_.moved(); has_changed && moved) {
+    // If claims began anew, none would end while dozens of nodes join one after the other.
+    allowances_.on_members(membership_.nodes_count());
+    claims_.on_joined(*moved, now);
+  } else if (has_changed) {
+    begin_anew();
+  }
   voters_.follow_missing(now);
 }
 

@@ -6,17 +6,23 @@
 namespace starling {
 
 bool Voters::refresh() {
-  if (std::exchange(changes_, membership_.live_changes()) == membership_.live_changes()) return false;
+  if (changes_ == membership_.live_changes()) return false;
+  const bool has_one_returned = !std::exchange(changes_, membership_.live_changes());
+  std::vector<std::size_t> moved;
   const std::vector<Voter> before = std::exchange(all_, {});
   silent_count_ = 0;
   for (const auto& [origin, peer] : membership_.peers()) {
     if (!peer.live() || !peer.knows_secrets()) continue;  // both are newer than 0.2.0
     const auto known = std::ranges::lower_bound(before, origin, {}, &Voter::origin);
-    Voter& voter = all_.emplace_back(
-        known != before.end() && known->origin == origin ? *known : Voter{.origin = origin});
+    const bool is_known = known != before.end() && known->origin == origin;
+    if (is_known) moved.push_back(all_.size());
+    Voter& voter = all_.emplace_back(is_known ? *known : Voter{.origin = origin});
     voter.sync = peer.sync;
     if (voter.is_silent) ++silent_count_;
   }
+  moved_.reset();
+  if (!has_one_returned && moved.size() == before.size() && all_.size() > before.size())
+    moved_ = std::move(moved);
   return true;
 }
 

@@ -32,6 +32,8 @@ class Voters {
 
   /// Follows the membership. True if the voters are other ones, or one has stopped being silent.
   bool refresh();
+  /// If the last change has only added voters: the new positions of the former ones.
+  const std::optional<std::vector<std::size_t>>& moved() const { return moved_; }
   /// Sorted by origin. Positions are valid until `refresh` returns true.
   const std::vector<Voter>& all() const { return all_; }
 
@@ -73,6 +75,7 @@ class Voters {
   const Membership& membership_;
   Duration patience_;
   std::vector<Voter> all_;
+  std::optional<std::vector<std::size_t>> moved_;
   std::set<OriginId> ungreeted_;
   std::optional<std::uint64_t> changes_;  // of the membership
   std::uint32_t silent_count_ = 0;
