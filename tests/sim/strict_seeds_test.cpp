@@ -173,6 +173,10 @@ TEST_SUITE("sim.strict") {
     CHECK(StrictRun(1'033'746).run() == "");
   }
 
+  TEST_CASE("five lost packets on a slow link make no peer silent") {
+    CHECK(StrictRun(1'133'088).run() == "");
+  }
+
   TEST_CASE("a large cluster denies nothing while many nodes join, or in a burst at two nodes") {
     for (const std::uint64_t seed : {922'200, 923'200, 924'000, 1'125'000})
       CHECK(StrictRun(seed).run() == "");

@@ -98,7 +98,8 @@ Duration Voters::reminder_after(std::uint32_t questions_count) const {
     if (peer.live()) slowest = std::max(slowest, 3 * peer.distance());
   const Duration backed_off =
       std::min<Duration>(std::chrono::milliseconds(2) * questions_count, patience_ / 16);
-  return std::min(slowest + backed_off, patience_ / 4);
+  // Later questions come closer together, so that a few lost packets do not make a peer silent.
+  return std::min(slowest + backed_off, patience_ / (questions_count < 3 ? 4 : 12));
 }
 
 }  // namespace starling
