@@ -3,7 +3,7 @@
 from answers import AT_ONCE, Difference, Json, expect, per_of
 from ledger import Key, Ledger
 from rules import CALLERS
-from span import Span
+from span import ZERO, Span
 from terms import Terms
 from windows import PERIODS
 
@@ -64,6 +64,9 @@ def _sums(ledger: Ledger) -> dict[tuple[str, str, str], dict[int, tuple[Span, Sp
                 # "An override for another key": the limit, and so what slides in, is that "of an earlier request".
                 for earlier in ledger.limits_asked[terms.owner]:
                     used |= usage._replace(limit=earlier.amount).used() if earlier.window == limit.window else used
+                    # Two billing days can begin on the same day in February, and the earlier request's period ends first.
+                    if earlier.window.per == limit.window.per and earlier.window.around(begin)[1] <= ledger.now:
+                        used |= ZERO
             windows = sums.setdefault((terms.rule.name, terms.owner[1], limit.window.per), {})
             windows[begin] = (used | windows[begin][0] if begin in windows else used, usage.booked)
         if terms.at_once:
