@@ -353,8 +353,8 @@ void Engine::on_tick(Instant now, WallTime wall, Effects& effects) {
     roster_writer_.note_losses(wall);
     roster_.expire(ended_by);
   }
-  // Also without a refusal: the end of a call may wait for a row.
-  if (table_full_ || counters_.full() || gossip_.waits_for_room()) make_room(now, wall);
+  const bool call_may_need_row = counters_.full() && limiter_.leases().open_count() > 0;  // for its end
+  if (table_full_ || call_may_need_row || gossip_.waits_for_room()) make_room(now, wall);
   top_.on_tick(cluster_state(now, wall));
   if (table_full_ && now - table_full_noticed_ >= table_full_notice_interval) {
     table_full_ = false;
