@@ -18,7 +18,7 @@ import unittest
 from unittest import mock
 
 from harness import binary, main, patience, shared  # noqa: F401
-from bench import book, core, crowd, figures, front_step, idle, latency, memory, stalls, steps, swarm
+from bench import book, core, crowd, figures, front_step, idle, latency, memory, parallel, stalls, steps, swarm
 from bench.processes import BenchError
 
 tree = pathlib.Path(__file__).resolve().parents[2]
@@ -145,6 +145,11 @@ class Steps(unittest.TestCase):
         rounds = {"http": [{"rate": 95, "cpu_us": 10.0, "busy": 1}], "bare-http": [{"rate": 100, "cpu_us": 8.0, "busy": 1}]}
         made, = front_step.summarize({"settings": front_step.defaults, "machine": "a machine", "rounds": rounds})["figures"]
         self.assertEqual((made["median"], made["met"], made["other"]), (80, False, "= 100 %: bare llhttp and libuv"))
+
+    def test_a_strict_burst_above_or_below_its_limit_misses_the_goal(self):
+        found = parallel.summarize([{"nodes": 3, "limit": 5, "requests": 60, "passed": {"optimistic": [6, 9, 15], "strict": [4, 5, 6]}}])
+        self.assertIn("| 3 | 5 | 60 | 10.0 (6-15) | 5.0 (4-6) |", found["text"])
+        self.assertEqual([(made["median"], made["met"]) for made in found["figures"]], [(2, False)])
 
     def test_idle_takes_the_middle_node_and_tells_the_busiest(self):
         raw = {"peers": 2, "seconds": 10, "rounds": [{"alone": 0.001, "shares": [0.002, 0.011, 0.05], "alive": 3, "packets": [5.0], "resident_bytes": [2**20]}]}
@@ -381,6 +386,11 @@ class Runs(unittest.TestCase):
                     self.assertTrue(0 < made["least"] <= made["median"] <= made["most"], made)
                 again = bench(name, "--quick", "--again", "--build-dir", build_dir(), "-o", "json")
                 self.assertEqual(json.loads(again.stdout), found)
+
+    def test_a_parallel_burst_passes_at_least_its_limit_and_at_most_that_of_each_node(self):
+        result = bench("parallel", "--quick", "--build-dir", build_dir())
+        self.assertEqual(result.returncode, 0, result.stderr)
+        self.assertRegex(result.stdout, r"\| 3 \| 5 \| 60 \|( [\d.]+ \(([5-9]|1[0-5])-([5-9]|1[0-5])\) \|){2}")
 
 
 def build_dir():

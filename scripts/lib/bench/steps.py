@@ -21,6 +21,7 @@ from bench import (
     idle,
     latency,
     memory,
+    parallel,
     rivals,
     stalls,
     strict,
@@ -30,11 +31,11 @@ from bench import (
 from bench.processes import BenchError, need
 
 modules = {"core": core, "frontends": front_step, "memory": memory, "latency": latency, "idle": idle, "swarm": swarm, "stalls": stalls, "tls": tls,
-           "gateways": gateways, "rivals": rivals, "strict": strict}
+           "gateways": gateways, "rivals": rivals, "strict": strict, "parallel": parallel}
 # The programs that each step needs from scripts/build; `core` builds more.
 node, load = "src/app/starling", "tests/load/starling-load"
 built = {"core": (), "frontends": (node, load, "tests/bench/bare_http", "tests/bench/bare_grpc"), "memory": (node,), "latency": (node, load, "tests/bench/count_delay"), "idle": (node,), "swarm": (node,), "stalls": (node, load), "tls": (node,),
-         "gateways": (node,), "rivals": (node, load), "strict": (node, load)}
+         "gateways": (node,), "rivals": (node, load), "strict": (node, load), "parallel": (node,)}
 plotter = pathlib.Path(__file__).resolve().parent / "plot.py"
 
 
