@@ -24,6 +24,10 @@ struct LeaseMark {
         bit(bit_of(number)) {}
 
   static Hits bit_of(std::uint64_t number) { return Hits{1} << number % calls_count; }
+  /// The bits of all calls that have ended, in a share of a mark.
+  static Hits ended_in(Hits share) { return share | share >> calls_count; }
+  /// Ends the call, but leaves its lease valid. These bits are above the others.
+  void leave_uncounted() { bit <<= calls_count; }
   /// Where nodes of 0.2.0 have their marks.
   static Window old_window(const Lease& lease) {
     return Window::at(lease.taken_at(), call_window_s(lease.lease_s));

@@ -38,6 +38,13 @@ bool postpone_if_full(OpenCalls::Hold& hold, Instant now, const CounterTable& co
   return true;
 }
 
+/// Of the costs that descriptors have.
+bool has_refused_cost(const AppliedLimits& applied, const CounterTable& counters) {
+  for (std::size_t i = 0; i < applied.count; ++i)
+    if (applied.claims[i].incurred > 0 && !applied.statuses[i].counted) return counters.full();
+  return false;
+}
+
 }  // namespace
 
 std::string_view Leases::begin(const AppliedLimits& applied, const ClusterState& around,
@@ -151,7 +158,10 @@ Uncounted Leases::end(LeaseEnd how, std::span<const CallCost> costs, const Appli
   // another node, which should not count the cost again.
   const bool has_booked = !settlement.bookings().empty();
   const Hits room = has_booked || (lease.has_slots && lease.lender != self_) ? 0 : hits_max;
-  const LeaseMark mark(hash_, lease.lender, lease.number);
+  LeaseMark mark(hash_, lease.lender, lease.number);
+  // Otherwise a node that has room would refuse the cost, or take it back.
+  if (!has_booked && !lease.is_old && (uncounted == Uncounted::full || has_refused_cost(applied, counters)))
+    mark.leave_uncounted();
   const Window window = LeaseMark::window_at(lease, around.wall);
   if (!mark.set(window, room, around.wall, counters, usage_.charges())) refused_marks_.keep(mark, window);
   if (lease.is_old) mark.set(LeaseMark::old_window(lease), room, around.wall, counters, usage_.charges());

@@ -39,7 +39,7 @@ void OpenCalls::look_for_marks(CounterKey key, Hits hits) {
   if (found == watched_.end()) return;
   const auto& [first, open] = found->second;
   for (std::uint64_t number = first; number < first + LeaseMark::calls_count; ++number)
-    if ((hits & open & LeaseMark::bit_of(number)) != 0) returned_.push_back(number);
+    if ((LeaseMark::ended_in(hits) & open & LeaseMark::bit_of(number)) != 0) returned_.push_back(number);
 }
 
 }  // namespace starling

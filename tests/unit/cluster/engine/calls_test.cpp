@@ -51,6 +51,23 @@ struct Calls3 : Net {
     return end(side, lease, std::span(&cost, 1));
   }
   LimitStatus look(std::size_t side) { return ask_at(side, 0).limits[0]; }
+  /// Their origins ascend.
+  void add_with_tables(std::array<std::uint32_t, 3> sizes) {
+    for (const std::uint32_t size : sizes) {
+      EngineOptions options = options_for(OriginId{sides.size() + 1});
+      options.counters_max = size;
+      add(options);
+    }
+    settle();
+  }
+  /// Fills a table of 100 counters for a few seconds.
+  void fill(std::size_t side, const RuleSet& usual) {
+    Engine& engine = *sides[side].engine;
+    engine.replace_rules(one_limit(1000, 7));
+    for (int i = 0; i < 100; ++i) ask_at(side, 1, std::to_string(i));
+    engine.replace_rules(usual);
+    REQUIRE_FALSE(engine.has_room());
+  }
 };
 
 TEST_SUITE("engine.calls") {
@@ -97,27 +114,45 @@ TEST_SUITE("engine.calls") {
     RuleSet rules = budget(10'000, 10);
     rules.rules[0].at_once = 1;
     Calls3 net(rules, 0);
-    for (std::uint64_t origin = 1; origin <= 3; ++origin) {
-      EngineOptions options = net.options_for(OriginId{origin});
-      options.counters_max = 100;
-      net.add(options);
-    }
-    net.settle();
+    net.add_with_tables({100, 100, 100});
     const std::string lease = net.begin(0);
     net.pass(seconds(1));
-    for (std::size_t side = 0; side < 3; ++side) {
-      Engine& engine = *net.sides[side].engine;
-      engine.replace_rules(one_limit(1000, 7));
-      for (int i = 0; i < 100; ++i) net.ask_at(side, 1, std::to_string(i));
-      engine.replace_rules(rules);
-      REQUIRE_FALSE(engine.has_room());
-    }
+    for (std::size_t side = 0; side < 3; ++side) net.fill(side, rules);
     for (const std::size_t side : {1U, 2U}) CHECK(net.end(side, lease, 100) == LeaseEnd::ended);
     net.pass(seconds(25));
     for (std::size_t side = 0; side < 3; ++side) {
       const CountedDecision decision = net.ask_at(side, 0);
       CHECK(decision.allowed);
       CHECK(decision.limits[0].used == 100);
+    }
+  }
+
+  TEST_CASE("a cost that a full table refuses ends its call, and counts once at another node") {
+    RuleSet rules = budget(10'000, 10);
+    rules.rules[0].at_once = 1;
+    for (const bool waits_for_room : {false, true}) {
+      CAPTURE(waits_for_room);
+      Calls3 net(rules, 0);
+      net.add_with_tables({100, 1000, 1000});  // of two nodes that book a lease, the first keeps it
+      net.fill(0, rules);
+      const std::string lease = net.begin(1);
+      net.pass(seconds(1));
+      const CallCost cost{.hits = 100};
+      const Request report{.lease = lease, .costs = std::span(&cost, 1)};
+      REQUIRE(net.sides[0].engine->decide(report, net.now, net.wall()).uncounted == Uncounted::full);
+      if (waits_for_room) {
+        net.pass(seconds(25));
+        CHECK(net.sides[1].engine->counts().calls_open == 0);
+      }
+      CHECK(net.end(2, lease, 100) == LeaseEnd::ended);
+      net.pass(seconds(25));
+      for (std::size_t side = 0; side < 3; ++side) {
+        CHECK(net.end(side, lease, 100) == LeaseEnd::repeated);
+        const CountedDecision decision = net.ask_at(side, 0);
+        CHECK(decision.limits[0].used == 100);
+        net.end(side, std::string(decision.lease));
+        net.pass(seconds(1));
+      }
     }
   }
 
