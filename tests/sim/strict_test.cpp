@@ -94,6 +94,33 @@ TEST_SUITE("sim.strict") {
     }
   }
 
+  TEST_CASE("nodes that list only one common neighbor meet before they admit") {
+    for (std::uint64_t seed = 1; seed <= 24; ++seed) {
+      CAPTURE(seed);
+      SimulationOptions options = strict_options(3 + seed % 6, 5);
+      options.seed = seed;
+      Simulation simulation(options);
+      StrictJudge judge(simulation, {});
+      const auto start = [&](NodeIndex node) {
+        simulation.set_dns(node, {simulation.heartbeat_endpoint(0), simulation.heartbeat_endpoint(node)});
+        simulation.start(node);
+      };
+      for (NodeIndex node = 0; node < 2; ++node) start(node);
+      simulation.run_until(simulation.now() + seconds(2));
+      for (NodeIndex node = 2; node < options.nodes; ++node) start(node);
+      constexpr int callers_count = 60;
+      for (int caller = 0; caller < callers_count; ++caller) {
+        for (NodeIndex node = 1; node < options.nodes; ++node)
+          for (int i = 0; i < 5; ++i) judge.ask(node, std::to_string(caller));
+        simulation.run_until(simulation.now() + milliseconds(10));
+      }
+      simulation.run_until(simulation.now() + seconds(1));
+      CHECK(judge.failure() == "");
+      CHECK(judge.passed_count() == 5 * callers_count);
+      CHECK(simulation.engine(options.nodes - 1).state() == EngineState::ready);
+    }
+  }
+
   TEST_CASE("a claim for many callers takes several datagrams") {
     StrictCluster cluster(strict_options(3, 2));
     for (int callers = 1; callers <= 60; ++callers) {

@@ -6,6 +6,7 @@
 #include "base/check.hpp"
 #include "engine/counter_views.hpp"
 #include "engine/peer_views.hpp"
+#include "membership/introductions.hpp"
 #include "rules/rules_digest.hpp"
 
 namespace starling {
@@ -27,6 +28,13 @@ constexpr int goodbyes_count = 2;
 /// Between heartbeats to a peer that has answered no claim. Only the last few clocks prove an answer, so one
 /// heartbeat for each claim would make this node ignore the peer, even its LEAVE message.
 constexpr Duration greeting_interval_min = milliseconds(25);
+
+/// Two nodes that do not list each other would both admit all of a strict limit until they meet.
+bool lacks_voter(const Membership& membership, const RuleSet& rules) {
+  return is_meeting_introduced(membership) && std::ranges::any_of(rules.rules, [](const Rule& rule) {
+           return rule.admission == Admission::strict;
+         });
+}
 
 }  // namespace
 
@@ -415,7 +423,9 @@ void Engine::update_state(Instant now, WallTime wall, Effects& effects) {
       lifecycle_.on_found(now);
     const bool complete =
         membership_.everybody_listed_is_here() && gossip_.joined() && overrides_.overrides().sync.joined();
-    if (!(complete && roster_exchange_.joined()) && now < lifecycle_.deadline()) return;
+    const bool may_begin =
+        complete && roster_exchange_.joined() && !lacks_voter(membership_, limiter_.rules());
+    if (!may_begin && now < lifecycle_.deadline()) return;
     lifecycle_.on_ready();
     strict_.on_ready();
     gossip_.finish_join();
