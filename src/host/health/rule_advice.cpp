@@ -92,13 +92,17 @@ void advise_on_differing(const NodeStatus& status, AdviceList& out) {
   }
   if (others.empty()) return;
   const bool is_odd = nodes_by_digest[status.counts.rules_digest] < most;
+  std::string remedy = "Use the same rules file on all nodes, and check whether a reload was refused there.";
+  if (is_odd)
+    remedy = fmt::format("Compare its rules ({}) with those of {}.", status.rules_from, others.text());
+  if (status.older_peer && status.admission.has_strict)
+    remedy = "Finish the upgrade first: version 0.2.0 cannot read `admission: strict`.";
   const std::string text = fmt::format(
       "{}. A caller may get the whole limit from each part of the cluster. {}",
       is_odd ? fmt::format("This node's rules differ from those of {}",
                            of_the_others(others.count(), peers_count))
              : fmt::format("{} peer(s) have other rules than this node: {}", others.count(), others.text()),
-      is_odd ? fmt::format("Compare its rules ({}) with those of {}.", status.rules_from, others.text())
-             : "Use the same rules file on all nodes, and check whether a reload was refused there.");
+      remedy);
   if (status.rules_differ_for >= DifferingRules::quiet_for) return out.add("rules_differ", "{}", text);
   out.note("rules_changing", "{} This is normal for a few minutes after a change.", text);
 }
