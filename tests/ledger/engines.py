@@ -68,7 +68,8 @@ class Engines:
         return [self._ask("top", node, by) for node in NODES]
 
     def check(self, step: Check) -> Json:
-        return dict(self._ask("check", step.node, _listed(CALLERS[step.user]), step.hits), decided_at=self._now)
+        decided_at, answer = self._ask("check", step.node, _listed(CALLERS[step.user]), step.hits)
+        return dict(answer, decided_at=decided_at)
 
     def addend(self, step: Addend) -> bool:
         return bool(self._ask("addend", step.node, _listed(CALLERS[step.user]), step.hits))

@@ -138,6 +138,7 @@ class Commands {
 
   /// Lets time pass while the request waits for a strict limit.
   CountedDecision decide(Node& at, const Request& request) {
+    late_.reset();
     const CountedDecision decision = at.engine->decide(request, now(), wall(), BeginsCall::yes, MayWait::yes);
     if (decision.waiting == 0) return decision;
     while (true) {
@@ -150,7 +151,10 @@ class Commands {
   std::string check(Node& at) {
     Request request = about_caller();
     request.hits = number();
-    return json_of(decide(at, request));
+    const CountedDecision decision = decide(at, request);
+    // The clock is a little later by now, which may be in the next millisecond.
+    const WallTime decided_at = late_ ? late_->at() : wall();
+    return fmt::format("[{},{}]", decided_at.time_since_epoch().count(), json_of(decision));
   }
 
   std::string addend(Node& at) {

@@ -60,7 +60,7 @@ class Ledger:
         self._maybe_corrected: set[Key] = set()  # a correction was refused at a bound, or was not saved
         self._costs: list[tuple[Terms, int]] = []
         self._has_exact_clock = has_exact_clock
-        self.limits_asked: dict[Owner, set[Limit]] = defaultdict(set)  # by the callers that share a counter
+        self.terms_asked: dict[Owner, set[Terms]] = defaultdict(set)  # by the callers that share a counter
         self.call_windows: set[str] = set()  # as `per`; protocol/README.md has their lengths
         self.edit(rules)
 
@@ -76,13 +76,13 @@ class Ledger:
         begin, end = limit.window.around(self.now)
         booked = self.account(Key(terms.owner, limit.window.per, begin)).used
         previous = self.account(self.key(terms, limit, begin - 1)).used.at_least(0) if terms.rule.sliding else None
-        running, mean = (self.calls[terms.owner].holders(self.now), self._mean(terms)) if terms.rule.expected_cost else (ZERO, ZERO)
+        running, mean = (self.calls[terms.owner].holders(self.now), self.mean(terms)) if terms.rule.expected_cost else (ZERO, ZERO)
         return Usage(limit.amount, end - begin, end - self.now, booked.at_least(0), previous, running, mean)
 
     def is_corrected_since(self, lease: Lease, key: Key) -> bool:
         return self.account(key).corrections != lease.accounts.get(key, EMPTY).corrections
 
-    def _mean(self, terms: Terms) -> Span:
+    def mean(self, terms: Terms) -> Span:
         known = [cost for of, cost in self._costs if of.rule.first_name == terms.rule.first_name and (
             of.owner == terms.owner or terms.amounts in (of.amounts, self.policy.terms_of(terms.rule, of.user).amounts)
             or (of.limits == of.rule.limits and terms.limits == terms.rule.limits))]
@@ -98,7 +98,7 @@ class Ledger:
                    if (passed or terms.rule.count_denied == "all") and (terms.rule.name, limit.window.per) not in uncounted}
         for key, amount in counted.items():
             self._charge(key, amount, node)
-        self._note_limits(applied)
+        self._note_terms(applied)
         calls = [Call(node, self.now, terms, exactly(terms.lease_ms), self.is_calm) for terms in applied if passed and terms.lease_ms]
         for each in calls:
             self.calls[each.terms.owner].open.append(each)
@@ -106,7 +106,7 @@ class Ledger:
             self.leases[call] = Lease(self.now, applied, counted, dict(self.accounts), calls)
 
     def report(self, node: int, applied: list[Terms], amounts: Amounts) -> None:
-        self._note_limits(applied)
+        self._note_terms(applied)
         for terms in applied:
             amount = amounts.get(terms.rule.unit, amounts.get("hits"))
             if amount is None:
@@ -119,10 +119,10 @@ class Ledger:
             if amount >= 0 and terms.rule.expected_cost and terms.limits:
                 self.note_cost(terms, amount, self.is_calm)
 
-    def _note_limits(self, applied: list[Terms]) -> None:
+    def _note_terms(self, applied: list[Terms]) -> None:
         for terms in applied:
             if "user=" not in terms.owner[1]:
-                self.limits_asked[terms.owner].update(terms.limits)
+                self.terms_asked[terms.owner].add(terms)
 
     def note_cost(self, terms: Terms, cost: int, surely_ends_call: bool) -> None:
         self._costs.append((terms, cost))

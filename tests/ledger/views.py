@@ -61,9 +61,11 @@ def _sums(ledger: Ledger) -> dict[tuple[str, str, str], dict[int, tuple[Span, Sp
             if not any(each.began >= since and each.terms.limits == terms.limits for each in ledger.calls[terms.owner].open):
                 used |= usage.booked + usage.slid_in()  # only older calls hold something
             if terms.rule.overrides or any(user for name, user in ledger.policy.limits if name == terms.rule.first_name):
-                # "An override for another key": the limit, and so what slides in, is that "of an earlier request".
-                for earlier in ledger.limits_asked[terms.owner]:
-                    used |= usage._replace(limit=earlier.amount).used() if earlier.window == limit.window else used
+                # "An override for another key": the limit and the mean cost are those "of an earlier request".
+                for asked, earlier in ((asked, each) for asked in ledger.terms_asked[terms.owner] for each in asked.limits):
+                    if earlier.window == limit.window:
+                        mean = usage.mean | ledger.mean(asked) if asked.rule.expected_cost else usage.mean
+                        used |= usage._replace(limit=earlier.amount, mean=mean).used()
                     # Two billing days can begin on the same day in February, and the earlier request's period ends first.
                     if earlier.window.per == limit.window.per and earlier.window.around(begin)[1] <= ledger.now:
                         used |= ZERO
