@@ -364,7 +364,8 @@ groups:
             {{ printf "%.0f" $value }} requests/s are denied. Either some callers send far too many requests, or the limit is too
             low. Next: For any POD, `kubectl -n {{ $labels.namespace }} exec POD -c starling -- starling top` shows the callers.
             `kubectl -n {{ $labels.namespace }} exec POD -c starling -- starling override set --rule '{{ $labels.rule }}' --limit
-            LIMIT --expires 1h` raises the limit for an hour, to a LIMIT such as 2000/10s.
+            LIMIT --expires 1h` raises the limit for an hour, to a LIMIT such as 2000/10s. Keep the
+            windows of the rule: a limit that LIMIT leaves out is not enforced meanwhile.
           runbook: k8s/README.md#starlingdenialssurge
       - alert: StarlingLearningWouldDeny
         expr: sum by (job, namespace, domain, rule) (rate(starling_decisions_total{job=~"starling.*", result="learning_denied"}[15m])) > 0
