@@ -27,7 +27,11 @@ struct LeaseMark {
   /// The bits of all calls that have ended, in a share of a mark.
   static Hits ended_in(Hits share) { return share | share >> calls_count; }
   /// Ends the call, but leaves its lease valid. These bits are above the others.
-  void leave_uncounted() { bit <<= calls_count; }
+  LeaseMark uncounted() const {
+    LeaseMark other = *this;
+    other.bit <<= calls_count;
+    return other;
+  }
   /// Where nodes of 0.2.0 have their marks.
   static Window old_window(const Lease& lease) {
     return Window::at(lease.taken_at(), call_window_s(lease.lease_s));

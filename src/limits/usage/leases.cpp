@@ -158,15 +158,16 @@ Uncounted Leases::end(LeaseEnd how, std::span<const CallCost> costs, const Appli
   // another node, which should not count the cost again.
   const bool has_booked = !settlement.bookings().empty();
   const Hits room = has_booked || (lease.has_slots && lease.lender != self_) ? 0 : hits_max;
-  LeaseMark mark(hash_, lease.lender, lease.number);
+  const LeaseMark mark(hash_, lease.lender, lease.number);
   // Otherwise a node that has room would refuse the cost, or take it back.
-  if (!has_booked && !lease.is_old && (uncounted == Uncounted::full || has_refused_cost(applied, counters)))
-    mark.leave_uncounted();
+  const bool stays_valid =
+      !lease.is_old && (uncounted == Uncounted::full || has_refused_cost(applied, counters));
+  const LeaseMark told = stays_valid ? mark.uncounted() : mark;
   const Window window = LeaseMark::window_at(lease, around.wall);
-  if (!mark.set(window, room, around.wall, counters, usage_.charges())) refused_marks_.keep(mark, window);
+  if (!told.set(window, room, around.wall, counters, usage_.charges())) refused_marks_.keep(told, window);
   if (lease.is_old) mark.set(LeaseMark::old_window(lease), room, around.wall, counters, usage_.charges());
   if (has_booked)
-    receipts_.keep(mark, std::move(settlement.bookings()),
+    receipts_.keep(mark, std::move(settlement.bookings()), stays_valid,
                    around.now + 2 * std::chrono::seconds(call_window_s(lease.lease_s)));
   return uncounted;
 }

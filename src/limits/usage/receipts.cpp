@@ -3,24 +3,26 @@
 #include <algorithm>
 #include <utility>
 
-namespace starling {
-namespace {
+#include "usage/corrections.hpp"
 
-void take_back(const Receipts::Booking& booking, Usage& usage, const ClusterState& around,
-               CounterTable& counters) {
-  const Hits booked = booking.hits - (booking.rest ? std::exchange(booking.rest->hits, 0) : 0);
-  if (booked == 0) return;
-  if (booking.is_refund)
-    usage.charge(booking.account, booked, around, counters);
-  else
-    usage.give_back(booking.account, booked, Refunds::charge_awaited, around, counters);
+namespace starling {
+
+void Receipts::take_back(Booking booking, Usage& usage, const ClusterState& around, CounterTable& counters) {
+  if (const auto rest = std::exchange(booking.rest, {})) booking.hits -= std::exchange(rest->hits, 0);
+  if (booking.hits == 0) return;
+  const Uncounted uncounted =
+      booking.is_refund
+          ? usage.charge(booking.account, booking.hits, around, counters)
+          : usage.give_back(booking.account, booking.hits, Refunds::charge_awaited, around, counters)
+                .uncounted;
+  if (uncounted == Uncounted::full && owed_.size() < bookings_max)
+    owed_.push_back({.booking = booking, .corrections = corrections_of(booking.account.counter, counters)});
 }
 
-}  // namespace
-
-void Receipts::keep(const LeaseMark& mark, std::vector<Booking> bookings, Instant until) {
+void Receipts::keep(const LeaseMark& mark, std::vector<Booking> bookings, bool is_partial, Instant until) {
   bookings_count_ += bookings.size();
-  by_mark_[mark.key].push_back({.bit = mark.bit, .until = until, .bookings = std::move(bookings)});
+  by_mark_[mark.key].push_back(
+      {.bit = mark.bit, .until = until, .bookings = std::move(bookings), .is_partial = is_partial});
   order_.emplace_back(until, mark.key);
   while (bookings_count_ > bookings_max) forget_oldest();
 }
@@ -42,12 +44,19 @@ void Receipts::forget_oldest() {
 
 void Receipts::settle(const YieldsTo& yields_to, Usage& usage, const ClusterState& around,
                       CounterTable& counters) {
+  for (std::size_t left = owed_.size(); left > 0 && !counters.full(); --left) {
+    const Owed owed = std::move(owed_.front());
+    owed_.pop_front();
+    if (corrections_of(owed.booking.account.counter, counters) <= owed.corrections)
+      take_back(owed.booking, usage, around, counters);
+  }
   for (const Rival& rival : rivals_) {
     const auto found = by_mark_.find(rival.mark);
-    if (found == by_mark_.end() || !yields_to(rival.origin)) continue;
+    if (found == by_mark_.end()) continue;
     for (Receipt& receipt : found->second) {
       // Later the mark may be gone, so the rival has taken a late repeat, whose amounts may be other ones.
       if ((receipt.bit & rival.bits) == 0 || receipt.until <= around.now) continue;
+      if (!receipt.is_partial && !yields_to(rival.origin)) continue;
       receipt.bit = 0;
       for (const Booking& booking : receipt.bookings) take_back(booking, usage, around, counters);
     }

@@ -2,7 +2,8 @@
 ///
 /// A node books a report at once and alone, so no report depends on a node that may be gone. Two nodes can
 /// take the same lease before they hear of each other. Then each sees the mark of the other, and the one with
-/// the higher origin id books the opposite.
+/// the higher origin id books the opposite. A node whose full table has refused a part of the amounts gives
+/// way to any node that has booked them all.
 #pragma once
 
 #include <absl/container/flat_hash_map.h>
@@ -29,7 +30,7 @@ class Receipts {
   static constexpr std::size_t bookings_max = 100'000;
 
   /// The oldest are forgotten if there are too many.
-  void keep(const LeaseMark& mark, std::vector<Booking> bookings, Instant until);
+  void keep(const LeaseMark& mark, std::vector<Booking> bookings, bool is_partial, Instant until);
   /// True if this node has booked the lease. A full table may have had no room for its mark.
   bool has(const LeaseMark& mark) const;
 
@@ -46,6 +47,12 @@ class Receipts {
     Hits bit = 0;  // 0 once it is taken back
     Instant until;  // a receipt of a longer lease may keep it in `order_` for longer
     std::vector<Booking> bookings;
+    bool is_partial = false;
+  };
+  /// A booking whose opposite waits for room in the table.
+  struct Owed {
+    Booking booking;
+    Hits corrections = 0;  // of its account; a later one settles it
   };
   struct Rival {
     OriginIndex origin;
@@ -54,11 +61,13 @@ class Receipts {
   };
 
   void forget_oldest();
+  void take_back(Booking booking, Usage& usage, const ClusterState& around, CounterTable& counters);
 
   absl::flat_hash_map<CounterKey, std::vector<Receipt>> by_mark_;  // the oldest first
   std::deque<std::pair<Instant, CounterKey>> order_;
   std::size_t bookings_count_ = 0;
   std::vector<Rival> rivals_;
+  std::deque<Owed> owed_;  // at most `bookings_max`
 };
 
 }  // namespace starling

@@ -96,6 +96,10 @@ Uncounted Usage::book_refund(const Account& account, Hits& hits, const ClusterSt
 
 Usage::GivenBack Usage::give_back(const Account& account, Hits hits, Duration wait,
                                   const ClusterState& around, CounterTable& counters) {
+  // The rest could not wait (see `settle`), and the table may have refused the very charge.
+  if (counters.full() && hits > booked(account.counter, counters).sum() &&
+      !counters.retention().is_over(account.counter.window, around.wall))
+    return {.uncounted = Uncounted::full};
   const Uncounted uncounted = book_refund(account, hits, around, counters);
   if (uncounted != Uncounted::none || hits == 0) return {.uncounted = uncounted};
   return {.rest = refunds_.wait({.account = account,

@@ -50,6 +50,9 @@ struct Calls3 : Net {
     const CallCost cost{.hits = hits, .is_refund = is_refund};
     return end(side, lease, std::span(&cost, 1));
   }
+  Uncounted report(std::size_t side, std::string_view lease, const CallCost& cost) {
+    return sides[side].engine->decide({.lease = lease, .costs = std::span(&cost, 1)}, now, wall()).uncounted;
+  }
   LimitStatus look(std::size_t side) { return ask_at(side, 0).limits[0]; }
   /// Their origins ascend.
   void add_with_tables(std::array<std::uint32_t, 3> sizes) {
@@ -137,9 +140,7 @@ TEST_SUITE("engine.calls") {
       net.fill(0, rules);
       const std::string lease = net.begin(1);
       net.pass(seconds(1));
-      const CallCost cost{.hits = 100};
-      const Request report{.lease = lease, .costs = std::span(&cost, 1)};
-      REQUIRE(net.sides[0].engine->decide(report, net.now, net.wall()).uncounted == Uncounted::full);
+      REQUIRE(net.report(0, lease, {.hits = 100}) == Uncounted::full);
       if (waits_for_room) {
         net.pass(seconds(25));
         CHECK(net.sides[1].engine->counts().calls_open == 0);
@@ -154,6 +155,58 @@ TEST_SUITE("engine.calls") {
         net.pass(seconds(1));
       }
     }
+  }
+
+  TEST_CASE("a full table refuses a refund that it cannot book, and another node takes it") {
+    RuleSet rules = one_limit(10'000, 3600);
+    rules.rules[0].lease_s = 60;
+    Calls3 net(rules, 0);
+    net.add_with_tables({100, 1000, 1000});
+    net.fill(0, rules);
+    const std::string lease(net.ask_at(1, 1000).lease);
+    net.pass(seconds(1));
+    const CallCost refund{.hits = 900, .is_refund = true};
+    CHECK(net.report(0, lease, refund) == Uncounted::full);
+    CHECK(net.report(2, lease, refund) == Uncounted::none);
+    net.pass(seconds(25));
+    for (std::size_t side = 0; side < 3; ++side) CHECK(net.look(side).used == 100);
+  }
+
+  TEST_CASE("what a full table has counted of a lease gives way to a node that counts all of it") {
+    RuleSet known = budget(10'000, 10);
+    RuleSet rules = known;
+    rules.rules[0].limits.push_back({.requests = 10'000, .window_s = 7200});
+    for (const std::size_t full : {0U, 2U}) {
+      CAPTURE(full);
+      Calls3 net(known, 0);
+      net.add_with_tables({full == 0 ? 100U : 1000U, 1000, full == 0 ? 1000U : 100U});
+      net.end(full, net.begin(full), 1);  // now it has a row for the first limit
+      for (std::size_t side = 0; side < 3; ++side) net.sides[side].engine->replace_rules(rules);
+      net.fill(full, rules);
+      const std::string lease = net.begin(1);
+      net.pass(seconds(1));
+      REQUIRE(net.report(full, lease, {.hits = 100}) == Uncounted::full);
+      CHECK(net.report(1, lease, {.hits = 100}) == Uncounted::none);
+      net.pass(seconds(25));
+      const CountedDecision decision = net.ask_at(full, 0);
+      CHECK(decision.limits[0].used == 101);
+      CHECK(decision.limits[1].used == 100);
+    }
+  }
+
+  TEST_CASE("a full table takes a lease back when it has room for that") {
+    const RuleSet rules = budget(10'000, 10);
+    Calls3 net(rules, 0);
+    net.add_with_tables({1000, 1000, 100});
+    const std::string first = net.begin(0);
+    const std::string second = net.begin(0);
+    net.end(2, first, 1);  // now it has a row for the marks of both
+    net.end(0, net.begin(0), 1);
+    net.pass(seconds(1));
+    net.fill(2, rules);
+    for (const std::size_t side : {0U, 2U}) REQUIRE(net.end(side, second, 100) == LeaseEnd::ended);
+    net.pass(seconds(25));
+    for (std::size_t side = 0; side < 3; ++side) CHECK(net.look(side).used == 102);
   }
 
   TEST_CASE("what is no lease frees nothing and is told") {
