@@ -77,7 +77,7 @@ class Clerk:
         limits = [(terms, limit) for terms in applied if terms.rule is rule for limit in terms.limits if step.per in ("", limit.window.per)]
         accepted = self._cluster.correct(step, rule.name)
         for terms, limit in limits:
-            self._ledger.correct(terms, limit, step.used)
+            self._ledger.correct(step.node, terms, limit, step.used)
         if not accepted and self._has_reached_bound(before):
             self._ledger.or_else(before)
         else:

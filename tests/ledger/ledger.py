@@ -10,7 +10,7 @@ from account import Account, Rest
 from calls import NOTICED_WITHIN_MS, Call, Calls
 from rules import Limit, Rules
 from span import ZERO, Span, exactly
-from steps import NODES, Amounts
+from steps import NODES, SMALL_NODE, Amounts
 from terms import LEASE_DEFAULT_S, Owner, Policy, Terms
 from usage import Usage
 from windows import PERIODS, Window
@@ -56,6 +56,7 @@ class Ledger:
         self.is_calm = True  # False: nodes may not know what the others have just done, or may have no room for it
         self.full_node: int | None = None
         self._crowded_until = 0  # the small table may drop the windows that end before
+        self._given_way: set[Key] = set()  # the windows that it may have dropped
         self._unheard_ends: list[Call] = []
         self._maybe_corrected: set[Key] = set()  # a correction was refused at a bound, or was not saved
         self._costs: list[tuple[Terms, int]] = []
@@ -168,14 +169,15 @@ class Ledger:
             self._refund(of_check, -difference, node, max(lease.time_ms, REFUND_WAITS_MS))
             self.or_else(before)
 
-    def correct(self, terms: Terms, limit: Limit, used: int) -> None:
+    def correct(self, node: int, terms: Terms, limit: Limit, used: int) -> None:
         key = self.key(terms, limit)
         rests = () if self.is_calm else self.account(key).or_else(EMPTY).rests
         self.accounts[key] = self.account(key).correct(used)._replace(rests=rests)
         previous = self.key(terms, limit, key.begin - 1)
         if previous in self.accounts:
             cleared = self.accounts[previous].correct(0)
-            self.accounts[previous] = cleared if terms.rule.sliding else self.accounts[previous].or_else(cleared)
+            is_cleared = terms.rule.sliding and not (node == SMALL_NODE and previous in self._given_way)
+            self.accounts[previous] = cleared if is_cleared else self.accounts[previous].or_else(cleared)
 
     def _charge(self, key: Key, amount: int, node: int) -> None:
         self.accounts[key] = self.account(key).charge(amount, node, self.now, self.full_node)
@@ -254,6 +256,7 @@ class Ledger:
         sliding = {rule.first_name for rule in self.policy.rules if rule.sliding}
         for key, account in self.accounts.items():
             if key.per not in PERIODS and key.owner[0] not in sliding and Window(key.per).around(key.begin)[1] <= ended_by:
+                self._given_way.add(key)
                 self.accounts[key] = account.or_else(EMPTY)
 
 
