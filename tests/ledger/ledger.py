@@ -257,7 +257,7 @@ class Ledger:
         for key, account in self.accounts.items():
             if key.per not in PERIODS and key.owner[0] not in sliding and Window(key.per).around(key.begin)[1] <= ended_by:
                 self._given_way.add(key)
-                self.accounts[key] = account.or_else(EMPTY)
+                self.accounts[key] = account.or_else(EMPTY).or_else(Account(exactly(account.charged)))  # counter by counter
 
 
 def leased_amount(terms: Terms, amounts: Amounts) -> int | None:
