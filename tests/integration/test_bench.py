@@ -18,7 +18,7 @@ import unittest
 from unittest import mock
 
 from harness import binary, main, patience, shared  # noqa: F401
-from bench import book, core, crowd, figures, front_step, idle, latency, memory, parallel, stalls, steps, swarm
+from bench import book, core, crowd, figures, front_step, idle, latency, memory, stalls, steps, swarm
 from bench.processes import BenchError
 
 tree = pathlib.Path(__file__).resolve().parents[2]
@@ -147,7 +147,8 @@ class Steps(unittest.TestCase):
         self.assertEqual((made["median"], made["met"], made["other"]), (80, False, "= 100 %: bare llhttp and libuv"))
 
     def test_a_strict_burst_above_or_below_its_limit_misses_the_goal(self):
-        found = parallel.summarize([{"nodes": 3, "limit": 5, "requests": 60, "passed": {"optimistic": [6, 9, 15], "strict": [4, 5, 6]}}])
+        case = {"nodes": 3, "limit": 5, "requests": 60, "passed": {"optimistic": [6, 9, 15], "strict": [4, 5, 6]}}
+        found = steps.modules["parallel"].summarize([case])
         self.assertIn("| 3 | 5 | 60 | 10.0 (6-15) | 5.0 (4-6) |", found["text"])
         self.assertEqual([(made["median"], made["met"]) for made in found["figures"]], [(2, False)])
 

@@ -62,7 +62,7 @@ def _sums(ledger: Ledger) -> dict[tuple[str, str, str], dict[int, tuple[Span, Sp
                 used |= usage.booked + usage.slid_in()  # only older calls hold something
             if terms.rule.overrides or any(user for name, user in ledger.policy.limits if name == terms.rule.first_name):
                 # "An override for another key": the limit and the mean cost are those "of an earlier request".
-                for asked, earlier in ((asked, each) for asked in ledger.terms_asked[terms.owner] for each in asked.limits):
+                for asked, earlier in ((one, each) for one in ledger.terms_asked[terms.owner] for each in one.limits):
                     if earlier.window == limit.window:
                         mean = usage.mean | ledger.mean(asked) if asked.rule.expected_cost else usage.mean
                         used |= usage._replace(limit=earlier.amount, mean=mean).used()
