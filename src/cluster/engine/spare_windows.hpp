@@ -32,11 +32,6 @@ class SpareWindows {
   /// the same second.
   std::size_t give_way(CounterTable& counters, const OverrideTable& overrides, const Membership& membership,
                        const Roster& roster, WallTime wall, const CounterTable::Forget& forget);
-  /// True if counters of this window, or of a later one with its length, were removed.
-  bool has_given_way(const Window& window) const {
-    const auto needs = by_length_.find(window.length_s);
-    return needs != by_length_.end() && window.id < needs->second.whole_from;
-  }
   /// True if a rule has or had a calendar limit.
   bool has_calendars() const { return has_calendars_; }
 
@@ -45,8 +40,7 @@ class SpareWindows {
   struct Needs {
     bool reads_previous = false;
     std::set<CalendarId> calendars;
-    WindowId oldest;      ///< the first window that is needed at `judged_s_`
-    WindowId whole_from;  ///< no counter was removed from this window on
+    WindowId oldest;  ///< the first window that is needed at `judged_s_`
   };
 
   void note(const Limit& limit, bool reads_previous);

@@ -24,6 +24,13 @@ Booked Usage::booked(const CounterId& id, const CounterTable& counters) const {
   return with_corrections(id, {.charged = charged, .refunded = counters.value(Refunds::id_of(id))}, counters);
 }
 
+bool Usage::slides_in(const CounterId& current, const CounterTable& counters) const {
+  // The rest of a window that has given way may be charges without their refunds.
+  if (current.window.id.value == 0 || counters.has_given_way(current.previous().window)) return false;
+  // The node that has made a correction may not know the previous window, and then cannot book its end.
+  return !has_refunds_ || corrections_of(current, counters) == 0;
+}
+
 Balance Usage::balance(const Account& account, const ClusterState& around,
                        const CounterTable& counters) const {
   const CounterId& id = account.counter;
@@ -39,7 +46,7 @@ Balance Usage::balance(const Account& account, const ClusterState& around,
     counters.for_each_share(counters.find(id), [&](OriginIndex, Hits hits) {
       if (hits == component_hits_max) balance.current = std::max(balance.current, limit_requests_max);
     });
-  if (account.slides && id.window.id.value > 0) {
+  if (account.slides && slides_in(id, counters)) {
     balance.previous = booked(id.previous(), counters).sum();
     balance.slid_in = weighted_previous(balance.previous, id.window, around.wall, account.limit);
   }
@@ -117,6 +124,7 @@ Uncounted Usage::correct(const Account& account, Hits used, WallTime wall, Count
     if (cleared != Uncounted::none) return cleared;
   }
   const Uncounted uncounted = book_correction(account, used, wall, counters, charges_);
+  // For nodes of 0.2.0, which let the previous window slide into a corrected one.
   const CounterId previous = account.counter.previous();
   if (uncounted != Uncounted::none || !account.slides || previous == account.counter ||
       booked(previous, counters).sum() == 0)

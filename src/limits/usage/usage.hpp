@@ -65,6 +65,8 @@ class Usage {
   const Refunds& refunds() const { return refunds_; }
 
  private:
+  /// True if a sliding limit adds the window before `current`.
+  bool slides_in(const CounterId& current, const CounterTable& counters) const;
   /// Lowers `hits` by what it books.
   Uncounted book_refund(const Account& account, Hits& hits, const ClusterState& around,
                         CounterTable& counters);
