@@ -361,7 +361,7 @@ void Engine::on_tick(Instant now, WallTime wall, Effects& effects) {
     roster_writer_.note_losses(wall);
     roster_.expire(ended_by);
   }
-  const bool call_may_need_row = counters_.full() && limiter_.leases().open_count() > 0;  // for its end
+  const bool call_may_need_row = counters_.full() && limiter_.leases().may_need_row();
   if (table_full_ || call_may_need_row || gossip_.waits_for_room()) make_room(now, wall);
   top_.on_tick(cluster_state(now, wall));
   if (table_full_ && now - table_full_noticed_ >= table_full_notice_interval) {

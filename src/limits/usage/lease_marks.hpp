@@ -73,6 +73,7 @@ class RefusedMarks {
     if (marks_.size() == marks_max) marks_.pop_front();
     marks_.emplace_back(mark, window);
   }
+  bool empty() const { return marks_.empty(); }
   /// Sets those for which there is room now, unless their window has expired.
   void retry(WallTime wall, CounterTable& counters, Charges& charges) {
     for (; !marks_.empty() && !counters.full(); marks_.pop_front())

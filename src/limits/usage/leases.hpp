@@ -61,6 +61,8 @@ class Leases {
   void settle(const Receipts::YieldsTo& yields_to, const ClusterState& around, CounterTable& counters);
 
   std::size_t open_count() const { return open_.size(); }
+  /// True if `settle` may need a row: for the end of a call, for its mark, or to take a booking back.
+  bool may_need_row() const { return open_count() > 0 || !refused_marks_.empty() || receipts_.has_owed(); }
   const CallTotals& totals() const { return totals_; }
 
  private:

@@ -40,11 +40,12 @@ class Receipts {
       rivals_.push_back({.origin = origin, .mark = key, .bits = hits});
   }
   bool has_news() const { return !rivals_.empty(); }
+  bool has_owed() const { return !owed_.empty(); }
   void settle(const YieldsTo& yields_to, Usage& usage, const ClusterState& around, CounterTable& counters);
 
  private:
   struct Receipt {
-    Hits bit = 0;  // 0 once it is taken back
+    Hits bit = 0;   // 0 once it is taken back
     Instant until;  // a receipt of a longer lease may keep it in `order_` for longer
     std::vector<Booking> bookings;
     bool is_partial = false;

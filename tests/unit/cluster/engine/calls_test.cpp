@@ -194,6 +194,30 @@ TEST_SUITE("engine.calls") {
     }
   }
 
+  TEST_CASE("a full table without requests makes room to tell that a call has ended") {
+    RuleSet rules = slots(1, 600);
+    rules.rules.push_back(one_limit(1000, 60).rules[0]);
+    rules.rules[1].name = "crowd";
+    rules.rules[1].match[0].key = "visitor";
+    Calls3 net(rules, 0);
+    net.add_with_tables({100, 1000, 1000});
+    const std::string lease = net.begin(1);
+    net.pass(seconds(1));
+    Engine& full = *net.sides[0].engine;
+    for (int i = 0; i < 100 && full.has_room(); ++i) {
+      const std::string value = std::to_string(i);
+      const Entry entry{"visitor", value};
+      const Descriptor descriptor{std::span(&entry, 1)};
+      full.decide({.descriptors = std::span(&descriptor, 1)}, net.now, net.wall());
+    }
+    REQUIRE_FALSE(full.has_room());
+    REQUIRE(net.end(0, lease) == LeaseEnd::ended);
+    net.pass(seconds(1));
+    REQUIRE(net.sides[1].engine->counts().calls_open == 1);
+    net.pass(seconds(62));  // the window of the visitors ends, but does not expire
+    CHECK(net.sides[1].engine->counts().calls_open == 0);
+  }
+
   TEST_CASE("a full table takes a lease back when it has room for that") {
     const RuleSet rules = budget(10'000, 10);
     Calls3 net(rules, 0);
