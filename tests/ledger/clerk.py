@@ -23,8 +23,8 @@ class Clerk:
                 self._addend(request, applied)
             case Report():
                 self._report(request, applied)
-            case End() if request.call in self._lease_texts:
-                self._end(request)
+            case End() if request.call in self._ledger.leases:
+                self.end(request)
             case Correct():
                 self._correct(request, applied)
 
@@ -57,14 +57,17 @@ class Clerk:
         self._ledger.report(step.node, applied, step.amounts)
         self._compare_status(step, status, _statuses(applied, step.amounts), before)
 
-    def _end(self, step: End) -> None:
+    def end(self, step: End, may_be_known: bool = False) -> int:
+        """Returns the status. `may_be_known`: the node may have heard that the lease came to another one."""
+        self._ledger.now = self._cluster.now()
         lease = self._ledger.leases[step.call]
         before, status = dict(self._ledger.accounts), self._cluster.end(step, self._lease_texts[step.call])
         statuses = _statuses_with(lease, step.amounts, self._ledger.now)
-        if lease.has_ended or any(self._ledger.is_corrected_since(lease, key) for key in lease.counted):
+        if lease.has_ended or may_be_known or any(self._ledger.is_corrected_since(lease, key) for key in lease.counted):
             statuses.add(200)
         self._ledger.end(step.node, lease, step.amounts)
         self._compare_status(step, status, statuses, before)
+        return status
 
     def _compare_status(self, step: Report | End, status: int, statuses: set[int], before: Accounts) -> None:
         if status == 507 and (step.node == self._ledger.full_node or self._has_reached_bound(before)):
@@ -77,7 +80,7 @@ class Clerk:
         limits = [(terms, limit) for terms in applied if terms.rule is rule for limit in terms.limits if step.per in ("", limit.window.per)]
         accepted = self._cluster.correct(step, rule.name)
         for terms, limit in limits:
-            self._ledger.correct(step.node, terms, limit, step.used)
+            self._ledger.correct(terms, limit, step.used)
         if not accepted and self._has_reached_bound(before):
             self._ledger.or_else(before)
         else:

@@ -49,7 +49,11 @@ class StoryDrawer:
             step = self._random.choices(kinds, weights)[0][0]()
             drawn += [step, self._burst()] if isinstance(step, steps.Restart) and step.copies else [step]
         begin = int(datetime(*self._random.choice(DAYS), tzinfo=UTC).timestamp()) * 1000 + self._random.randrange(86_400_000)
-        return Story(self._seed, self._files[0], tuple(drawn), begin, self._random.choice((0, 1, 5, 20)), self._chance(0.2))
+        delay_ms, shares_directory = self._random.choice((0, 1, 5, 20)), self._chance(0.2)
+        # Drawn last, so that the seeds in meson.build keep their stories.
+        if "calls" not in self._without and self._chance(0.3, "full"):
+            drawn += [self._check(), self._check(), self._full_end(), self._end(), self._check()]
+        return Story(self._seed, self._files[0], tuple(drawn), begin, delay_ms, shares_directory)
 
     # --- requests
 
@@ -122,6 +126,10 @@ class StoryDrawer:
         kinds: list[Callable[[], Request]] = [self._check, self._report, self._end, self._correct]
         elsewhere = [kind()._replace(node=self._random.randrange(SMALL_NODE)) for kind in self._random.choices(kinds, k=3)]
         return steps.Full(self._random.choice(list(FILLERS)), (at_small, *elsewhere))
+
+    def _full_end(self) -> Step:
+        return steps.FullEnd(self._random.choice(list(FILLERS)), self._end_of(self._open.pop())._replace(node=SMALL_NODE),
+                             self._random.choice((None, *range(SMALL_NODE))), self._random.choice((0, 300, None)))
 
     # --- several nodes at once
 

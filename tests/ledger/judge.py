@@ -16,6 +16,7 @@ from steps import (
     Edit,
     End,
     Full,
+    FullEnd,
     Learn,
     Lose,
     Override,
@@ -88,6 +89,10 @@ class Judge:
                 self._race(step)
             case Full():
                 self._fill(step)
+            case FullEnd() if step.end.call in self._ledger.leases:
+                self._end_at_full(step)
+            case FullEnd():
+                pass
             case _:
                 self._clerk.send(step)
 
@@ -133,15 +138,53 @@ class Judge:
         ledger.allow_for_overlap(before)
 
     def _fill(self, step: Full) -> None:
-        engines = self._engines()
-        engines.fill(step.filler)
+        self._engines().fill(step.filler)
         self._ledger.full_node = SMALL_NODE
         with self._apart(SMALL_NODE):
             for request in step.requests:
                 self._clerk.send(request)
                 self._audit([request.user])
-        self._take(WaitForEnd(FILLERS[step.filler], 0))
-        expiry = FILLERS[step.filler].around(engines.now())[1]
+        self._wait_for_room(step.filler)
+
+    def _end_at_full(self, step: FullEnd) -> None:
+        ledger, lease = self._ledger, self._ledger.leases[step.end.call]
+        had_ended, before = lease.has_ended, dict(ledger.accounts)
+        self._engines().fill(step.filler)
+        ledger.full_node = SMALL_NODE
+        with self._apart(SMALL_NODE):
+            is_refused = self._clerk.end(step.end) == 507
+        if step.repeated_at is None:
+            if is_refused:
+                del ledger.leases[step.end.call]  # the book does not know which part a later repeat would take back
+            self._wait_for_room(step.filler)
+            return
+        if step.pause_ms is None:
+            self._wait_for_room(step.filler)
+        else:
+            self._engines().wait(step.pause_ms)
+        if_first = dict(ledger.accounts)
+        may_repeat = is_refused or step.pause_ms is not None  # the full node may have had no row to tell of the end
+        if may_repeat:
+            ledger.accounts, lease.has_ended = dict(before), had_ended
+        with self._apart(step.repeated_at):
+            self._clerk.end(step.end._replace(node=step.repeated_at), may_be_known=not is_refused)
+        if step.pause_ms is None:
+            self._engines().wait(REPAIRED_WITHIN_MS)
+        else:
+            self._wait_for_room(step.filler)
+        if not may_repeat:
+            return
+        if lease.is_late_at(ledger.now):
+            ledger.keep_both(before, if_first)
+        if not is_refused:
+            ledger.one_applies(before, if_first)
+        ledger.let_take_back_wait(before, (SMALL_NODE, step.repeated_at), self._cluster.now())
+        ledger.allow_for_overlap(before)
+
+    def _wait_for_room(self, filler: str) -> None:
+        engines = self._engines()
+        self._take(WaitForEnd(FILLERS[filler], 0))
+        expiry = FILLERS[filler].around(engines.now())[1]
         engines.wait(FETCHED_WITHIN_MS)
         self._ledger.now = engines.now()
         self._filled_until = max(self._filled_until, expiry)
@@ -187,7 +230,7 @@ class Judge:
             ledger.accounts |= {key: ledger.accounts[key].seen_as(used) for key, used in agreed.items() if key in ledger.accounts}
 
     def _compare_tops(self) -> None:
-        may_lack_names = any(isinstance(each, Restart | Lose | Full) for each in self.played)
+        may_lack_names = any(isinstance(each, Restart | Lose | Full | FullEnd) for each in self.played)
         by = "hits" if may_lack_names or self._story.seed % 2 else "usage"  # a row without a name has no usage
         tops = self._cluster.tops(by)
         self._ledger.now = self._cluster.now()

@@ -10,7 +10,7 @@ from account import Account, Rest
 from calls import NOTICED_WITHIN_MS, Call, Calls
 from rules import Limit, Rules
 from span import ZERO, Span, exactly
-from steps import NODES, SMALL_NODE, Amounts
+from steps import NODES, Amounts
 from terms import LEASE_DEFAULT_S, Owner, Policy, Terms
 from usage import Usage
 from windows import PERIODS, Window
@@ -56,7 +56,6 @@ class Ledger:
         self.is_calm = True  # False: nodes may not know what the others have just done, or may have no room for it
         self.full_node: int | None = None
         self._crowded_until = 0  # the small table may drop the windows that end before
-        self._given_way: set[Key] = set()  # the windows that it may have dropped
         self._unheard_ends: list[Call] = []
         self._maybe_corrected: set[Key] = set()  # a correction was refused at a bound, or was not saved
         self._costs: list[tuple[Terms, int]] = []
@@ -169,15 +168,14 @@ class Ledger:
             self._refund(of_check, -difference, node, max(lease.time_ms, REFUND_WAITS_MS))
             self.or_else(before)
 
-    def correct(self, node: int, terms: Terms, limit: Limit, used: int) -> None:
+    def correct(self, terms: Terms, limit: Limit, used: int) -> None:
         key = self.key(terms, limit)
         rests = () if self.is_calm else self.account(key).or_else(EMPTY).rests
         self.accounts[key] = self.account(key).correct(used)._replace(rests=rests)
         previous = self.key(terms, limit, key.begin - 1)
         if previous in self.accounts:
             cleared = self.accounts[previous].correct(0)
-            is_cleared = terms.rule.sliding and not (node == SMALL_NODE and previous in self._given_way)
-            self.accounts[previous] = cleared if is_cleared else self.accounts[previous].or_else(cleared)
+            self.accounts[previous] = cleared if terms.rule.sliding else self.accounts[previous].or_else(cleared)
 
     def _charge(self, key: Key, amount: int, node: int) -> None:
         self.accounts[key] = self.account(key).charge(amount, node, self.now, self.full_node)
@@ -207,6 +205,13 @@ class Ledger:
             old = before.get(key, EMPTY)
             moved = account.charged - old.charged + account.given_back - old.given_back
             self.accounts[key] = account._replace(charged=account.charged + moved, given_back=account.given_back + moved) if moved else account
+
+    def keep_both(self, before: Accounts, rival: Accounts) -> None:
+        """A lease may count twice: here, and as in `rival`."""
+        for key, account in rival.items():
+            if account != (old := before.get(key, EMPTY)):
+                once = self.account(key)
+                self.accounts[key] = once.or_else(once._replace(used=once.used + account.used - old.used, outcomes=()))
 
     def let_take_back_wait(self, before: Accounts, nodes: tuple[int, int], now: int) -> None:
         """A waiting refund may take the cost of the node that loses a lease. Both give it back, or that node's refund waits instead."""
@@ -256,8 +261,7 @@ class Ledger:
         sliding = {rule.first_name for rule in self.policy.rules if rule.sliding}
         for key, account in self.accounts.items():
             if key.per not in PERIODS and key.owner[0] not in sliding and Window(key.per).around(key.begin)[1] <= ended_by:
-                self._given_way.add(key)
-                self.accounts[key] = account.or_else(EMPTY).or_else(Account(exactly(account.charged)))  # counter by counter
+                self.accounts[key] = account.or_else(EMPTY)
 
 
 def leased_amount(terms: Terms, amounts: Amounts) -> int | None:

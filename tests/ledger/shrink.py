@@ -4,7 +4,7 @@ import dataclasses
 from collections.abc import Callable, Iterator
 
 from rules import Rule
-from steps import Full, Race, Step, Story, Together
+from steps import Full, FullEnd, Race, Step, Story, Together
 
 UNUSED = (("tier", "nobody"),)  # steps name rules by their place, so none is removed
 
@@ -44,6 +44,8 @@ def _simpler_steps(step: Step) -> Iterator[tuple[Step, ...]]:
     yield ()
     if isinstance(step, Together | Race | Full):
         yield step.requests
+    if isinstance(step, FullEnd):
+        yield (step.end,)
     if isinstance(step, Together | Full) and len(step.requests) > 1:
         for place in range(len(step.requests)):
             yield (step._replace(requests=step.requests[:place] + step.requests[place + 1:]),)

@@ -113,7 +113,15 @@ class Full(NamedTuple):
     requests: tuple[Request, ...]
 
 
-Step = Request | Override | Learn | Edit | Undo | Wait | WaitForEnd | Restart | Lose | Together | Race | Full
+class FullEnd(NamedTuple):
+    """A lease comes back to the small table while that is full. The gateway may repeat its report at another node."""
+    filler: str
+    end: End
+    repeated_at: int | None
+    pause_ms: int | None  # before the repeat; None: until the table has room
+
+
+Step = Request | Override | Learn | Edit | Undo | Wait | WaitForEnd | Restart | Lose | Together | Race | Full | FullEnd
 
 
 @dataclass(frozen=True)
