@@ -80,11 +80,8 @@ void Refusals::add(const wire::DeltaEntry& refused) {
 }
 
 bool Refetch::begins(Instant now) {
-  if (now < next_at_) return false;
-  if (!is_wanted_) {
-    if (now >= next_at_ + pause_max) pause_ = {};
-    return false;
-  }
+  if (now < next_at_ || !is_wanted_) return false;
+  if (now >= next_at_ + pause_max) pause_ = {};
   is_wanted_ = false;
   pause_ = std::clamp(2 * pause_, pause_min, pause_max);
   next_at_ = now + pause_;

@@ -116,6 +116,14 @@ TEST_SUITE("gossip.origin_table refusals") {
     CHECK(begun_s == std::vector{0, 2, 6, 14, 30, 62, 126, 190, 400, 402});
   }
 
+  TEST_CASE("a table that was full for long fetches soon again") {
+    Refetch refetch;
+    for (const int s : {0, 2, 6, 14, 1000, 1002}) {
+      refetch.on_refused();
+      CHECK(refetch.begins(Instant(std::chrono::seconds(s))));
+    }
+  }
+
   TEST_CASE("a window at the end of time overflows nothing") {
     Refusals refusals;
     refusals.add(refused_entry(1, 366U * 24 * 3600, hits_max));
