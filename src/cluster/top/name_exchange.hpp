@@ -46,6 +46,11 @@ class NameExchange {
   /// hits first. Returns true if a peer has been asked, or will be asked by `send`: the name may be known
   /// soon.
   bool want(CounterKey key, std::uint32_t window_s, std::span<const OriginId> holders, Instant now);
+  /// Ends the pause for a key that any peer may learn at any moment.
+  void end_pause(CounterKey key) {
+    const auto found = asked_.find(key);
+    if (found != asked_.end()) found->second.times %= asks_max;
+  }
   /// Sends the requests that `want` has collected.
   void send(Outbox& outbox, Instant now, Effects& effects);
 

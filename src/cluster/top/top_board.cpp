@@ -207,7 +207,9 @@ TopView TopBoard::top(const TopQuery& query, const ClusterState& around, Effects
     if (!reading) continue;
     view.rows.push_back(row_of(*reading, !query.one_per_rule));
     if (!reading->name) unnamed.push_back(each);
-    if (reading->lacks_holder) doubtful.push_back(each.counter);
+    if (!reading->lacks_holder) continue;
+    exchange_.end_pause(each.counter.key);  // the caller's next check tells its node what is missing
+    doubtful.push_back(each.counter);
   }
   unnamed.resize(std::min(unnamed.size(), TopScan::unnamed_max));
   for (const Ranked& each : unnamed) ask_for(each.counter, now, view);
