@@ -126,9 +126,10 @@ void Adviser::on_counters() {
         "{} call(s) {} were over only by the `lease` of their rule, because no gateway reported their end. "
         "Until then they counted as running, so callers may have been denied too early.",
         "Check that the gateway sends every lease back, also of requests that end with an error.");
-  event(Incident::reports_refused, "reports_refused", AdviceList::over_later,
-        "{} report(s) of calls {} could not be read, so their costs are missing.",
-        "The log has an example. Check the log format of the gateway.");
+  event(
+      Incident::reports_refused, "reports_refused", AdviceList::over_later,
+      "{} report(s) of calls {} were refused, so their costs are missing.",
+      "The log has the reason. If it is not a full table of counters, check the log format of the gateway.");
   static_assert(limits_per_request_max == 128);
   event(Incident::truncated, "truncated", AdviceList::over_later,
         "{} request(s) were checked against only 128 limits {}, although more limits applied.",

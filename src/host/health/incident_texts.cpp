@@ -100,7 +100,7 @@ Words words_of(Incident incident) {
       return {LogLevel::warn, seconds(60),
               "requests passed a strict limit without a proof, because a node did not answer"};
     case Incident::reports_refused:
-      return {LogLevel::warn, seconds(60), "reports of calls could not be read and were dropped"};
+      return {LogLevel::warn, seconds(60), "reports of calls were refused and dropped"};
     default:
       return {};
   }
