@@ -49,7 +49,8 @@ void add_counter_views(const LimitStatus& status, const Account& account, const 
   view.reset_ms = saturating_sub(end_s_of(status) * 1000, ms_since_epoch(from.around.wall));
   if (view.total > 0 || balance.used() > 0) views.push_back(std::move(view));
   const CounterId previous = account.counter.previous();
-  if (account.kind == LimitKind::fixed && previous != account.counter && from.counters.value(previous) > 0)
+  if (account.kind == LimitKind::fixed && previous != account.counter && from.counters.value(previous) > 0 &&
+      !from.usage.gave_way_before(account.counter.window, from.counters))
     views.push_back(with_window(blank, previous, from));
 }
 

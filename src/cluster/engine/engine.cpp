@@ -282,7 +282,12 @@ ClusterState Engine::cluster_state(Instant now, WallTime wall) const {
 }
 
 void Engine::settle(Instant now, WallTime wall) {
-  const auto yields_to = [this](OriginIndex other) { return gossip_.origin_id(other) < options_.origin; };
+  const auto yields_to = [this](OriginIndex other) {
+    const OriginId origin = gossip_.origin_id(other);
+    const Peer* peer = membership_.find(origin);
+    // A node of 0.2.0 takes nothing back.
+    return origin < options_.origin || (peer != nullptr && !peer->knows_secrets());
+  };
   publish(limiter_.settle(yields_to, cluster_state(now, wall), counters_), now);
 }
 
@@ -394,8 +399,16 @@ CounterTable::Forget Engine::forgetter() {
 }
 
 void Engine::drop_spare_counters(Instant now, WallTime wall) {
-  counts_.counters_expired += spare_windows_.give_way(counters_, override_table(), membership_, roster_,
-                                                      ExpiryClock(expiry_clock_).at(now, wall), forgetter());
+  const WallTime ended_by = ExpiryClock(expiry_clock_).at(now, wall);
+  const std::size_t gone =
+      spare_windows_.give_way(counters_, override_table(), membership_, roster_, ended_by, forgetter());
+  if (gone == 0) return;
+  counts_.counters_expired += gone;
+  Usage& usage = limiter_.usage();
+  usage.charges().clear();
+  spare_windows_.for_each_successor(ended_by,
+                                    [&](const Window& next) { usage.mark_gave_way(next, wall, counters_); });
+  publish(usage.charges().all(), now);
 }
 
 void Engine::expire(WallTime ended_by, Instant now) {

@@ -256,7 +256,7 @@ class Engine {
   tl::expected<UsagePage, UsageRefusal> usage(const UsageQuery& query, Instant now, WallTime wall);
   EngineSizes sizes() const;
   /// True if a counter of such a window was removed before its expiry, for lack of room.
-  bool has_given_way(const Window& window) const { return counters_.has_given_way(window); }
+  bool has_given_way(const Window& window) const { return spare_windows_.has_given_way(window); }
   bool has_room() const { return !counters_.full(); }
   VitalsExchange& vitals() { return vitals_; }
   RulesExchange& rules_exchange() { return rules_exchange_; }

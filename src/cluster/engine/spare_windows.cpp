@@ -84,7 +84,9 @@ std::size_t SpareWindows::give_way(CounterTable& counters, const OverrideTable& 
   if (in_vain_at_ == counters.windows_begun()) return 0;
   const auto is_spare = [this](const Window& window) {
     const auto needs = by_length_.find(window.length_s);
-    return needs != by_length_.end() && window.id < needs->second.oldest;
+    if (needs == by_length_.end() || window.id >= needs->second.oldest) return false;
+    needs->second.whole_from = std::max(needs->second.whole_from, WindowId{window.id.value + 1});
+    return true;
   };
   const std::size_t gone = all_have_our_rules(membership) ? counters.give_way(is_spare, forget) : 0;
   if (counters.is_crowded()) in_vain_at_ = counters.windows_begun();

@@ -32,6 +32,20 @@ class SpareWindows {
   /// the same second.
   std::size_t give_way(CounterTable& counters, const OverrideTable& overrides, const Membership& membership,
                        const Roster& roster, WallTime wall, const CounterTable::Forget& forget);
+  /// True if counters of this window, or of a later one with its length, were removed.
+  bool has_given_way(const Window& window) const {
+    const auto needs = by_length_.find(window.length_s);
+    return needs != by_length_.end() && window.id < needs->second.whole_from;
+  }
+  /// Calls `visit` with each window that runs at `wall` and follows one that has given way. No calendar
+  /// periods.
+  template <class Visit>
+  void for_each_successor(WallTime wall, const Visit& visit) const {
+    for (const auto& [length_s, needs] : by_length_)
+      if (const Window window = Window::at(wall, length_s);
+          needs.calendars.empty() && window.id == needs.whole_from)
+        visit(window);
+  }
   /// True if a rule has or had a calendar limit.
   bool has_calendars() const { return has_calendars_; }
 
@@ -40,7 +54,8 @@ class SpareWindows {
   struct Needs {
     bool reads_previous = false;
     std::set<CalendarId> calendars;
-    WindowId oldest;  ///< the first window that is needed at `judged_s_`
+    WindowId oldest;      ///< the first window that is needed at `judged_s_`
+    WindowId whole_from;  ///< no counter was removed from this window on
   };
 
   void note(const Limit& limit, bool reads_previous);

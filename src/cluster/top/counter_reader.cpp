@@ -131,7 +131,8 @@ void CounterReader::apply_rule(std::uint32_t index, CounterName& name, Account& 
 
 std::optional<CounterReader::Reading> CounterReader::read_unnamed(const CounterId& id) const {
   const Usage& usage = limiter_.usage();
-  if (Refunds::is_mark(id.key) || looks_like_correction(id)) return std::nullopt;
+  if (Refunds::is_mark(id.key) || GaveWayMark::is_mark(id.key) || looks_like_correction(id))
+    return std::nullopt;
   // Charges and refunds lead to each other. If nothing tells them apart, the refunds have the sum 0.
   if (const CounterId twin = Refunds::id_of(id);
       usage.has_refunds() && (names_.peek(twin.key) || corrections_of(twin, counters_) > 0))

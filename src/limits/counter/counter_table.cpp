@@ -211,14 +211,9 @@ std::size_t CounterTable::give_way(const std::function<bool(const Window&)>& is_
   const std::size_t counters_before = counters_count_;
   for (auto bucket = buckets_.begin(); bucket != buckets_.end() && is_crowded();) {
     const Window window = bucket->first.second;
-    if (!is_spare(window)) {
-      ++bucket;
-      continue;
-    }
-    WindowId& last = last_given_way_[window.length_s];
-    last = std::max(last, window.id);
-    if (is_kept_longer(window.length_s)) losses_.given_way.insert(window);
-    bucket = release_one(bucket, forget);
+    const bool goes = is_spare(window);
+    if (goes && is_kept_longer(window.length_s)) losses_.given_way.insert(window);
+    bucket = goes ? release_one(bucket, forget) : std::next(bucket);
   }
   return counters_before - counters_count_;
 }

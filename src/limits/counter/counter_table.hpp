@@ -235,11 +235,6 @@ class CounterTable {
   /// Removes counters of the windows that `is_spare` selects, as `expire` does, but only while the table is
   /// crowded. O(windows + removed components).
   std::size_t give_way(const std::function<bool(const Window&)>& is_spare, const Forget& forget);
-  /// True if `give_way` has removed counters of this window, or of a later one with its length.
-  bool has_given_way(const Window& window) const {
-    const auto last = last_given_way_.find(window.length_s);
-    return last != last_given_way_.end() && window.id <= last->second;
-  }
   /// Windows with `is_kept_longer` in which counts are missing for lack of room.
   struct Losses {
     std::set<Window> given_way;
@@ -345,7 +340,6 @@ class CounterTable {
   std::size_t counters_crowded_;
   std::size_t components_crowded_;
   Losses losses_;
-  std::map<std::uint32_t, WindowId> last_given_way_;  // by length
 };
 
 }  // namespace starling

@@ -25,8 +25,7 @@ Booked Usage::booked(const CounterId& id, const CounterTable& counters) const {
 }
 
 bool Usage::slides_in(const CounterId& current, const CounterTable& counters) const {
-  // The rest of a window that has given way may be charges without their refunds.
-  if (current.window.id.value == 0 || counters.has_given_way(current.previous().window)) return false;
+  if (current.window.id.value == 0 || gave_way_before(current.window, counters)) return false;
   // The node that has made a correction may not know the previous window, and then cannot book its end.
   return !has_refunds_ || corrections_of(current, counters) == 0;
 }
@@ -130,6 +129,13 @@ Uncounted Usage::correct(const Account& account, Hits used, WallTime wall, Count
       booked(previous, counters).sum() == 0)
     return uncounted;
   return book_correction({.counter = previous, .limit = account.limit}, 0, wall, counters, charges_);
+}
+
+void Usage::mark_gave_way(const Window& next, WallTime wall, CounterTable& counters) {
+  const CounterId mark = GaveWayMark::in(next);
+  if (counters.has_own(counters.find(mark))) return;
+  has_gave_way_marks_ = true;
+  if (const auto row = counters.add_own(mark, 0, wall)) charges_.add({.counter = *row});
 }
 
 void Usage::on_moving(CounterRow row, const CounterTable& counters) {

@@ -11,6 +11,7 @@
 #include "usage/calls.hpp"
 #include "usage/charge.hpp"
 #include "usage/cluster_state.hpp"
+#include "usage/gave_way_mark.hpp"
 #include "usage/refunds.hpp"
 
 namespace starling {
@@ -49,9 +50,17 @@ class Usage {
   /// Sets what is counted, as far as this node knows it.
   Uncounted correct(const Account& account, Hits used, WallTime wall, CounterTable& counters);
 
+  /// Call when counters of the window before `next` have given way here.
+  void mark_gave_way(const Window& next, WallTime wall, CounterTable& counters);
+  /// True if counters of the window before `next` have given way at any node.
+  bool gave_way_before(const Window& next, const CounterTable& counters) const {
+    return has_gave_way_marks_ && counters.find(GaveWayMark::in(next)) != no_counter_row;
+  }
+
   /// Call for each count that arrives from a peer.
   void on_joined(CounterKey key) {
     if (Refunds::is_mark(key)) has_refunds_ = true;
+    if (GaveWayMark::is_mark(key)) has_gave_way_marks_ = true;
     if (refunds_.waits_for(key)) arrived_.insert(key);
   }
   /// Call before this node's hits in a counter move to the origin that it continues. They are no news.
@@ -72,6 +81,7 @@ class Usage {
                         CounterTable& counters);
 
   bool has_refunds_ = false;
+  bool has_gave_way_marks_ = false;
   Charges charges_;
   Calls calls_;
   Refunds refunds_;

@@ -126,6 +126,47 @@ TEST_SUITE("engine.accounts") {
     CHECK(net.set(1, 0, 60) == 0U);
   }
 
+  TEST_CASE("nothing slides into a corrected window, whatever its node knew of the previous one") {
+    Accounts net({plan("plan", 10)});
+    net.check(0, 8);
+    net.pass(std::chrono::seconds(1));
+    net.now += std::chrono::hours(1);
+    REQUIRE(net.set(1, 1));
+    net.rules.rules[0].algorithm = Algorithm::sliding_window;
+    for (Net::Side& side : net.sides) side.engine->replace_rules(net.rules);
+    CHECK(net.used() == 1);
+  }
+
+  TEST_CASE("a lease that two nodes take counts once if the first is killed just after its mark") {
+    Accounts net({plan("plan", 1'000'000, LimitUnit::tokens, 60, 10)});
+    const std::string lease = net.begin(2);
+    REQUIRE(net.used() == 10);
+    net.report(1, lease, {.hits = 70});
+    net.report(0, lease, {.hits = 70});
+    net.pass(std::chrono::milliseconds(5));
+    net.sides[0].engine.reset();
+    CHECK(net.used() == 70);
+  }
+
+  TEST_CASE("a node takes its count of a lease back for a node of 0.2.0, whatever their origins") {
+    Accounts net({plan("plan", 1'000'000, LimitUnit::tokens, 60, 10)});
+    wire::Decoder decoder(KeyedHash("starling").cluster_tag());
+    net.alter = [&](Net::Datagram& datagram, std::size_t to) {
+      if (datagram.from == 0 && to == 2 && datagram.via == Port::sync)
+        datagram.bytes.clear();  // so it keeps its own
+      if (datagram.from != 2 || decoder.open(datagram.bytes, datagram.via) != wire::Kind::heartbeat) return;
+      wire::Heartbeat older = *decoder.heartbeat().value();
+      older.clues = 0;
+      const auto bytes = net.encoder.encode(older);
+      datagram.bytes.assign(bytes.begin(), bytes.end());
+    };
+    net.pass(seconds(2));
+    const std::string lease = net.begin(1);
+    for (const std::size_t side : {0U, 2U}) net.report(side, lease, {.hits = 70});
+    net.pass(std::chrono::milliseconds(500));
+    CHECK(net.check(0, 0).limits[0].used == 70);
+  }
+
   TEST_CASE("the largest budget holds after a reset, and too much given back is refused") {
     Accounts net({plan("plan", limit_requests_max)});
     CHECK(net.check(0, limit_requests_max).allowed);

@@ -88,43 +88,37 @@ TEST_SUITE("engine.full_table") {
     CHECK((net.small().counts().counters_refused == 0) == is_same);
   }
 
-  TEST_CASE("a window that has given way does not slide in, and a correction there clears it at the others") {
-    RuleSet rules = one_limit(10, 60);
-    SmallTable net(rules);
+  TEST_CASE("a window that has given way in part slides in at no node, nor at one that joins") {
+    SmallTable net(one_limit(10, 60));
     Net::Side& small = net.sides[0];
-    Net::Side& peer = net.add();
+    net.add();
     net.settle();
     const Entry entry{"principal", "alice"};
     const Descriptor descriptor{std::span(&entry, 1)};
     const Request alice{.descriptors = std::span(&descriptor, 1), .hits = 0};
-    const auto used_at = [&](Net::Side& side) {
-      return side.engine->peek(alice, net.now, net.wall()).limits[0].used;
-    };
-    std::uint64_t gone = 0;  // of refund, mark and charge, in this order
-    SUBCASE("only the refund has gone") {
-      gone = 1;
-    }
-    SUBCASE("the charge has gone too") {
-      gone = 3;
-    }
-    net.ask(small, "alice", 10);
     const CallCost refund{.hits = 4, .is_refund = true};
     Request report = alice;
     report.is_report = true;
     report.costs = std::span(&refund, 1);
+    net.ask(small, "alice", 10);
     net.small().decide(report, net.now, net.wall());
     net.pass(seconds(60));
-    for (int i = 0; i < 100 && net.small().counts().counters_expired < gone; ++i)
-      net.ask(small, std::to_string(i));
-    REQUIRE(net.small().counts().counters_expired == gone);
-    rules.rules[0].algorithm = Algorithm::sliding_window;
-    for (Net::Side& side : net.sides) side.engine->replace_rules(rules);
-    CHECK(used_at(small) == 0);
-    REQUIRE(used_at(peer) == 6);
-
-    REQUIRE(net.small().correct(alice, rules.rules[0].name, 1, "", net.now, net.wall(), small));
-    net.pass(seconds(1));
-    CHECK(used_at(peer) == 1);
+    bool gives_way = true;
+    SUBCASE("the refund gives way, as the newest counter") {
+      for (int i = 0; i < 100 && net.small().counts().counters_expired == 0; ++i)
+        net.ask(small, std::to_string(i));
+      REQUIRE(net.total(small, "alice") == 0);
+      REQUIRE(net.small().counts().counters_expired == 1);
+    }
+    SUBCASE("with room") {
+      gives_way = false;
+    }
+    net.rules.rules[0].algorithm = Algorithm::sliding_window;
+    for (Net::Side& side : net.sides) side.engine->replace_rules(net.rules);
+    net.add();
+    net.settle();
+    for (Net::Side& side : net.sides)
+      CHECK(side.engine->peek(alice, net.now, net.wall()).limits[0].used == (gives_way ? 0 : 6));
   }
 
   TEST_CASE("an idle node makes room for what it has refused") {
