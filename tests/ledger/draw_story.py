@@ -53,6 +53,8 @@ class StoryDrawer:
         # Drawn last, so that the seeds in meson.build keep their stories.
         if "calls" not in self._without and self._chance(0.3, "full"):
             drawn += [self._check(), self._check(), self._full_end(), self._end(), self._check()]
+        if not {"edits", "restarts"} & {*self._without} and self._chance(0.3, "full"):
+            drawn += self._slide_after_full(self._place())
         return Story(self._seed, self._files[0], tuple(drawn), begin, delay_ms, shares_directory)
 
     # --- requests
@@ -130,6 +132,14 @@ class StoryDrawer:
     def _full_end(self) -> Step:
         return steps.FullEnd(self._random.choice(list(FILLERS)), self._end_of(self._open.pop())._replace(node=SMALL_NODE),
                              self._random.choice((None, *range(SMALL_NODE))), self._random.choice((0, 300, None)))
+
+    def _slide_after_full(self, place: int) -> list[Step]:
+        """A window with refunds gives way. Then its rule begins to slide, and nodes fetch the rest of it."""
+        rule = self._files[-1][place]
+        if rule.sliding or not self._may_slide[place]:
+            return []
+        return [self._report(), self._report(), steps.WaitForEnd(rule.limits[0].window, 0), steps.Full("brief", ()),
+                steps.Edit(place, {"sliding": True}), self._restart(), self._correct()]
 
     # --- several nodes at once
 
