@@ -160,11 +160,8 @@ Uncounted Leases::end(LeaseEnd how, std::span<const CallCost> costs, const Appli
   const Hits room = has_booked || (lease.has_slots && lease.lender != self_) ? 0 : hits_max;
   // The amounts go with the mark. If this node is killed after the mark alone, a rival takes back the only
   // count.
-  for (const Receipts::Booking& booking : settlement.bookings()) {
-    const CounterId& id = booking.account.counter;
-    const CounterRow row = counters.find(booking.is_refund ? Refunds::id_of(id) : id);
-    if (counters.has_own(row)) usage_.charges().add({.counter = row});
-  }
+  for (const Receipts::Booking& booking : settlement.bookings())
+    usage_.send_at_once(booking.account, counters);
   const LeaseMark mark(hash_, lease.lender, lease.number);
   // Otherwise a node that has room would refuse the cost, or take it back.
   const bool stays_valid =

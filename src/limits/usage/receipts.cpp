@@ -15,6 +15,7 @@ void Receipts::take_back(Booking booking, Usage& usage, const ClusterState& arou
           ? usage.charge(booking.account, booking.hits, around, counters)
           : usage.give_back(booking.account, booking.hits, Refunds::charge_awaited, around, counters)
                 .uncounted;
+  usage.send_at_once(booking.account, counters);  // until then a kill leaves both counts
   if (uncounted == Uncounted::full && owed_.size() < bookings_max)
     owed_.push_back({.booking = booking, .corrections = corrections_of(booking.account.counter, counters)});
 }

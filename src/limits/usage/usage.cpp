@@ -115,6 +115,14 @@ Usage::GivenBack Usage::give_back(const Account& account, Hits hits, Duration wa
                                  .until = around.now + wait})};
 }
 
+void Usage::send_at_once(const Account& account, const CounterTable& counters) {
+  for (const CounterId& id : {account.counter, Refunds::id_of(account.counter)}) {
+    const CounterRow row = counters.find(id);
+    const CounterTable::Own own = counters.own(row);
+    if (own.hits > own.published) charges_.add({.counter = row});
+  }
+}
+
 Uncounted Usage::correct(const Account& account, Hits used, WallTime wall, CounterTable& counters) {
   has_refunds_ = true;
   if (account.has_second() && booked(account.second(), counters).sum() > 0) {

@@ -47,6 +47,8 @@ class Usage {
   /// Gives back at most what is counted. The rest waits this long for charges from other nodes.
   GivenBack give_back(const Account& account, Hits hits, Duration wait, const ClusterState& around,
                       CounterTable& counters);
+  /// Peers get this node's charges and refunds of the account without the usual wait.
+  void send_at_once(const Account& account, const CounterTable& counters);
   /// Sets what is counted, as far as this node knows it.
   Uncounted correct(const Account& account, Hits used, WallTime wall, CounterTable& counters);
 

@@ -137,15 +137,19 @@ TEST_SUITE("engine.accounts") {
     CHECK(net.used() == 1);
   }
 
-  TEST_CASE("a lease that two nodes take counts once if the first is killed just after its mark") {
-    Accounts net({plan("plan", 1'000'000, LimitUnit::tokens, 60, 10)});
-    const std::string lease = net.begin(2);
-    REQUIRE(net.used() == 10);
-    net.report(1, lease, {.hits = 70});
-    net.report(0, lease, {.hits = 70});
-    net.pass(std::chrono::milliseconds(5));
-    net.sides[0].engine.reset();
-    CHECK(net.used() == 70);
+  TEST_CASE(
+      "a lease that two nodes take counts once if either is killed just after they hear of each other") {
+    for (const std::size_t killed : {0U, 1U}) {
+      CAPTURE(killed);
+      Accounts net({plan("plan", 1'000'000, LimitUnit::tokens, 60, 10)});
+      const std::string lease = net.begin(2);
+      REQUIRE(net.used() == 10);
+      net.report(1, lease, {.hits = 70});
+      net.report(0, lease, {.hits = 70});
+      net.pass(std::chrono::milliseconds(10));
+      net.sides[killed].engine.reset();
+      CHECK(net.used() == 70);
+    }
   }
 
   TEST_CASE("a node takes its count of a lease back for a node of 0.2.0, whatever their origins") {
