@@ -211,7 +211,10 @@ class Ledger:
         for key, account in rival.items():
             if account != (old := before.get(key, EMPTY)):
                 once = self.account(key)
-                self.accounts[key] = once.or_else(once._replace(used=once.used + account.used - old.used, outcomes=()))
+                more = account.used - old.used
+                if old.rests:  # each of the two costs has met the whole refund that waits
+                    more |= exactly(account.charged - old.charged)
+                self.accounts[key] = once.or_else(once._replace(used=once.used + more, outcomes=()))
 
     def let_take_back_wait(self, before: Accounts, nodes: tuple[int, int], now: int) -> None:
         """A waiting refund may take the cost of the node that loses a lease. Both give it back, or that node's refund waits instead."""

@@ -120,7 +120,14 @@ void Calls::close_oldest(const Holder& holder, Hits room, const ClusterState& ar
   });
   // A peer may have permitted the call and not have told it yet.
   if (!oldest && around.known_count > 1) oldest = Window::at(around.wall, call_window_s(holder.lease_s));
-  if (oldest) close(holder, *oldest, room, counters);
+  if (!oldest) return;
+  // Two lenders whose calls run out at the same moment each take an earlier cost for their own call, and
+  // close none. This cost must not be spent on what they have left open.
+  const Hits unended_count = unended(of(holder.caller, CallCount::opened, *oldest), {}, counters);
+  const Hits left_open =
+      counters.full() ? 0 : saturating_sub(unclosed(holder, *oldest, counters), unended_count);
+  charges_.raise(of(holder.caller, CallCount::closed, *oldest), 1 + left_open, room, time_in(*oldest),
+                 counters);
 }
 
 void Calls::learn(const Holder& holder, Hits cost, WallTime wall, CounterTable& counters) {
