@@ -76,7 +76,7 @@ std::optional<CounterReader::Reading> CounterReader::read(const CounterId& id, b
 /// After a restart of all nodes, only the roster knows period and caller.
 std::optional<CounterReader::Reading> CounterReader::read_listed(const CounterId& id,
                                                                  const Roster::Entry& entry) const {
-  if (ms_since_epoch(around_.wall) / 1000 >= entry.term->ends_s) return std::nullopt;
+  if (ms_since_epoch(around_.wall) / 1000 >= entry.term->ends_s && !is_prolonged(id)) return std::nullopt;
   const auto index = limiter_.find_rule(entry.term->rule);
   if (!index || !entry.principal) return read_unnamed(id);
   // The roster has no limits.
@@ -90,7 +90,8 @@ std::optional<CounterReader::Reading> CounterReader::read_listed(const CounterId
 }
 
 std::optional<CounterReader::Reading> CounterReader::read_named(const CounterId& id, CounterName name) const {
-  if (name.ends_s != 0 && ms_since_epoch(around_.wall) / 1000 >= name.ends_s) return std::nullopt;
+  if (name.ends_s != 0 && ms_since_epoch(around_.wall) / 1000 >= name.ends_s && !is_prolonged(id))
+    return std::nullopt;
   Account account{.counter = id, .kind = kind_of(id.window)};
   if (name.caller != 0 && limiter_.usage().calls().counts_slots(id, name.caller))
     account.kind = LimitKind::at_once;
@@ -104,6 +105,17 @@ std::optional<CounterReader::Reading> CounterReader::read_named(const CounterId&
                  .used = used,
                  .doubt = used == 0 && lacks_holder ? 1.0 : 0.0,
                  .lacks_holder = lacks_holder};
+}
+
+bool CounterReader::is_prolonged(const CounterId& id) const {
+  const auto entry = roster_.find(id.key);
+  if (!entry || !entry->principal) return false;
+  const auto index = limiter_.find_rule(entry->term->rule);
+  const std::optional<Terms> terms = index ? terms_of(*index, *entry->principal) : std::nullopt;
+  return terms && std::ranges::any_of(terms->limits, [&](const Limit& limit) {
+           return limit.window_s == id.window.length_s && limit.calendar != no_calendar &&
+                  period_at(limit.calendar, around_.wall).start_s == entry->term->begins_s;
+         });
 }
 
 void CounterReader::apply_rule(std::uint32_t index, CounterName& name, Account& account) const {

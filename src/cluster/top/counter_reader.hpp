@@ -41,6 +41,8 @@ class CounterReader {
   std::optional<Reading> read_named(const CounterId& id, CounterName name) const;
   std::optional<Reading> read_listed(const CounterId& id, const Roster::Entry& entry) const;
   std::optional<Reading> read_unnamed(const CounterId& id) const;
+  /// True if an edit has given the ended period of this counter a later end, and kept its beginning.
+  bool is_prolonged(const CounterId& id) const;
   /// Brings name and account up to date with the rule.
   void apply_rule(std::uint32_t index, CounterName& name, Account& account) const;
   /// The terms that the caller has now; nothing if its name does not tell.
