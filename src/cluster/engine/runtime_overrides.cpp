@@ -229,7 +229,7 @@ Result<void> RuntimeOverrides::restore(const wire::Overrides& saved, WallTime wa
   OverrideTable& table = (saved.corrections ? corrections_ : overrides_).table;
   Result<void> outcome;
   for (const wire::OverrideEntry& entry : saved.entries)
-    if (const auto joined = table.join(from_wire(entry), wall); !joined)
+    if (const auto joined = table.restore(from_wire(entry), wall); !joined)
       outcome = tl::unexpected(joined.error());
   applied_.stale = true;
   return outcome;

@@ -122,6 +122,14 @@ Result<bool> OverrideTable::join(OverrideEntry entry, WallTime wall) {
   return true;
 }
 
+Result<bool> OverrideTable::restore(OverrideEntry entry, WallTime wall) {
+  const Result<bool> joined = join(entry, wall);
+  const Place place = place_of(entry.what, hash_);
+  if (joined && entry.gone_ms() && !rows_.contains(place) && rows_.size() < options_.entries_max)
+    put(place, std::move(entry));
+  return joined;
+}
+
 void OverrideTable::stamp_anew(WallTime wall) {
   for (auto& [place, row] : rows_) {
     if (!HybridClock::is_too_far_ahead(row.entry.stamp, wall)) continue;

@@ -71,6 +71,9 @@ class OverrideTable {
   /// Merges an entry that a peer has sent. Returns true if it changed the table.
   /// Errors (state unchanged, counted): table_full; bad_field, also for a stamp too far ahead.
   Result<bool> join(OverrideEntry entry, WallTime wall);
+  /// The same for a saved entry. One that has ended long ago stays until `tend`, because a file that is read
+  /// later may have what it has replaced.
+  Result<bool> restore(OverrideEntry entry, WallTime wall);
   void count_unknown(std::uint32_t entries) { counts_.refused_unknown += entries; }
 
   /// Removes what ended a day before `ended_by`, and gives a new stamp to entries that are still too far
