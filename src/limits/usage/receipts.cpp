@@ -20,6 +20,17 @@ void Receipts::take_back(Booking booking, Usage& usage, const ClusterState& arou
     owed_.push_back({.booking = booking, .corrections = corrections_of(booking.account.counter, counters)});
 }
 
+void Receipts::wait_again(Booking& booking, Usage& usage, const ClusterState& around,
+                          CounterTable& counters) {
+  const Refunds::Waiting* rest = booking.rest.get();
+  if (rest == nullptr || rest->hits == 0 || rest->until > around.now ||
+      corrections_of(booking.account.counter, counters) > rest->corrections)
+    return;
+  const Usage::GivenBack given =
+      usage.give_back(booking.account, rest->hits, Refunds::charge_awaited, around, counters);
+  if (given.uncounted == Uncounted::none) booking.rest = given.rest;
+}
+
 void Receipts::keep(const LeaseMark& mark, std::vector<Booking> bookings, bool is_partial, Instant until) {
   bookings_count_ += bookings.size();
   by_mark_[mark.key].push_back(
@@ -56,8 +67,13 @@ void Receipts::settle(const YieldsTo& yields_to, Usage& usage, const ClusterStat
     if (found == by_mark_.end()) continue;
     for (Receipt& receipt : found->second) {
       // Later the mark may be gone, so the rival has taken a late repeat, whose amounts may be other ones.
-      if ((receipt.bit & rival.bits) == 0 || receipt.until <= around.now) continue;
-      if (!receipt.is_partial && !yields_to(rival.origin)) continue;
+      if ((receipt.bit & LeaseMark::ended_in(rival.bits)) == 0 || receipt.until <= around.now) continue;
+      const bool has_booked_all = (receipt.bit & rival.bits) != 0;
+      if (!has_booked_all || (!receipt.is_partial && !yields_to(rival.origin))) {
+        if (!receipt.is_partial)
+          for (Booking& booking : receipt.bookings) wait_again(booking, usage, around, counters);
+        continue;
+      }
       receipt.bit = 0;
       for (const Booking& booking : receipt.bookings) take_back(booking, usage, around, counters);
     }

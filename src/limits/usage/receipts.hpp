@@ -62,6 +62,9 @@ class Receipts {
   };
 
   void forget_oldest();
+  /// A rival has given back the same hits, so a refund here found too few. It is due when the rival takes its
+  /// own back, which a full table may do after the refund has stopped waiting.
+  static void wait_again(Booking& booking, Usage& usage, const ClusterState& around, CounterTable& counters);
   void take_back(Booking booking, Usage& usage, const ClusterState& around, CounterTable& counters);
 
   absl::flat_hash_map<CounterKey, std::vector<Receipt>> by_mark_;  // the oldest first
