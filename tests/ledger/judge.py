@@ -148,7 +148,7 @@ class Judge:
 
     def _end_at_full(self, step: FullEnd) -> None:
         ledger, lease = self._ledger, self._ledger.leases[step.end.call]
-        had_ended, before = lease.has_ended, dict(ledger.accounts)
+        had_ended, before, began = lease.has_ended, dict(ledger.accounts), self._cluster.now()
         self._engines().fill(step.filler)
         ledger.full_node = SMALL_NODE
         with self._apart(SMALL_NODE):
@@ -176,10 +176,12 @@ class Judge:
             return
         if lease.is_late_at(ledger.now):
             ledger.keep_both(before, if_first)
-        if not is_refused:
+        if is_refused:
+            ledger.count_take_back(before)
+        else:
             ledger.one_applies(before, if_first)
         ledger.let_take_back_wait(before, (SMALL_NODE, step.repeated_at), self._cluster.now())
-        ledger.allow_for_overlap(before)
+        ledger.allow_for_overlap(before, began)
 
     def _wait_for_room(self, filler: str) -> None:
         engines = self._engines()

@@ -192,15 +192,18 @@ class Ledger:
         self._maybe_corrected |= {key for key, account in self.accounts.items() if account.corrections != other.get(key, EMPTY).corrections}
         self.accounts = {key: self.account(key).or_else(other.get(key, EMPTY)) for key in self.accounts | other}
 
-    def allow_for_overlap(self, before: Accounts) -> None:
-        """After requests at several nodes at once."""
+    def allow_for_overlap(self, before: Accounts, began: int | None = None) -> None:
+        """After requests at several nodes at once. `began`: of the first one, if that was earlier."""
         for key, account in self.accounts.items():
             earlier = before.get(key, EMPTY)
-            self.accounts[key] = account.bounded_since(earlier).beside_rests_of(earlier, self.now)
+            self.accounts[key] = account.bounded_since(earlier).beside_rests_of(earlier, began or self.now)
 
     def one_applies(self, before: Accounts, rival: Accounts) -> None:
         """As `or_else`; but the loser is booked and taken back, which counts for the bounds."""
         self.or_else(rival)
+        self.count_take_back(before)
+
+    def count_take_back(self, before: Accounts) -> None:
         for key, account in self.accounts.items():
             old = before.get(key, EMPTY)
             moved = account.charged - old.charged + account.given_back - old.given_back

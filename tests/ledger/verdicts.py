@@ -61,6 +61,9 @@ class Verdict:
                 reasons.pop("none", None)
         expect("counted", about, [True, not may_lack_room], row["counted"])
         after = usage.plus(hits if row["counted"] and (self._answer["allowed"] or terms.rule.count_denied == "all") else 0)
+        booked = self._ledger.account(self._ledger.key(terms, limit)).used
+        if after is not usage and booked.low < 0:  # "the surplus makes as many later hits free"
+            after = after._replace(booked=(booked + exactly(hits)).at_least(0) | after.booked)
         wait = reasons.get(row["denial"], ZERO)
         if after is not usage and not self._answer["allowed"] and row["denial"] != "full":
             wait = functools.reduce(operator.or_, after.reasons(hits).values())
@@ -70,7 +73,7 @@ class Verdict:
         expect("reason", about, reasons, row["denial"])
         if row["counted"] and row["denial"] != "full":
             used = after.used() + (self._new_calls | ZERO) * usage.mean  # open: whether its own call holds already
-            if self._ledger.account(self._ledger.key(terms, limit)).used.low < 0:
+            if booked.low < 0:
                 used |= usage.used()
             expect("remainder", about, (exactly(limit.amount) - used).at_least(0), row["remaining"])
         if row["denial"] == "none" and not wait.high:
