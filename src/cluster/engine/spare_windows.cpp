@@ -1,9 +1,11 @@
 #include "engine/spare_windows.hpp"
 
 #include <algorithm>
+#include <functional>
 #include <utility>
 
 #include "rules/limit_window.hpp"
+#include "usage/gave_way_mark.hpp"
 
 namespace starling {
 namespace {
@@ -88,7 +90,15 @@ std::size_t SpareWindows::give_way(CounterTable& counters, const OverrideTable& 
     needs->second.whole_from = std::max(needs->second.whole_from, WindowId{window.id.value + 1});
     return true;
   };
-  const std::size_t gone = all_have_our_rules(membership) ? counters.give_way(is_spare, forget) : 0;
+  // A mark that gives way needs no mark, or an idle node would send one in each window.
+  const auto note_and_forget = [&](CounterRow row, OriginIndex origin, Version version) {
+    const CounterId id = counters.component(row, origin).counter;
+    WindowId& successor = by_length_[id.window.length_s].successor;
+    if (!GaveWayMark::is_mark(id.key)) successor = std::max(successor, WindowId{id.window.id.value + 1});
+    forget(row, origin, version);
+  };
+  const std::size_t gone =
+      all_have_our_rules(membership) ? counters.give_way(is_spare, std::cref(note_and_forget)) : 0;
   if (counters.is_crowded()) in_vain_at_ = counters.windows_begun();
   return gone;
 }

@@ -43,7 +43,7 @@ class SpareWindows {
   void for_each_successor(WallTime wall, const Visit& visit) const {
     for (const auto& [length_s, needs] : by_length_)
       if (const Window window = Window::at(wall, length_s);
-          needs.calendars.empty() && window.id == needs.whole_from)
+          needs.calendars.empty() && window.id == needs.successor)
         visit(window);
   }
   /// True if a rule has or had a calendar limit.
@@ -56,6 +56,7 @@ class SpareWindows {
     std::set<CalendarId> calendars;
     WindowId oldest;      ///< the first window that is needed at `judged_s_`
     WindowId whole_from;  ///< no counter was removed from this window on
+    WindowId successor;   ///< the one after the last window that has lost more than its mark
   };
 
   void note(const Limit& limit, bool reads_previous);

@@ -235,6 +235,7 @@ void Simulation::check_delta(const Datagram& datagram, const Result<void>& outco
   for (const wire::DeltaEntry& entry : delta.entries) {
     const CounterId id{.key = entry.key, .window = {.length_s = entry.window_s, .id = entry.window_id}};
     const Hits total = nodes_[node].engine->look(id, shares_);
+    if (GaveWayMark::is_mark(id.key) && total == 0) continue;
     Ledger::Counter* counter = adopt(id);
     if (counter == nullptr) {
       if (ledger_.demands_truth && !shares_.empty())
