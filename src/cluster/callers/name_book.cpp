@@ -87,18 +87,24 @@ std::uint32_t NameBook::take_row() {
 
 NameBook::Rules::iterator NameBook::take_rule(const CounterName& name) {
   const std::string_view rule = at_most(name.rule, rule_text_bytes_max);
-  auto found = rules_.find(std::tuple(rule, name.window_s, name.ends_s));
-  if (found == rules_.end())
-    found = rules_.emplace(std::tuple(std::string(rule), name.window_s, name.ends_s), 0).first;
-  ++found->second;
-  return found;
+  const std::tuple wanted(rule, name.window_s, name.ends_s);
+  // Nearly every new caller belongs to the same rule as the previous one.
+  if (!last_rule_ || (*last_rule_)->first != wanted) {
+    last_rule_ = rules_.find(wanted);
+    if (*last_rule_ == rules_.end())
+      last_rule_ = rules_.emplace(std::tuple(std::string(rule), name.window_s, name.ends_s), 0).first;
+  }
+  ++(*last_rule_)->second;
+  return *last_rule_;
 }
 
 void NameBook::leave_rule(Rules::iterator rule) {
-  if (--rule->second == 0) rules_.erase(rule);
+  if (--rule->second > 0) return;
+  last_rule_.reset();
+  rules_.erase(rule);
 }
 
-void NameBook::put(CounterKey key, const CounterName& name) {
+void NameBook::put_at(std::uint32_t at, CounterKey key, const CounterName& name) {
   // Allocated with its exact length, because there are thousands of them.
   const std::string_view principal = at_most(name.principal, principal_text_bytes_max);
   const std::array states{name.caller, name.group};
@@ -108,7 +114,6 @@ void NameBook::put(CounterKey key, const CounterName& name) {
   principal.copy(text.get(), principal.size());
   const Rules::iterator rule = take_rule(name);
 
-  std::uint32_t at = find_row(key);
   const bool is_known = at != GrowingIndex::none;
   if (is_known) {
     leave_rule(rows_[at].rule);

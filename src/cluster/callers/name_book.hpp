@@ -58,7 +58,9 @@ class NameBook {
 
   /// Records a name. It replaces the earlier name of the key or, if the book is full, one that was not used
   /// recently.
-  void put(CounterKey key, const CounterName& name);
+  void put(CounterKey key, const CounterName& name) { put_at(find_row(key), key, name); }
+  /// The same without a search, for a key that `touch` has just not found.
+  void put_new(CounterKey key, const CounterName& name) { put_at(GrowingIndex::none, key, name); }
 
   /// The name, which is marked as recently used; nothing if the key is unknown.
   std::optional<CounterName> find(CounterKey key);
@@ -95,6 +97,7 @@ class NameBook {
 
   /// `GrowingIndex::none` if the key is unknown.
   std::uint32_t find_row(CounterKey key) const;
+  void put_at(std::uint32_t at, CounterKey key, const CounterName& name);
   std::uint32_t take_row();
   Rules::iterator take_rule(const CounterName& name);
   void leave_rule(Rules::iterator rule);
@@ -103,6 +106,7 @@ class NameBook {
   std::size_t names_max_;
   GrowingIndex index_;
   Rules rules_;
+  std::optional<Rules::iterator> last_rule_;
   std::vector<Row> rows_;
   std::uint32_t hand_ = 0;
 };

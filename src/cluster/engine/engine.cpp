@@ -36,6 +36,13 @@ bool lacks_voter(const Membership& membership, const RuleSet& rules) {
          });
 }
 
+/// `std::min` of a list is a loop over an array, and each turn of the event loop pays for that.
+template <class... Others>
+Instant earliest(Instant first, Others... others) {
+  ((first = std::min(first, others)), ...);
+  return first;
+}
+
 }  // namespace
 
 Engine::Engine(EngineOptions options, RuleSet rules, Instant now)
@@ -419,10 +426,10 @@ void Engine::expire(WallTime ended_by, Instant now) {
 }
 
 Instant Engine::next_deadline() const {
-  return std::min({membership_.next_deadline(), gossip_.next_deadline(),
-                   overrides_.overrides().sync.next_deadline(), overrides_.corrections().sync.next_deadline(),
-                   next_expiry_check_, top_.next_deadline(), clue_exchange_.next_deadline(),
-                   roster_exchange_.next_deadline(), strict_.next_deadline(), lifecycle_.deadline()});
+  return earliest(membership_.next_deadline(), gossip_.next_deadline(),
+                  overrides_.overrides().sync.next_deadline(), overrides_.corrections().sync.next_deadline(),
+                  next_expiry_check_, top_.next_deadline(), clue_exchange_.next_deadline(),
+                  roster_exchange_.next_deadline(), strict_.next_deadline(), lifecycle_.deadline());
 }
 
 void Engine::on_resolved(std::span<const Endpoint> candidates, Instant now, Effects& effects,

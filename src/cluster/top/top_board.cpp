@@ -31,7 +31,8 @@ void TopBoard::note(const Request& request, const CountedDecision& decision, std
     roster_.note(request, decision, index);
   const bool gives_leases = limiter_.applied().claims[index].rule->lease_s != 0;
   const Holder holder = gives_leases ? limiter_.account(index).holder : Holder{};
-  if (names_.touch(id.key, status.limit)) {
+  const bool is_known = names_.touch(id.key, status.limit);
+  if (is_known) {
     if (holder.caller == 0) return;
     const auto known = names_.peek(id.key);
     if (known && known->group == holder.group && known->window_s == id.window.length_s) return;
@@ -40,14 +41,14 @@ void TopBoard::note(const Request& request, const CountedDecision& decision, std
   if (first >= request.descriptors.size()) return;
   const Rule* rule = status.rule_index == no_rule ? nullptr : &limiter_.rules().rules[status.rule_index];
   write_principal(rule, request.descriptors[first], text_, secrets_.keys());
-  names_.put(id.key,
-             CounterName{.rule = rule == nullptr ? status.rule : rule->counted_name(),
+  const CounterName name{.rule = rule == nullptr ? status.rule : rule->counted_name(),
                          .principal = text_,
                          .window_s = id.window.length_s,
                          .limit = status.limit,
                          .ends_s = status.period == Period::none ? 0 : status.window_id + status.window_s,
                          .caller = holder.caller,
-                         .group = holder.group});
+                         .group = holder.group};
+  is_known ? names_.put(id.key, name) : names_.put_new(id.key, name);
 }
 
 void TopBoard::record(const Request& request, const CountedDecision& decision) {
