@@ -42,6 +42,7 @@ void add_counter_views(const LimitStatus& status, const Account& account, const 
   const Balance balance = from.usage.balance(account, from.around, from.counters);
   CounterView view = has_window(account.kind) ? with_window(blank, account.counter, from) : blank;
   if (account.has_second()) view = with_window(std::move(view), account.second(), from);
+  if (has_window(account.kind)) view.used = balance.current;  // above its parts if a share cannot grow
   view.slid_in = balance.slid_in;
   view.held = balance.held;
   view.running = balance.running;

@@ -16,6 +16,13 @@ Hits counted_elsewhere(const CounterTable& counters, const CounterId& id) {
   return counters.value(row) - counters.own_hits(row);
 }
 
+bool has_share_at_bound(const CounterTable& counters, const CounterId& id) {
+  bool has_one = false;
+  counters.for_each_share(counters.find(id),
+                          [&](OriginIndex, Hits hits) { has_one = has_one || hits == component_hits_max; });
+  return has_one;
+}
+
 }  // namespace
 
 Booked Usage::booked(const CounterId& id, const CounterTable& counters) const {
@@ -41,10 +48,8 @@ Balance Usage::balance(const Account& account, const ClusterState& around,
   balance.current = has_refunds_ ? booked(id, counters).sum() : balance.stored;
   if (account.has_second()) balance.current += booked(account.second(), counters).sum();
   // Later charges would be free in a share that cannot grow.
-  if (balance.stored >= component_hits_max)
-    counters.for_each_share(counters.find(id), [&](OriginIndex, Hits hits) {
-      if (hits == component_hits_max) balance.current = std::max(balance.current, limit_requests_max);
-    });
+  if (balance.stored >= component_hits_max && has_share_at_bound(counters, id))
+    balance.current = std::max(balance.current, limit_requests_max);
   if (account.slides && slides_in(id, counters)) {
     balance.previous = booked(id.previous(), counters).sum();
     balance.slid_in = weighted_previous(balance.previous, id.window, around.wall, account.limit);
@@ -85,6 +90,9 @@ Uncounted Usage::book_refund(const Account& account, Hits& hits, const ClusterSt
   if (std::max(counters.value(id), saturating_sub(parts.charged, parts.sum())) + amount >
       Refunds::given_back_max)
     return Uncounted::too_much;
+  // Corrections can use up a share before that. The sum then stays where it is, whatever is booked.
+  if (parts.sum() < amount + limit_requests_max && has_share_at_bound(counters, account.counter))
+    return Uncounted::too_much;
   // The mark first: without it no node would look for the refund.
   const CounterId mark = Refunds::mark_of(id.window);
   const CounterRow marked = counters.find(mark);
@@ -124,6 +132,7 @@ void Usage::send_at_once(const Account& account, const CounterTable& counters) {
 }
 
 Uncounted Usage::correct(const Account& account, Hits used, WallTime wall, CounterTable& counters) {
+  if (used < limit_requests_max && has_share_at_bound(counters, account.counter)) return Uncounted::too_much;
   has_refunds_ = true;
   if (account.has_second() && booked(account.second(), counters).sum() > 0) {
     const Uncounted cleared =
