@@ -5,8 +5,8 @@
 /// a node that has to show a counter asks a live peer that has counted in it, the one with the most hits
 /// first, and keeps the answer in its name book. Nothing is sent unless an operator looks, and then only for
 /// a few keys, each to one peer at a time. After 100 ms the next holder is asked (the same one again if there
-/// is no other), and after three requests there is a pause of 5 s. If only dead nodes counted a key, its name
-/// cannot be recovered and no peer is asked.
+/// is no other), and after three requests there is a pause of 5 s, unless `end_pause` ends it. If only dead
+/// nodes counted a key, its name cannot be recovered and no peer is asked.
 ///
 /// Requests and answers are accepted only from live peers at addresses that they have proven, as for pulls.
 /// An answer must be about a key that this very peer was asked about within the last two seconds, and the
