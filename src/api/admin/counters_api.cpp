@@ -67,7 +67,10 @@ ReadChange read_change(std::string_view body, const RuleSet& rules) {
   const JsonBody used = document->value("used", JsonBody());
   const auto hits = read_used(used, rule->unit);
   if (!hits || *hits > limit_requests_max)
-    return expected("used", fmt::format("an amount in {}, such as 0", starling::name(rule->unit)), used);
+    return expected("used",
+                    fmt::format("an amount in {} from 0 to {}", starling::name(rule->unit),
+                                format_amount(limit_requests_max, rule->unit)),
+                    used);
   change.used = *hits;
   if (const JsonBody per = document->value("per", JsonBody()); !per.is_null()) {
     if (per.is_string()) change.window_s = parse_limit_window_s(per.get_ref<const std::string&>());
