@@ -59,6 +59,12 @@ class Overrides(ClusterCase):
         for node in nodes:
             wait_until("a line in the log for the change", lambda node=node: f"override deleted limits rule={rule}" in node.log())
 
+    def test_the_log_tells_a_deleted_switch_from_one_that_is_off(self):
+        node, = self.cluster(1, config=self.one_rule(100, "10s"))
+        self.put(node, kind="learning", rule=rule, learning=True)
+        self.assertEqual(self.delete(node, kind="learning", rule=rule).status, 200)
+        wait_until("a line in the log for the change", lambda: f"override deleted learning rule={rule} by=" in node.log())
+
     def test_two_of_three_are_killed_and_the_new_ones_have_it(self):
         hosts = self.neighborhood(5)
         settings = {"config": self.one_rule(100, "10s"), "neighborhood_host": hosts, "join_timeout": "1h"}

@@ -277,8 +277,9 @@ void Monitor::log_resolution(const Resolution& resolution) {
 void Monitor::log_override(const Notice& notice, std::string_view change) {
   overshoot_.on_limits_changed(Loop::wall());
   const OverrideView& view = *notice.changed;
-  const std::string text =
-      fmt::format("override {} {} {}", change, describe(view.what, view.unit), story_of(view, Loop::wall()));
+  const bool is_deleted = notice.kind == Notice::Kind::override_cleared;
+  const std::string what = is_deleted ? describe_subject(view.what) : describe(view.what, view.unit);
+  const std::string text = fmt::format("override {} {} {}", change, what, story_of(view, Loop::wall()));
   // The message names the rule already; only programs that read JSON need it as a field.
   if (settings_.log_format == LogFormat::json)
     return log_->info({{"rule", view.what.rule}, {"via", origin_text(notice.peer)}}, "{}", text);

@@ -85,11 +85,16 @@ std::string explain(OverrideFlaw flaw, const RuntimeOverride& what) {
 
 }  // namespace
 
-std::string describe(const RuntimeOverride& what, LimitUnit unit) {
+std::string describe_subject(const RuntimeOverride& what) {
   std::string text = fmt::format("{} rule={}", name(what.kind), what.rule.empty() ? "all" : shown(what.rule));
   if (!what.principal.empty()) text += fmt::format(" principal={}", shown(what.principal));
   for (const Matcher& matcher : what.match)
     text += fmt::format(" {}={}", shown(matcher.key), shown(matcher.to_string()));
+  return text;
+}
+
+std::string describe(const RuntimeOverride& what, LimitUnit unit) {
+  std::string text = describe_subject(what);
   if (what.kind == RuntimeOverride::Kind::learning) text += what.learning ? ": on" : ": off";
   if (what.unlimited) text += ": unlimited";
   if (!what.limits.empty()) text += ": " + limits_text(what.limits, unit);
