@@ -2,6 +2,7 @@
 
 from typing import NamedTuple
 
+from rules import AMOUNT_MAX
 from span import ZERO, Span, exactly
 
 GIVEN_BACK_MAX = 18 * 10**13
@@ -43,7 +44,8 @@ class Account(NamedTuple):
                  else each._replace(amount=(each.amount - share).at_least(0)) for each in waiting]
         if self.used.low < 0:  # "at most what is counted there"
             taken |= taken.at_most(max(0, self.used.low + amount))
-        added = Span(max(0, min(amount, CHARGED_MAX - self.charged)), amount)
+        room = max(0, CHARGED_MAX - self.charged, AMOUNT_MAX - self.used.high)  # "the caller is denied by then"
+        added = Span(min(amount, room), amount)
         if self.given_back + taken.high > GIVEN_BACK_MAX:
             taken |= ZERO
         return Account(self.used + added - taken, tuple(each for each in own + rests if each.amount.high), self.corrections,

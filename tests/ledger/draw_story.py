@@ -6,7 +6,7 @@ from datetime import UTC, datetime
 
 import steps
 from draw_rules import RuleDrawer, has_periods
-from rules import CALLERS, FILLERS, Limit
+from rules import AMOUNT_MAX, CALLERS, FILLERS, Limit
 from steps import (
     NODES,
     SMALL_NODE,
@@ -55,6 +55,8 @@ class StoryDrawer:
             drawn += [self._check(), self._check(), self._full_end(), self._end(), self._check()]
         if not {"edits", "restarts"} & {*self._without} and self._chance(0.3, "full"):
             drawn += self._slide_after_full(self._place())
+        if self._chance(0.1, "large"):
+            drawn += self._up_and_down()
         return Story(self._seed, self._files[0], tuple(drawn), begin, delay_ms, shares_directory)
 
     # --- requests
@@ -140,6 +142,12 @@ class StoryDrawer:
             return []
         return [self._report(), self._report(), steps.WaitForEnd(rule.limits[0].window, 0), steps.Full("brief", ()),
                 steps.Edit(place, {"sliding": True}), self._restart(), self._correct()]
+
+    def _up_and_down(self) -> list[Step]:
+        """One node sets a count to the largest amount and back, more often than the bounds would allow for costs."""
+        low = self._correct()
+        cost = Report(low.node, low.user, self._amounts(refunds=0))
+        return [*[low._replace(used=AMOUNT_MAX), low] * self._random.choice((3, 3, 4)), cost, self._report(), self._check()]
 
     # --- several nodes at once
 

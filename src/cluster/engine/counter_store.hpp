@@ -33,6 +33,10 @@ class CounterStore final : public GossipStore {
     return {.hits = own.hits, .published = own.published, .value = own.value};
   }
 
+  bool is_just_corrected(CounterRow counter) const override {
+    return limiter_.usage().is_just_corrected(counter, counters_);
+  }
+
   Version publish_own(CounterRow counter, Version version, Instant now) override {
     guard_.on_published(counter, counters_.own_hits(counter), now);
     return counters_.publish_own(counter, version);

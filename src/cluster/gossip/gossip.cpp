@@ -54,7 +54,7 @@ void Gossip::on_admitted(CounterRow counter, const Held& held, Instant now) {
 void Gossip::reconsider(CounterRow joined, Instant now) {
   const std::optional<Hits> limit = queue_.limit_of_waiting(joined);
   if (!limit) return;
-  const Urgency urgency = urgency_of(store_.own(joined), *limit);
+  const Urgency urgency = urgency_of(store_.own(joined), store_.is_just_corrected(joined) ? 0 : *limit);
   if (urgency != Urgency::late) queue_.add(joined, *limit, urgency == Urgency::now, now);
 }
 

@@ -28,6 +28,8 @@ class GossipStore {
     Hits value = 0;      ///< the merged value of the whole counter
   };
   virtual Own own(CounterRow counter) const = 0;
+  /// True if what is just being merged changes the room in the counter by more than its value tells.
+  virtual bool is_just_corrected(CounterRow /*counter*/) const { return false; }
 
   /// Marks this node's share of `counter`, as it is now, as published at `version`. Returns the version at
   /// which it was published before; 0: never.

@@ -16,9 +16,6 @@ enum class Part : std::uint64_t { count, as_charges, as_refunds, lowers, raises 
 /// Corrections that nodes make without knowing of each other leave gaps in the numbers.
 constexpr Hits gap_max = 256;
 
-/// The highest 20 bits of all keys; one more if the corrected counter is saved.
-constexpr std::uint64_t correction_tag = 0xC0DE0;
-
 /// Keys are hashes, so odd multiples keep the parts apart. The constants must never change.
 CounterId part_of(const CounterId& charged, Part part, Hits number = 0) {
   const std::uint64_t which = 8 * number + static_cast<std::uint64_t>(part) + 1;
@@ -35,10 +32,21 @@ std::int64_t largest_share(const CounterId& id, const CounterTable& counters) {
   return static_cast<std::int64_t>(largest);
 }
 
+/// What is added to the charges for a correction that is not booked as a difference. They stay at least as
+/// high as the sum, on which strict admission relies. One hit makes peers look at what they hold back.
+std::int64_t least_charge(Hits used, Booked stored, Booked before) {
+  const Hits missing = saturating_sub(used, stored.charged);
+  return static_cast<std::int64_t>(std::max<Hits>(missing, used > before.sum() ? 1 : 0));
+}
+
 }  // namespace
 
 bool looks_like_correction(const CounterId& id) {
-  return is_call_window(id.window.length_s) && id.key.value >> 45 == correction_tag >> 1;
+  return is_call_window(id.window.length_s) && has_correction_tag(id.key);
+}
+
+bool uses_up_share(const CounterId& charged, Hits sum, const CounterTable& counters) {
+  return saturating_sub(static_cast<Hits>(largest_share(charged, counters)), sum) > Refunds::given_back_max;
 }
 
 bool is_saved(const CounterId& id) {
@@ -47,8 +55,12 @@ bool is_saved(const CounterId& id) {
                                             : id.window.length_s >= saved_window_s_min;
 }
 
+CounterId corrections_id(const CounterId& charged) {
+  return part_of(charged, Part::count);
+}
+
 Hits corrections_of(const CounterId& charged, const CounterTable& counters) {
-  return counters.value(part_of(charged, Part::count));
+  return counters.value(corrections_id(charged));
 }
 
 Booked with_corrections(const CounterId& charged, Booked stored, const CounterTable& counters) {
@@ -74,10 +86,11 @@ Uncounted book_correction(const Account& account, Hits used, WallTime wall, Coun
   const std::int64_t corrected = static_cast<std::int64_t>(used) - before.signed_sum() + before.corrected;
   const std::int64_t difference = account.limit <= older_nodes_limit_max
                                       ? static_cast<std::int64_t>(used) - stored.signed_sum()
-                                      : std::max<std::int64_t>(corrected - before.corrected, 0);
+                                      : least_charge(used, stored, before);
   const auto size = [](std::int64_t amount) { return static_cast<Hits>(std::abs(amount)); };
   if ((difference < 0 && stored.refunded + size(difference) > Refunds::given_back_max) ||
-      (corrected < 0 && before.refunded + size(corrected) > Refunds::given_back_max))
+      (corrected < 0 && before.refunded + size(corrected) > Refunds::given_back_max) ||
+      uses_up_share(charged, used, counters))
     return Uncounted::too_much;
 
   const Hits number = corrections_of(charged, counters) + 1;

@@ -7,8 +7,8 @@
 ///
 /// Nodes of 0.2.0 know only charges and refunds. For them the difference is booked there too, and two more
 /// counters say how much of each was booked so, so that it can be taken out again. Under a limit that is too
-/// large for them only a rise is booked, which makes peers publish what they hold back. Anything more would
-/// use up the range of the counters when corrections are repeated.
+/// large for them, the charges are only raised to the new sum. Anything more would use up the range of the
+/// counters when corrections are repeated.
 ///
 /// Source: a last-writer-wins register with a Lamport clock; Shapiro et al. (2011).
 #pragma once
@@ -18,6 +18,14 @@
 
 namespace starling {
 
+/// The highest 20 bits of all keys; one more if the corrected counter is saved.
+inline constexpr std::uint64_t correction_tag = 0xC0DE0;
+constexpr bool has_correction_tag(CounterKey key) {
+  return key.value >> 45 == correction_tag >> 1;
+}
+
+/// The counter of how often `charged` was corrected.
+CounterId corrections_id(const CounterId& charged);
 /// How often the counter was corrected, as far as this node knows.
 Hits corrections_of(const CounterId& charged, const CounterTable& counters);
 
@@ -29,6 +37,9 @@ bool is_saved(const CounterId& id);
 
 /// Adds the corrections to `stored`, which has the values of the counters of charges and of refunds.
 Booked with_corrections(const CounterId& charged, Booked stored, const CounterTable& counters);
+
+/// True if a share of the charges is so far above `sum` that it could reach its bound below a limit.
+bool uses_up_share(const CounterId& charged, Hits sum, const CounterTable& counters);
 
 /// Makes `used` the sum of the window. Nothing changes if the result is not `none`.
 Uncounted book_correction(const Account& account, Hits used, WallTime wall, CounterTable& counters,

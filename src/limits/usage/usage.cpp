@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "usage/corrections.hpp"
 #include "usage/sliding_window.hpp"
 
 namespace starling {
@@ -47,7 +46,7 @@ Balance Usage::balance(const Account& account, const ClusterState& around,
   }
   balance.current = has_refunds_ ? booked(id, counters).sum() : balance.stored;
   if (account.has_second()) balance.current += booked(account.second(), counters).sum();
-  // Later charges would be free in a share that cannot grow.
+  // Nodes can give back too much at once. Later charges would then be free in a share that cannot grow.
   if (balance.stored >= component_hits_max && has_share_at_bound(counters, id))
     balance.current = std::max(balance.current, limit_requests_max);
   if (account.slides && slides_in(id, counters)) {
@@ -88,10 +87,8 @@ Uncounted Usage::book_refund(const Account& account, Hits& hits, const ClusterSt
   const CounterId id = Refunds::id_of(account.counter);
   const Booked parts = booked(account.counter, counters);
   if (std::max(counters.value(id), saturating_sub(parts.charged, parts.sum())) + amount >
-      Refunds::given_back_max)
-    return Uncounted::too_much;
-  // Corrections can use up a share before that. The sum then stays where it is, whatever is booked.
-  if (parts.sum() < amount + limit_requests_max && has_share_at_bound(counters, account.counter))
+          Refunds::given_back_max ||
+      uses_up_share(account.counter, saturating_sub(parts.sum(), amount), counters))
     return Uncounted::too_much;
   // The mark first: without it no node would look for the refund.
   const CounterId mark = Refunds::mark_of(id.window);
@@ -132,7 +129,6 @@ void Usage::send_at_once(const Account& account, const CounterTable& counters) {
 }
 
 Uncounted Usage::correct(const Account& account, Hits used, WallTime wall, CounterTable& counters) {
-  if (used < limit_requests_max && has_share_at_bound(counters, account.counter)) return Uncounted::too_much;
   has_refunds_ = true;
   if (account.has_second() && booked(account.second(), counters).sum() > 0) {
     const Uncounted cleared =

@@ -11,6 +11,7 @@
 #include "usage/calls.hpp"
 #include "usage/charge.hpp"
 #include "usage/cluster_state.hpp"
+#include "usage/corrections.hpp"
 #include "usage/gave_way_mark.hpp"
 #include "usage/refunds.hpp"
 
@@ -63,7 +64,11 @@ class Usage {
   void on_joined(CounterKey key) {
     if (Refunds::is_mark(key)) has_refunds_ = true;
     if (GaveWayMark::is_mark(key)) has_gave_way_marks_ = true;
-    if (refunds_.waits_for(key)) arrived_.insert(key);
+    if (refunds_.waits_for(key) || has_correction_tag(key)) arrived_.insert(key);
+  }
+  /// True if a correction of the counter has arrived since the last `settle`.
+  bool is_just_corrected(CounterRow row, const CounterTable& counters) const {
+    return has_news() && arrived_.contains(corrections_id(counters.component(row, own_origin).counter).key);
   }
   /// Call before this node's hits in a counter move to the origin that it continues. They are no news.
   void on_moving(CounterRow row, const CounterTable& counters);

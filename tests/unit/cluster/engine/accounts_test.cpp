@@ -182,6 +182,69 @@ TEST_SUITE("engine.accounts") {
     CHECK(net.used() == limit_requests_max);
   }
 
+  TEST_CASE("corrections up and down leave the largest budget its room") {
+    constexpr Hits tenth = limit_requests_max / 10;
+    Accounts net({plan("plan", limit_requests_max)});
+    for (int round = 0; round < 5; ++round) {
+      REQUIRE(net.set(0, limit_requests_max));
+      CHECK(net.used() == limit_requests_max);
+      REQUIRE(net.set(0, tenth));
+    }
+    net.report(0, {}, {.hits = tenth});
+    CHECK(net.used() == 2 * tenth);
+    CHECK(net.report(1, {}, {.hits = tenth, .is_refund = true}).uncounted == Uncounted::none);
+    CHECK(net.used() == tenth);
+    CHECK(net.check(0, 9 * tenth).allowed);
+    CHECK(net.used() == limit_requests_max);
+    CHECK_FALSE(net.check(1, 1).allowed);
+  }
+
+  TEST_CASE("whatever is given back, a cost counts until the largest budget is used up") {
+    for (const bool by_refund : {false, true}) {
+      CAPTURE(by_refund);
+      Accounts net({plan("plan", limit_requests_max)});
+      REQUIRE(net.set(0, limit_requests_max));
+      Hits used = limit_requests_max;
+      for (int round = 0; round < 4; ++round) {
+        const CallCost refund{.hits = limit_requests_max, .is_refund = true};
+        if (by_refund ? net.report(0, {}, refund).uncounted == Uncounted::none : net.set(0, 0).has_value())
+          used = 0;
+        CHECK(net.used() == used);
+        if (used > 0) continue;
+        net.report(0, {}, {.hits = used = limit_requests_max - 1});
+        CHECK(net.used() == used);
+      }
+    }
+  }
+
+  TEST_CASE("peers send what they hold back when a correction takes the room") {
+    for (const Hits limit : {Hits{1'000'000}, limit_requests_max}) {
+      CAPTURE(limit);
+      Accounts net({plan("plan", limit)});
+      REQUIRE(net.set(0, limit));
+      REQUIRE(net.set(0, 0));
+      net.check(1, 1);
+      REQUIRE(net.used() == 1);
+      net.check(1, 5);
+      REQUIRE(net.set(0, limit - 5));
+      net.pass(std::chrono::milliseconds(3));
+      CHECK_FALSE(net.check(2, 1).allowed);
+    }
+  }
+
+  TEST_CASE("a strict limit admits only once what a correction has left of the largest budget") {
+    constexpr Hits rest = limit_requests_max / 100;
+    Rule rule = plan("plan", limit_requests_max);
+    rule.admission = Admission::strict;
+    Accounts net({rule});
+    net.pass(seconds(10));
+    REQUIRE(net.check(1, 1).allowed);
+    REQUIRE(net.set(0, limit_requests_max - rest - 1));
+    REQUIRE(net.used() == limit_requests_max - rest);
+    for (std::size_t side = 0; side < 3; ++side) net.check(side, rest);
+    CHECK(net.used() <= limit_requests_max);
+  }
+
   TEST_CASE("a refund from before a correction gives nothing back") {
     Accounts net({plan("plan", 100, LimitUnit::requests, 60)});
     const std::string lease = net.begin(0, 60);
