@@ -63,10 +63,9 @@ class Account(NamedTuple):
                        self.charged + max(0, used - self.used.low), self.given_back + max(0, self.used.high - used))
 
     def with_room_at(self, node: int | None) -> "Account":
-        """The full node "loses the refunds that wait in it". It may hear of a charge before it hears that another one has given it back."""
+        """The node may hear of a charge before it hears that another one has given it back."""
         late = sum(each.behind for each in self.rests if each.node == node)
-        kept = self._replace(rests=tuple(each._replace(amount=each.amount | ZERO) if each.node == node else each for each in self.rests))
-        return kept._replace(used=self.used - Span(0, late), given_back=self.given_back + late, outcomes=()) if late else kept
+        return self._replace(used=self.used - Span(0, late), given_back=self.given_back + late, outcomes=()) if late else self
 
     def without_rests_at(self, node: int) -> "Account":
         return self._replace(rests=tuple(each for each in self.rests if each.node != node))

@@ -107,7 +107,7 @@ Uncounted Usage::book_refund(const Account& account, Hits& hits, const ClusterSt
 
 Usage::GivenBack Usage::give_back(const Account& account, Hits hits, Duration wait,
                                   const ClusterState& around, CounterTable& counters) {
-  // The rest could not wait (see `settle`), and the table may have refused the very charge.
+  // The table may have refused the very charge, and another node can take the refund now.
   if (counters.full() && hits > booked(account.counter, counters).sum() &&
       !counters.retention().is_over(account.counter.window, around.wall))
     return {.uncounted = Uncounted::full};
@@ -159,12 +159,11 @@ void Usage::on_moving(CounterRow row, const CounterTable& counters) {
 }
 
 void Usage::settle(const ClusterState& around, CounterTable& counters) {
-  // A full table may refuse the number of a correction, and get its charge first. No refund may take that.
-  if (counters.full())
-    for (const auto& refund : refunds_.waiting()) refund->until = around.now;
   absl::flat_hash_map<CounterId, Hits> taken_to;  // of what others have counted; each hit serves one refund
   for (const auto& refund : refunds_.waiting()) {
     const CounterId& id = refund->account.counter;
+    // A full table may refuse the number of a correction, and merge its charge. No refund may take that.
+    if (refused_.contains(corrections_id(id).key)) refund->until = around.now;
     if (!arrived_.contains(id.key) || refund->until <= around.now ||
         corrections_of(id, counters) > refund->corrections)
       continue;
@@ -177,6 +176,7 @@ void Usage::settle(const ClusterState& around, CounterTable& counters) {
     taken_to[id] = refund->others += due - rest;
   }
   arrived_.clear();
+  refused_.clear();
   refunds_.sweep(around.now);
 }
 

@@ -66,13 +66,17 @@ class Usage {
     if (GaveWayMark::is_mark(key)) has_gave_way_marks_ = true;
     if (refunds_.waits_for(key) || has_correction_tag(key)) arrived_.insert(key);
   }
+  /// Call for each count from a peer that the table does not take.
+  void on_refused(CounterKey key) {
+    if (has_correction_tag(key) && !refunds_.waiting().empty()) refused_.insert(key);
+  }
   /// True if a correction of the counter has arrived since the last `settle`.
   bool is_just_corrected(CounterRow row, const CounterTable& counters) const {
     return has_news() && arrived_.contains(corrections_id(counters.component(row, own_origin).counter).key);
   }
   /// Call before this node's hits in a counter move to the origin that it continues. They are no news.
   void on_moving(CounterRow row, const CounterTable& counters);
-  bool has_news() const { return !arrived_.empty(); }
+  bool has_news() const { return !arrived_.empty() || !refused_.empty(); }
   /// Books the refunds whose charges have arrived.
   void settle(const ClusterState& around, CounterTable& counters);
 
@@ -92,7 +96,9 @@ class Usage {
   Charges charges_;
   Calls calls_;
   Refunds refunds_;
+  // Since the last `settle`, and only keys of corrections and of charges for which refunds wait.
   absl::flat_hash_set<CounterKey> arrived_;
+  absl::flat_hash_set<CounterKey> refused_;
 };
 
 }  // namespace starling

@@ -172,6 +172,36 @@ TEST_SUITE("engine.calls") {
     for (std::size_t side = 0; side < 3; ++side) CHECK(net.look(side).used == 100);
   }
 
+  TEST_CASE("a refund waits on while a table is full, unless the table refuses a correction of its count") {
+    RuleSet rules = one_limit(10'000, 3600);
+    rules.rules[0].lease_s = 60;
+    for (const bool corrects : {false, true}) {
+      CAPTURE(corrects);
+      Calls3 net(rules, 0);
+      net.add_with_tables({100, 1000, 1000});
+      const std::string lease(net.ask_at(1, 1000).lease);
+      net.pass(seconds(1));
+      const Entry entry{"principal", "alice"};
+      const Descriptor descriptor{std::span(&entry, 1)};
+      const Request alice{.descriptors = std::span(&descriptor, 1)};
+      const CallCost refund{.hits = 1000, .is_refund = true};
+      Request without_lease = alice;
+      without_lease.costs = std::span(&refund, 1);
+      without_lease.is_report = true;
+      net.sides[0].engine->decide(without_lease, net.now, net.wall());
+      REQUIRE(net.report(0, lease, {.hits = 300, .is_refund = true}) == Uncounted::none);
+      net.pass(seconds(1));
+      net.fill(0, rules);
+      if (corrects)
+        REQUIRE(net.sides[1].engine->correct(alice, rules.rules[0].name, 200, "", net.now, net.wall(),
+                                             net.sides[1]) == 1U);
+      net.pass(seconds(25));
+      net.ask_at(2, 500);
+      net.pass(seconds(2));
+      for (std::size_t side = 0; side < 3; ++side) CHECK(net.look(side).used == (corrects ? 700 : 200));
+    }
+  }
+
   TEST_CASE("what a full table has counted of a lease gives way to a node that counts all of it") {
     RuleSet known = budget(10'000, 10);
     RuleSet rules = known;
