@@ -62,14 +62,13 @@ class Verdict:
         expect("counted", about, [True, not may_lack_room], row["counted"])
         after = usage.plus(hits if row["counted"] and (self._answer["allowed"] or terms.rule.count_denied == "all") else 0)
         booked = self._ledger.account(self._ledger.key(terms, limit)).used
-        if after is not usage and booked.low < 0:  # "the surplus makes as many later hits free"
-            after = after._replace(booked=(booked + exactly(hits)).at_least(0) | after.booked)
         wait = reasons.get(row["denial"], ZERO)
         if after is not usage and not self._answer["allowed"] and row["denial"] != "full":
-            wait = functools.reduce(operator.or_, after.reasons(hits).values())
+            later = after._replace(booked=(booked + exactly(hits)).at_least(0))  # "the surplus makes as many later hits free"
+            wait = functools.reduce(operator.or_, later.reasons(hits).values())
             if row["denial"] not in reasons and "none" in reasons:
                 self._used_up.append(row)
-                reasons = after.reasons(hits)
+                reasons = later.reasons(hits)
         expect("reason", about, reasons, row["denial"])
         if row["counted"] and row["denial"] != "full":
             used = after.used() + (self._new_calls | ZERO) * usage.mean  # open: whether its own call holds already
