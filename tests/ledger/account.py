@@ -14,7 +14,7 @@ class Rest(NamedTuple):
     node: int
     amount: Span
     until: Span
-    behind: int = 0  # charges that it may still take: its node had no room for them, they met a sum below 0, or a rival took them
+    behind: int = 0  # charges that it may still take: its node had no room for them
 
 
 class Account(NamedTuple):
@@ -38,9 +38,9 @@ class Account(NamedTuple):
         taken = sum((each.at_most(amount) for each in by_node), ZERO)
         taken |= taken.at_most(amount)
         taken += Span(0, sum(each.behind for each in waiting))
-        share = exactly(amount) if len(waiting) == 1 and full_node is None else Span(0, amount)
+        share = exactly(amount) if len(waiting) == 1 and full_node is None and self.used.low >= 0 else Span(0, amount)
         rests = [each._replace(amount=each.amount | ZERO, behind=min(each.behind + amount, each.amount.high))
-                 if each.behind or each.node == full_node or self.used.low < 0 or len(by_node) > 1
+                 if each.behind or each.node == full_node
                  else each._replace(amount=(each.amount - share).at_least(0)) for each in waiting]
         if self.used.low < 0:  # "at most what is counted there"
             taken |= taken.at_most(max(0, self.used.low + amount))

@@ -22,12 +22,13 @@ test('ledger',
 # a waiting refund and a lease that counts twice; a cost without a lease after calls have run out at two nodes at once;
 # a refund that waits in a table that gets full; `top` after an edit that prolongs a month; a refund that a full table takes back
 # late; an old file with an override that is read after the one with its deletion; what a full table takes back meets a waiting
-# refund, or the bound; `counters` of a share that cannot grow; the largest count set up and down, and then a cost.
+# refund, or the bound; `counters` of a share that cannot grow; the largest count set up and down, and then a cost;
+# a refund that waits while a surplus takes its charge.
 foreach seed : ['826', '50021', '54375', '70117', '52447', '51791', '71367', '71577', '54242', '74013', '74232', '50134', '53540', '912494', '930366',
     '953754', '951495', '970010', '971554', '973119', '972850', '1001953', '1002973', '1012042', '1012827',
     '1020724', '1054312', '1060445', '1061592', '1062237', '1150027', '1150586', '1203865', '1204152',
     '1222507', '1232616', '1250847', '1257571', '1258606', '1270962', '1271008', '1283408', '1295534', '1294916', '1309385', '1317604', '1319737',
-    '1340615', '392']
+    '1340615', '392', '1410588']
   test('ledger seed ' + seed, python, args: [files('run.py'), '--engines', ledger_engines, '--seeds', seed],
     env: integration_env, suite: 'sim')
 endforeach

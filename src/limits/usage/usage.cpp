@@ -171,9 +171,11 @@ void Usage::settle(const ClusterState& around, CounterTable& counters) {
     const Hits due = std::min(refund->hits, saturating_sub(counted_elsewhere(counters, id), refund->others));
     if (due == 0) continue;
     Hits rest = due;
-    book_refund(refund->account, rest, around, counters);
+    if (book_refund(refund->account, rest, around, counters) != Uncounted::none) continue;
     refund->hits -= due - rest;
-    taken_to[id] = refund->others += due - rest;
+    // Other refunds have taken the rest of these hits. It would otherwise come out of later ones of this
+    // node.
+    taken_to[id] = refund->others += due;
   }
   arrived_.clear();
   refused_.clear();
