@@ -46,7 +46,7 @@ class Counters(ClusterCase):
         self.assertIn("has no limit per time for this caller", self.counters("reset", "--rule", "each", "user=alice", code=1))
         self.assertIn("expected an amount in requests", self.counters("set", "--rule", "each", "--used", "9usd", "principal=alice", code=1))
         self.assertIn("expected an amount in requests", self.counters("set", "--rule", "each", "--used", "-1", "principal=alice", code=1))
-        self.assertIn("from 0 to 100000000000000", self.counters("set", "--rule", "each", "--used", "100000000000001", "principal=alice", code=1))
+        self.assertIn("from 0 to 1e14", self.counters("set", "--rule", "each", "--used", "100000000000001", "principal=alice", code=1))
         self.assertIn("nothing is counted", self.counters("show", "principal=nobody"))
 
     def test_only_those_who_may_change_limits_may_change_counts(self):

@@ -42,6 +42,14 @@ std::optional<Hits> read_used(const JsonBody& value, LimitUnit unit) {
   return with_unit && with_unit->unit == unit ? with_unit->hits : parse_amount(text, unit);
 }
 
+/// A JSON number is in hits, and a text in the unit of the rule.
+std::string range_of_used(const JsonBody& value, LimitUnit unit) {
+  static_assert(limit_requests_max == 100'000'000'000'000);
+  if (value.is_number()) return "a whole number of hits from 0 to 1e14";
+  return fmt::format("an amount in {} from 0 to {}", name(unit),
+                     hits_per(unit) == 1 ? "1e14" : "100 million");
+}
+
 ReadChange read_change(std::string_view body, const RuleSet& rules) {
   const auto document = parse_object(body);
   if (!document) return tl::unexpected(document.error());
@@ -66,11 +74,7 @@ ReadChange read_change(std::string_view body, const RuleSet& rules) {
   }
   const JsonBody used = document->value("used", JsonBody());
   const auto hits = read_used(used, rule->unit);
-  if (!hits || *hits > limit_requests_max)
-    return expected("used",
-                    fmt::format("an amount in {} from 0 to {}", starling::name(rule->unit),
-                                format_amount(limit_requests_max, rule->unit)),
-                    used);
+  if (!hits || *hits > limit_requests_max) return expected("used", range_of_used(used, rule->unit), used);
   change.used = *hits;
   if (const JsonBody per = document->value("per", JsonBody()); !per.is_null()) {
     if (per.is_string()) change.window_s = parse_limit_window_s(per.get_ref<const std::string&>());
