@@ -46,6 +46,7 @@ class Counters(ClusterCase):
         self.assertIn("has no limit per time for this caller", self.counters("reset", "--rule", "each", "user=alice", code=1))
         self.assertIn("expected an amount in requests", self.counters("set", "--rule", "each", "--used", "9usd", "principal=alice", code=1))
         self.assertIn("expected an amount in requests", self.counters("set", "--rule", "each", "--used", "-1", "principal=alice", code=1))
+        self.assertIn("without separators", self.counters("set", "--rule", "each", "--used", "1.000", "principal=alice", code=1))
         self.assertIn("from 0 to 1e14", self.counters("set", "--rule", "each", "--used", "100000000000001", "principal=alice", code=1))
         self.assertIn("nothing is counted", self.counters("show", "principal=nobody"))
 

@@ -38,6 +38,7 @@ std::optional<Hits> read_used(const JsonBody& value, LimitUnit unit) {
   if (value.is_number_unsigned()) return value.get<Hits>();
   if (!value.is_string()) return std::nullopt;
   const auto& text = value.get_ref<const std::string&>();
+  if (hits_per(unit) == 1 && may_mean_thousands(text)) return std::nullopt;
   const auto with_unit = parse_amount_in_unit(text);
   return with_unit && with_unit->unit == unit ? with_unit->hits : parse_amount(text, unit);
 }
@@ -45,9 +46,10 @@ std::optional<Hits> read_used(const JsonBody& value, LimitUnit unit) {
 /// A JSON number is in hits, and a text in the unit of the rule.
 std::string range_of_used(const JsonBody& value, LimitUnit unit) {
   static_assert(limit_requests_max == 100'000'000'000'000);
-  if (value.is_number()) return "a whole number of hits from 0 to 1e14";
-  return fmt::format("an amount in {} from 0 to {}", name(unit),
-                     hits_per(unit) == 1 ? "1e14" : "100 million");
+  const std::string_view rest = hits_per(unit) == 1 ? "1e14, whole and without separators"
+                                                    : "100 million, such as 12.50, without commas";
+  const std::string amount = fmt::format("an amount in {} from 0 to {}", name(unit), rest);
+  return value.is_number() ? "up to 1e14 hits in digits alone, or in quotes " + amount : amount;
 }
 
 ReadChange read_change(std::string_view body, const RuleSet& rules) {
