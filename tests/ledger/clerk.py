@@ -82,7 +82,7 @@ class Clerk:
         for terms, limit in limits:
             self._ledger.correct(terms, limit, step.used)
         if not accepted and self._has_reached_bound(before):
-            self._ledger.or_else(before)
+            self._ledger.accounts = before
         else:
             expect("correction accepted", step.user, [bool(limits)], accepted)
 

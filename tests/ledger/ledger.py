@@ -57,7 +57,7 @@ class Ledger:
         self.full_node: int | None = None
         self._crowded_until = 0  # the small table may drop the windows that end before
         self._unheard_ends: list[Call] = []
-        self._maybe_corrected: set[Key] = set()  # a correction was refused at a bound, or was not saved
+        self._maybe_corrected: set[Key] = set()  # a correction has met another one, or was not saved
         self._costs: list[tuple[Terms, int]] = []
         self._has_exact_clock = has_exact_clock
         self.terms_asked: dict[Owner, set[Terms]] = defaultdict(set)  # by the callers that share a counter

@@ -28,23 +28,22 @@ Result<std::size_t> Engine::correct(const Request& request, std::string_view rul
             [](const Matcher& a, const Matcher& b) { return a.key < b.key; });
   const CountedDecision found = limiter_.look(request, cluster_state(now, wall), counters_);
   std::vector<std::size_t> chosen;
+  std::vector<Account> accounts;
   for (std::size_t i = 0; i < found.limits.size(); ++i) {
     const LimitStatus& status = found.limits[i];
     const std::uint32_t length_s = found.counters[i].window.length_s;
     if (!has_window(status.kind()) || status.rule != rule || length_s != window_s.value_or(length_s))
       continue;
     chosen.push_back(i);
+    accounts.push_back(limiter_.account(i));
     entry.what.limits.push_back({.requests = used, .window_s = length_s});
     entry.expires_at = std::max(*entry.expires_at, WallTime{std::chrono::seconds(end_s_of(status))});
   }
   if (chosen.empty()) return 0;
   if (const OverrideFlaw flaw = flaw_of_subject(entry.what); flaw != OverrideFlaw::none)
     return fail(ErrorCode::bad_field, static_cast<std::uint32_t>(flaw));
-  Uncounted uncounted = Uncounted::none;
-  for (const std::size_t i : chosen) {
-    uncounted = std::max(uncounted, limiter_.usage().correct(limiter_.account(i), used, wall, counters_));
-    top_.note(request, found, i);
-  }
+  const Uncounted uncounted = limiter_.usage().correct(accounts, used, wall, counters_);
+  for (const std::size_t i : chosen) top_.note(request, found, i);
   publish(limiter_.usage().charges().all(), now);
   if (uncounted != Uncounted::none) return fail(ErrorCode::table_full, static_cast<std::uint32_t>(uncounted));
   for (const Descriptor& descriptor : request.descriptors)

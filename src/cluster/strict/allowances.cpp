@@ -29,7 +29,8 @@ Hits Allowances::share_of(std::optional<OriginIndex> node, OriginId counts_as, c
 
 Hits Allowances::open_part(const CounterId& id, Hits limit) const {
   const Hits share = limit / 2 / nodes_most_;
-  if (share == 0) return 0;
+  // The charges of a corrected window do not tell whether its lower half is over.
+  if (share == 0 || usage_.is_corrected(id, counters_)) return 0;
   // Refunds are left out, so that it never grows again.
   return std::min(saturating_sub(share, share_of(own_origin, gossip_.counts_as(), id)),
                   saturating_sub(limit / 2, counters_.value(id)));
@@ -106,7 +107,7 @@ wire::Ceiling Allowances::admitted_by(OriginId node, OriginId counts_as, const A
                                       WallTime wall) const {
   const auto index = gossip_.index_of(node);
   if (account.kind == LimitKind::at_once)
-    return {.current = index ? calls_.slots_taken_by(*index, account.counter, wall, counters_) : 0};
+    return {.current = index ? usage_.calls().slots_taken_by(*index, account.counter, wall, counters_) : 0};
   return {.current = share_of(index, counts_as, account.counter),
           .previous = account.slides ? share_of(index, counts_as, account.counter.previous()) : 0};
 }

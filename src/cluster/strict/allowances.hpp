@@ -23,8 +23,8 @@ class Allowances {
   static constexpr Duration unused_kept = std::chrono::seconds(60);
 
   /// All must outlive this.
-  Allowances(const CounterTable& counters, const Gossip& gossip, const Calls& calls)
-      : counters_(counters), gossip_(gossip), calls_(calls) {}
+  Allowances(const CounterTable& counters, const Gossip& gossip, const Usage& usage)
+      : counters_(counters), gossip_(gossip), usage_(usage) {}
 
   /// The nodes are other ones. Drops all granted parts, which were proved without a new node.
   void on_members(std::uint32_t nodes_count);
@@ -65,7 +65,7 @@ class Allowances {
 
   const CounterTable& counters_;
   const Gossip& gossip_;
-  const Calls& calls_;
+  const Usage& usage_;
   absl::flat_hash_map<CounterId, Ticket> tickets_;
   std::uint64_t epoch_ = 0;
   std::uint32_t nodes_most_ = 1;       // never falls, or free parts would grow after they were told

@@ -24,7 +24,7 @@ StrictAdmission::StrictAdmission(Duration wait_max, Limiter& limiter, const Coun
       gossip_(gossip),
       conclude_(std::move(conclude)),
       voters_(membership, wait_max / 2),
-      allowances_(counters, gossip, limiter.usage().calls()),
+      allowances_(counters, gossip, limiter.usage()),
       claims_(voters_, allowances_, gossip, limiter.usage(), counters) {}
 
 void StrictAdmission::on_ready() {

@@ -269,8 +269,9 @@ tl::expected<std::size_t, std::string> EngineDriver::correct(const Request& requ
   if (!corrected &&
       corrected.error() == Error{ErrorCode::table_full, static_cast<std::uint32_t>(Uncounted::too_much)})
     return tl::unexpected<std::string>(
-        "the count cannot be lowered: at most 1.8e14 hits can be given back in one window; use an override "
-        "with --unlimited until it ends");
+        "the count cannot be lowered, and nothing is changed: at most 1.8e14 hits (180 million of a "
+        "currency) can be given back in one window; set other windows with --per, or use an override with "
+        "--unlimited until it ends");
   if (!corrected && corrected.error().code == ErrorCode::table_full)
     return tl::unexpected<std::string>(
         "the count cannot be set: the table of counters is full; raise --max-counters");

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <cstdlib>
+#include <iterator>
 
 #include "rules/limit_window.hpp"
 #include "rules/rules.hpp"
@@ -15,6 +16,9 @@ enum class Part : std::uint64_t { count, as_charges, as_refunds, lowers, raises 
 
 /// Corrections that nodes make without knowing of each other leave gaps in the numbers.
 constexpr Hits gap_max = 256;
+
+/// The most that a correction books for nodes of 0.2.0: ten shares as large as they can read.
+constexpr auto difference_max = static_cast<std::int64_t>(10 * older_nodes_limit_max);
 
 /// Keys are hashes, so odd multiples keep the parts apart. The constants must never change.
 CounterId part_of(const CounterId& charged, Part part, Hits number = 0) {
@@ -32,11 +36,14 @@ std::int64_t largest_share(const CounterId& id, const CounterTable& counters) {
   return static_cast<std::int64_t>(largest);
 }
 
-/// What is added to the charges for a correction that is not booked as a difference. They stay at least as
-/// high as the sum, on which strict admission relies. One hit makes peers look at what they hold back.
-std::int64_t least_charge(Hits used, Booked stored, Booked before) {
-  const Hits missing = saturating_sub(used, stored.charged);
-  return static_cast<std::int64_t>(std::max<Hits>(missing, used > before.sum() ? 1 : 0));
+/// What a correction adds to the charges, or below 0 to the refunds.
+std::int64_t difference_of(const Account& account, Hits used, Booked stored, Booked before) {
+  // One hit lets `top` find the caller, and makes peers look at what they hold back.
+  const std::int64_t least = used > (stored.charged == 0 ? 0 : before.sum()) ? 1 : 0;
+  if (account.limit > older_nodes_limit_max) return least;
+  const auto wanted = static_cast<std::int64_t>(std::min(used, older_nodes_limit_max));
+  const std::int64_t difference = std::clamp(wanted - stored.signed_sum(), -difference_max, difference_max);
+  return used > older_nodes_limit_max ? std::max(difference, least) : difference;
 }
 
 }  // namespace
@@ -77,24 +84,22 @@ Booked with_corrections(const CounterId& charged, Booked stored, const CounterTa
   return stored;
 }
 
-Uncounted book_correction(const Account& account, Hits used, WallTime wall, CounterTable& counters,
-                          Charges& charges) {
+Uncounted Correction::add(const Account& account, Hits used) {
   const CounterId& charged = account.counter;
-  const Booked stored{.charged = counters.value(charged),
-                      .refunded = counters.value(Refunds::id_of(charged))};
-  const Booked before = with_corrections(charged, stored, counters);
+  if (std::ranges::find(corrected_, charged) != corrected_.end()) return Uncounted::none;
+  const Booked stored{.charged = counters_.value(charged),
+                      .refunded = counters_.value(Refunds::id_of(charged))};
+  const Booked before = with_corrections(charged, stored, counters_);
   const std::int64_t corrected = static_cast<std::int64_t>(used) - before.signed_sum() + before.corrected;
-  const std::int64_t difference = account.limit <= older_nodes_limit_max
-                                      ? static_cast<std::int64_t>(used) - stored.signed_sum()
-                                      : least_charge(used, stored, before);
+  const std::int64_t difference = difference_of(account, used, stored, before);
   const auto size = [](std::int64_t amount) { return static_cast<Hits>(std::abs(amount)); };
   if ((difference < 0 && stored.refunded + size(difference) > Refunds::given_back_max) ||
       (corrected < 0 && before.refunded + size(corrected) > Refunds::given_back_max) ||
-      uses_up_share(charged, used, counters))
+      uses_up_share(charged, used, counters_))
     return Uncounted::too_much;
 
-  const Hits number = corrections_of(charged, counters) + 1;
-  const std::array<std::pair<CounterId, Hits>, 5> steps{{
+  const Hits number = corrections_of(charged, counters_) + 1;
+  const std::array<Step, 5> steps{{
       {Refunds::mark_of(charged.window), 1},
       // Before the charge: if a packet ended between the two, a refund that waits at a peer would take it.
       {part_of(charged, Part::count), 1},
@@ -102,11 +107,16 @@ Uncounted book_correction(const Account& account, Hits used, WallTime wall, Coun
       {part_of(charged, difference < 0 ? Part::as_refunds : Part::as_charges), size(difference)},
       {part_of(charged, corrected < 0 ? Part::lowers : Part::raises, number), size(corrected) + 1},
   }};
+  corrected_.push_back(charged);
+  std::ranges::copy_if(steps, std::back_inserter(steps_), [](const Step& step) { return step.second > 0; });
+  return Uncounted::none;
+}
+
+Uncounted Correction::book(WallTime wall, Charges& charges) {
   // Takes all rows first: half a correction would be a wrong count.
-  for (const auto& [id, hits] : steps)
-    if (hits > 0 && !counters.add_own(id, 0, wall)) return Uncounted::full;
-  for (const auto& [id, hits] : steps)
-    if (hits > 0) charges.raise(id, hits, 0, wall, counters);
+  for (const auto& [id, hits] : steps_)
+    if (!counters_.add_own(id, 0, wall)) return Uncounted::full;
+  for (const auto& [id, hits] : steps_) charges.raise(id, hits, 0, wall, counters_);
   return Uncounted::none;
 }
 

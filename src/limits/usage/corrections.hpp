@@ -6,12 +6,15 @@
 /// applies.
 ///
 /// Nodes of 0.2.0 know only charges and refunds. For them the difference is booked there too, and two more
-/// counters say how much of each was booked so, so that it can be taken out again. Under a limit that is too
-/// large for them, the charges are only raised to the new sum. Anything more would use up the range of the
-/// counters when corrections are repeated.
+/// counters say how much of each was booked so, so that it can be taken out again. Limits and amounts that
+/// are too large for them are left out, or repeated corrections would use up the range of the counters. So
+/// the sum of a corrected window can be far above its charges.
 ///
 /// Source: a last-writer-wins register with a Lamport clock; Shapiro et al. (2011).
 #pragma once
+
+#include <utility>
+#include <vector>
 
 #include "usage/account.hpp"
 #include "usage/charge.hpp"
@@ -41,8 +44,22 @@ Booked with_corrections(const CounterId& charged, Booked stored, const CounterTa
 /// True if a share of the charges is so far above `sum` that it could reach its bound below a limit.
 bool uses_up_share(const CounterId& charged, Hits sum, const CounterTable& counters);
 
-/// Makes `used` the sum of the window. Nothing changes if the result is not `none`.
-Uncounted book_correction(const Account& account, Hits used, WallTime wall, CounterTable& counters,
-                          Charges& charges);
+/// A correction of several counters, which changes all of them or none.
+class Correction {
+ public:
+  explicit Correction(CounterTable& counters) : counters_(counters) {}
+
+  /// `used` is to be the sum of the account's window.
+  Uncounted add(const Account& account, Hits used);
+  /// Call once. No count changes if the result is not `none`.
+  Uncounted book(WallTime wall, Charges& charges);
+
+ private:
+  using Step = std::pair<CounterId, Hits>;
+
+  CounterTable& counters_;
+  std::vector<CounterId> corrected_;
+  std::vector<Step> steps_;
+};
 
 }  // namespace starling

@@ -33,7 +33,7 @@ Booked Usage::booked(const CounterId& id, const CounterTable& counters) const {
 bool Usage::slides_in(const CounterId& current, const CounterTable& counters) const {
   if (current.window.id.value == 0 || gave_way_before(current.window, counters)) return false;
   // The node that has made a correction may not know the previous window, and then cannot book its end.
-  return !has_refunds_ || corrections_of(current, counters) == 0;
+  return !is_corrected(current, counters);
 }
 
 Balance Usage::balance(const Account& account, const ClusterState& around,
@@ -128,20 +128,22 @@ void Usage::send_at_once(const Account& account, const CounterTable& counters) {
   }
 }
 
-Uncounted Usage::correct(const Account& account, Hits used, WallTime wall, CounterTable& counters) {
+Uncounted Usage::correct(std::span<const Account> accounts, Hits used, WallTime wall,
+                         CounterTable& counters) {
   has_refunds_ = true;
-  if (account.has_second() && booked(account.second(), counters).sum() > 0) {
-    const Uncounted cleared =
-        book_correction({.counter = account.second(), .limit = account.limit}, 0, wall, counters, charges_);
-    if (cleared != Uncounted::none) return cleared;
+  Correction correction(counters);
+  Uncounted uncounted = Uncounted::none;
+  for (const Account& account : accounts) uncounted = std::max(uncounted, correction.add(account, used));
+  for (const Account& account : accounts) {
+    const auto clear = [&](const CounterId& id) {
+      if (booked(id, counters).sum() > 0)
+        uncounted = std::max(uncounted, correction.add({.counter = id, .limit = account.limit}, 0));
+    };
+    if (account.has_second()) clear(account.second());
+    // For nodes of 0.2.0, which let the previous window slide into a corrected one.
+    if (account.slides) clear(account.counter.previous());
   }
-  const Uncounted uncounted = book_correction(account, used, wall, counters, charges_);
-  // For nodes of 0.2.0, which let the previous window slide into a corrected one.
-  const CounterId previous = account.counter.previous();
-  if (uncounted != Uncounted::none || !account.slides || previous == account.counter ||
-      booked(previous, counters).sum() == 0)
-    return uncounted;
-  return book_correction({.counter = previous, .limit = account.limit}, 0, wall, counters, charges_);
+  return uncounted == Uncounted::none ? correction.book(wall, charges_) : uncounted;
 }
 
 void Usage::mark_gave_way(const Window& next, WallTime wall, CounterTable& counters) {

@@ -6,6 +6,7 @@
 
 #include <absl/container/flat_hash_set.h>
 #include <memory>
+#include <span>
 
 #include "usage/applied_limits.hpp"
 #include "usage/calls.hpp"
@@ -38,6 +39,9 @@ class Usage {
   Hits room_for_calls(const Account& account, const ClusterState& around, const CounterTable& counters) const;
   /// True if hits were given back or corrected anywhere in the cluster since this node knows it.
   bool has_refunds() const { return has_refunds_; }
+  bool is_corrected(const CounterId& id, const CounterTable& counters) const {
+    return has_refunds_ && corrections_of(id, counters) > 0;
+  }
 
   /// Counts a cost, also above the limit.
   Uncounted charge(const Account& account, Hits hits, const ClusterState& around, CounterTable& counters);
@@ -50,8 +54,8 @@ class Usage {
                       CounterTable& counters);
   /// Peers get this node's charges and refunds of the account without the usual wait.
   void send_at_once(const Account& account, const CounterTable& counters);
-  /// Sets what is counted, as far as this node knows it.
-  Uncounted correct(const Account& account, Hits used, WallTime wall, CounterTable& counters);
+  /// Sets what is counted, as far as this node knows it: in all of the accounts, or in none.
+  Uncounted correct(std::span<const Account> accounts, Hits used, WallTime wall, CounterTable& counters);
 
   /// Call when counters of the window before `next` have given way here.
   void mark_gave_way(const Window& next, WallTime wall, CounterTable& counters);
@@ -81,6 +85,7 @@ class Usage {
   void settle(const ClusterState& around, CounterTable& counters);
 
   Calls& calls() { return calls_; }
+  const Calls& calls() const { return calls_; }
   Charges& charges() { return charges_; }
   const Refunds& refunds() const { return refunds_; }
 

@@ -199,6 +199,39 @@ TEST_SUITE("engine.accounts") {
     CHECK_FALSE(net.check(1, 1).allowed);
   }
 
+  TEST_CASE("the largest count is set by mistake at all nodes, again and again, and can be undone") {
+    for (const Hits limit : {Hits{1000}, older_nodes_limit_max, limit_requests_max}) {
+      CAPTURE(limit);
+      Accounts net({plan("plan", limit)});
+      for (int round = 0; round < 5; ++round) {
+        for (const Hits wanted : {limit_requests_max, Hits{0}}) {
+          for (std::size_t side = 0; side < 3; ++side) REQUIRE(net.set(side, wanted));
+          CHECK(net.used() == wanted);
+        }
+      }
+      net.report(0, {}, {.hits = limit_requests_max});
+      REQUIRE(net.set(0, 7));
+      CHECK(net.used() == 7);
+    }
+  }
+
+  TEST_CASE("a correction that one window refuses changes no other") {
+    Rule rule = plan("plan", limit_requests_max);
+    rule.limits.push_back({limit_requests_max, 86'400});
+    for (const std::size_t roomy : {0U, 1U}) {
+      CAPTURE(roomy);
+      Accounts net({rule});
+      net.report(0, {}, {.hits = limit_requests_max});
+      REQUIRE(net.set(0, 0));
+      net.report(0, {}, {.hits = limit_requests_max});
+      net.rules.rules[0].limits[roomy].window_s = 7200;
+      for (Net::Side& side : net.sides) side.engine->replace_rules(net.rules);
+      net.report(0, {}, {.hits = 5});
+      CHECK_FALSE(net.set(0, 0));
+      CHECK(net.used(0) + net.used(1) == limit_requests_max + 10);
+    }
+  }
+
   TEST_CASE("whatever is given back, a cost counts until the largest budget is used up") {
     for (const bool by_refund : {false, true}) {
       CAPTURE(by_refund);
