@@ -89,7 +89,7 @@ void ClueExchange::push(Instant now, Effects& effects) {
     pushed_ = page.to;
     next_push_ = now + push_interval;
     for (const auto& [origin, peer] : membership_.peers())
-      if (peer.live() && peer.knows_secrets()) send(peer, page, now, effects);
+      if (peer.live() && peer.can(wire::Feature::secrets)) send(peer, page, now, effects);
   }
 }
 

@@ -292,8 +292,7 @@ void Engine::settle(Instant now, WallTime wall) {
   const auto yields_to = [this](OriginIndex other) {
     const OriginId origin = gossip_.origin_id(other);
     const Peer* peer = membership_.find(origin);
-    // A node of 0.2.0 takes nothing back.
-    return origin < options_.origin || (peer != nullptr && !peer->knows_secrets());
+    return origin < options_.origin || (peer != nullptr && !peer->can(wire::Feature::leases));
   };
   publish(limiter_.settle(yields_to, cluster_state(now, wall), counters_), now);
 }

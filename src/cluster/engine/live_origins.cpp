@@ -12,8 +12,8 @@ void LiveOrigins::find(const Membership& membership, const Gossip& gossip) {
   shares_by_demand_ = membership.region() != 0;
   for (const auto& [origin, peer] : membership.peers()) {
     if (!peer.live()) continue;
-    has_old_peer_ = has_old_peer_ || !peer.knows_secrets();  // both are newer than 0.2.0
-    shares_by_demand_ = shares_by_demand_ && peer.loss.is_counted();
+    has_old_peer_ = has_old_peer_ || !peer.can(wire::Feature::leases);
+    shares_by_demand_ = shares_by_demand_ && peer.can(wire::Feature::regions);
     distances_.farthest = std::max(distances_.farthest, peer.distance());
     if (const auto index = gossip.index_of(origin)) {
       is_live_[index->value] = true;

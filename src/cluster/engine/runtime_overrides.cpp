@@ -82,7 +82,7 @@ const OverrideEntry* RuntimeOverrides::clear_form(const RuntimeOverride& subject
 
 const Peer* RuntimeOverrides::peer_without_secrets() const {
   for (const auto& [origin, peer] : membership_.peers())
-    if (peer.live() && !peer.knows_secrets()) return &peer;
+    if (peer.live() && !peer.can(wire::Feature::secrets)) return &peer;
   return nullptr;
 }
 

@@ -219,7 +219,8 @@ Membership::Heard Membership::on_answer(const Endpoint& from, Candidate& candida
   for (const Endpoint& endpoint : heartbeat.peers)
     if (Candidate* suggested = learn_alive(addresses_, endpoint, now, census_stale_)) {
       suggested->suggested = true;
-      if (heartbeat.clues != 0) suggested->suggested_at = now;  // 0.2.0 takes any foreigner for a peer
+      if (wire::has(wire::features_of(heartbeat), wire::Feature::installations))
+        suggested->suggested_at = now;
       census_stale_ = suggested->absence.on_heard(now) || census_stale_;
     }
   census_stale_ = Vacancies::take(heartbeat, addresses_, now) || census_stale_;
@@ -468,6 +469,7 @@ void Membership::introduce_self(wire::NodeState state, Instant now, WallTime wal
   out.sender = options_.self;
   out.name = options_.node_name;
   out.software = options_.software;
+  out.features = wire::own_features;
   out.state = state;
   out.sync_port = options_.sync_port;
   out.wall = wall;

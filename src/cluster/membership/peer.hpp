@@ -13,6 +13,7 @@
 #include "membership/heartbeat_loss.hpp"
 #include "membership/peer_delay.hpp"
 #include "membership/sent_clocks.hpp"
+#include "wire/features.hpp"
 #include "wire/key_ring.hpp"
 #include "wire/messages.hpp"
 
@@ -98,15 +99,14 @@ struct Peer {
   std::uint16_t number_sent = 0;  ///< in our last heartbeat to it
   std::uint64_t installation = 0;  ///< as it reports; 0: none
   std::uint64_t clues = 0;        ///< as in its last heartbeat
+  std::uint32_t features = 0;     ///< likewise
 
   /// Alive or suspect: it is sent packets and counted in N.
   bool live() const { return state == PeerState::alive || state == PeerState::suspect; }
 
+  bool can(wire::Feature feature) const { return wire::has(features, feature); }
   /// Packets pass in both directions, and its version knows Vitals and RulesPage.
-  bool can_answer() const { return state == PeerState::alive && hears_us && loss.is_counted(); }
-
-  /// Its version knows fingerprints and clues.
-  bool knows_secrets() const { return clues != 0; }
+  bool can_answer() const { return state == PeerState::alive && hears_us && can(wire::Feature::vitals); }
 
   /// One way, as it is now. The bound is for a peer that has stood still.
   Duration distance() const {

@@ -35,7 +35,7 @@ bool stays(const Peer& peer) {
 
 /// An entry is left out rather than lowered: a changed copy would come back, and might replace the original.
 bool can_read(const Peer& peer, const OverrideEntry& entry) {
-  return peer.knows_secrets() || !is_too_large_for_older_nodes(entry.what);
+  return peer.can(wire::Feature::large_limits) || !is_too_large_for_older_nodes(entry.what);
 }
 
 }  // namespace
@@ -47,8 +47,9 @@ void OverrideSync::push(OverrideTable::Place place, Instant now, Effects& effect
   wire::Overrides news{
       .sender = self_, .recipient = {}, .entries = {to_wire(*entry)}, .corrections = is_about_corrections_};
   for (const auto& [origin, peer] : membership_.peers()) {
-    const auto told = told_.find(origin);
-    if (!peer.live() || (told != told_.end() && told->second.digest == 0)) continue;
+    if (!peer.live() ||
+        !peer.can(is_about_corrections_ ? wire::Feature::corrections : wire::Feature::overrides))
+      continue;
     if (!can_read(peer, *entry)) continue;
     if (!outbox_.may_send(Purpose::overrides, now)) return;
     news.recipient = origin;

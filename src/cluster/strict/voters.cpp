@@ -12,7 +12,7 @@ bool Voters::refresh() {
   const std::vector<Voter> before = std::exchange(all_, {});
   silent_count_ = 0;
   for (const auto& [origin, peer] : membership_.peers()) {
-    if (!peer.live() || !peer.knows_secrets()) continue;  // both are newer than 0.2.0
+    if (!peer.live() || !peer.can(wire::Feature::claims)) continue;
     const auto known = std::ranges::lower_bound(before, origin, {}, &Voter::origin);
     const bool is_known = known != before.end() && known->origin == origin;
     if (is_known) moved.push_back(all_.size());

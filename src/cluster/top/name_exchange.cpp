@@ -120,7 +120,7 @@ Result<void> NameExchange::on_names(const wire::Names& names, const Endpoint& fr
                      .ends_s = name.ends_s,
                      .caller = name.caller,
                      .group = name.group};
-    const std::string principal = secrets_.on_name(told, !peer->knows_secrets(), wall);
+    const std::string principal = secrets_.on_name(told, !peer->can(wire::Feature::secrets), wall);
     told.principal = principal;
     names_.put(name.key, told);
   }

@@ -197,6 +197,7 @@ Result<const Heartbeat*> Decoder::heartbeat() {
   out.corrections = table->corrections();
   out.clues = table->clues();
   out.roster = table->roster();
+  out.features = table->features();
   out.number = table->number();
   out.region = table->region();
   out.installation = table->installation();

@@ -168,7 +168,8 @@ std::span<const std::byte> Encoder::encode(const Heartbeat& heartbeat) {
       heartbeat.interval_ms, heartbeat.wants_answer, heartbeat.peer_delay_us, heartbeat.overrides,
       heartbeat.rules, own_at, static_cast<fb::Heirship>(heartbeat.heirship), bequests_at,
       heartbeat.counts_as.value, heartbeat.corrections, heartbeat.number, heartbeat.region, heartbeat.clues,
-      heartbeat.installation, static_cast<fb::Welcome>(heartbeat.welcome), vacancies_at, heartbeat.roster));
+      heartbeat.installation, static_cast<fb::Welcome>(heartbeat.welcome), vacancies_at, heartbeat.roster,
+      heartbeat.features));
   return finish(Kind::heartbeat);
 }
 

@@ -213,12 +213,15 @@ struct Heartbeat {
   Welcome welcome = Welcome::none;
   std::vector<Vacancy> vacancies;
   std::uint64_t roster = 0;  ///< 1 + the end of the sender's roster; 0: it keeps none
+  std::uint32_t features = 0;  ///< read them with `features_of`
 
   /// The fullest heartbeat has no room for all peers beside the later fields.
   std::size_t peers_max() const {
     const bool names_installation = installation != 0 || welcome != Welcome::none;
-    return peers_per_heartbeat_max - (region != 0 ? 1 : 0) - (clues != 0 && !bequests.empty() ? 1 : 0) -
-           (names_installation ? 1 : 0) - (vacancies.empty() ? 0 : 4) - (roster != 0 ? 1 : 0);
+    const bool crowds_bequests = (clues != 0 || features != 0) && !bequests.empty();
+    return peers_per_heartbeat_max - (region != 0 ? 1 : 0) - (crowds_bequests ? 1 : 0) -
+           (names_installation ? 1 : 0) - (vacancies.empty() ? 0 : 4) -
+           (roster != 0 || features != 0 ? 1 : 0);
   }
 
   friend bool operator==(const Heartbeat&, const Heartbeat&) = default;

@@ -97,7 +97,7 @@ TEST_SUITE("callers.secret_callers") {
       if (datagram.from != older.index || decoder.open(datagram.bytes, datagram.via) != wire::Kind::heartbeat)
         return;
       wire::Heartbeat heartbeat = *decoder.heartbeat().value();
-      heartbeat.clues = 0;
+      heartbeat.clues = heartbeat.features = 0;
       const auto bytes = net.encoder.encode(heartbeat);
       datagram.bytes.assign(bytes.begin(), bytes.end());
     };

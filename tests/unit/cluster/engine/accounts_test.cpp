@@ -160,7 +160,7 @@ TEST_SUITE("engine.accounts") {
         datagram.bytes.clear();  // so it keeps its own
       if (datagram.from != 2 || decoder.open(datagram.bytes, datagram.via) != wire::Kind::heartbeat) return;
       wire::Heartbeat older = *decoder.heartbeat().value();
-      older.clues = 0;
+      older.clues = older.features = 0;
       const auto bytes = net.encoder.encode(older);
       datagram.bytes.assign(bytes.begin(), bytes.end());
     };

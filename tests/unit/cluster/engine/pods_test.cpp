@@ -140,7 +140,7 @@ TEST_SUITE("engine.pods") {
     pods.alter = [&](Net::Datagram& datagram, std::size_t) {
       if (datagram.from != 0 || decoder.open(datagram.bytes, datagram.via) != wire::Kind::heartbeat) return;
       wire::Heartbeat older = *decoder.heartbeat().value();
-      older.clues = 0;
+      older.clues = older.features = 0;
       const auto bytes = pods.encoder.encode(older);
       datagram.bytes.assign(bytes.begin(), bytes.end());
     };

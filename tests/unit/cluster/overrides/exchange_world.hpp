@@ -74,6 +74,7 @@ struct ExchangeWorld {
     from.exchange.compose(said);
     said.clues = from.is_older ? 0 : 1;
     if (digest) said.overrides = *digest;
+    if (from.is_older || said.overrides == 0) said.features = 0;
     const auto heard = to.membership.on_heartbeat(from.at, said, now, wall(), to);
     REQUIRE(heard);
     if (to_exchange) to.exchange.on_heartbeat(*heard, said, now, to);

@@ -1,6 +1,7 @@
 #include <doctest/doctest.h>
 
 #include "packets.hpp"
+#include "wire/features.hpp"
 
 namespace starling::wire {
 namespace {
@@ -280,6 +281,39 @@ TEST_SUITE("wire.round_trip") {
     CHECK(encoder.encode(written).size() <= bytes.size());
     written.roster = 1;
     CHECK(encoder.encode(written).size() <= bytes.size());
+    // Each of these fields takes the place of peers, so the largest heartbeat may have any subset of them.
+    const Heartbeat fullest = written;
+    for (unsigned has = 0; has < 128; ++has) {
+      CAPTURE(has);
+      written = fullest;
+      written.region = has & 1U;
+      written.clues = has & 2U;
+      written.roster = has & 4U;
+      written.features = has & 8U;
+      written.installation = has & 16U;
+      if ((has & 16U) == 0) written.welcome = Welcome::none;
+      if ((has & 32U) == 0) written.vacancies.clear();
+      if ((has & 64U) != 0) written.bequests.assign(1000, Bequest{OriginId{hits_max}, version_max, 1});
+      CHECK(encoder.encode(written).size() + seal_bytes <= datagram_bytes_max);
+    }
+  }
+
+  TEST_CASE("a heartbeat tells the features of its sender, also of one that does not have the field") {
+    Heartbeat written{.sender = OriginId{1}, .sync_port = 1};
+    const auto arrives_with = [&] {
+      Encoder encoder(tag);
+      Decoder decoder(tag);
+      REQUIRE(decoder.open(encoder.encode(written), Port::heartbeat));
+      return features_of(**decoder.heartbeat());
+    };
+    CHECK(arrives_with() == 0);
+    written.overrides = written.corrections = 1;
+    CHECK(has(arrives_with(), Feature::vitals));
+    CHECK_FALSE(has(arrives_with(), Feature::claims));
+    written.clues = 1;
+    CHECK(has(arrives_with(), Feature::claims));
+    written.features = bits_of(Feature::overrides) | 1U << 31U;
+    CHECK(arrives_with() == written.features);
   }
 
   TEST_CASE(

@@ -1,0 +1,46 @@
+/// What the version of a node can do. Each heartbeat tells it, so that nodes of several versions can make one
+/// cluster.
+#pragma once
+
+#include <cstdint>
+
+#include "wire/messages.hpp"
+
+namespace starling::wire {
+
+/// Bits of `Heartbeat::features`. They must never change.
+enum class Feature : std::uint32_t {
+  overrides = 1U << 0U,      ///< it keeps runtime overrides
+  corrections = 1U << 1U,    ///< it keeps the list of who has corrected which count
+  vitals = 1U << 2U,         ///< it answers Vitals and RulesPage
+  regions = 1U << 3U,        ///< it shares a guarded limit by demand
+  secrets = 1U << 4U,        ///< it knows fingerprints and clues
+  large_limits = 1U << 5U,   ///< it reads overrides above `older_nodes_limit_max`
+  leases = 1U << 6U,         ///< it reads leases of format 2, and takes back what it has booked twice
+  claims = 1U << 7U,         ///< it takes part in strict admission
+  installations = 1U << 8U,  ///< it introduces no node of another installation
+};
+
+template <class... Features>
+constexpr std::uint32_t bits_of(Features... features) {
+  return (static_cast<std::uint32_t>(features) | ...);
+}
+
+inline constexpr std::uint32_t features_of_0_3 = bits_of(
+    Feature::secrets, Feature::large_limits, Feature::leases, Feature::claims, Feature::installations);
+inline constexpr std::uint32_t own_features =
+    bits_of(Feature::overrides, Feature::corrections, Feature::vitals, Feature::regions) | features_of_0_3;
+
+/// Versions up to 0.3.0 do not have the field. What they can do follows from the fields that they send.
+inline std::uint32_t features_of(const Heartbeat& heartbeat) {
+  if (heartbeat.features != 0) return heartbeat.features;
+  return (heartbeat.overrides != 0 ? bits_of(Feature::overrides) : 0) |
+         (heartbeat.corrections != 0 ? bits_of(Feature::corrections, Feature::vitals, Feature::regions) : 0) |
+         (heartbeat.clues != 0 ? features_of_0_3 : 0);
+}
+
+inline bool has(std::uint32_t features, Feature feature) {
+  return (features & bits_of(feature)) != 0;
+}
+
+}  // namespace starling::wire
