@@ -7,7 +7,6 @@
 #include "counter/counter_table.hpp"
 #include "gossip/store.hpp"
 #include "limiter/limiter.hpp"
-#include "usage/corrections.hpp"
 
 namespace starling {
 
@@ -24,6 +23,7 @@ class CounterStore final : public GossipStore {
     entry.key = component.counter.key;
     entry.window_s = component.counter.window.length_s;
     entry.window_id = component.counter.window.id;
+    entry.label = component.counter.label;
     entry.count = origin == own_origin ? counters_.own_published(counter) : component.hits;
   }
   void prefetch(CounterRow counter) const override { counters_.prefetch(counter); }
@@ -88,7 +88,9 @@ class CounterStore final : public GossipStore {
  private:
   static_assert(joined_max <= CounterTable::expected_max);
   static CounterId id_of(const wire::DeltaEntry& entry) {
-    return {.key = entry.key, .window = Window{.length_s = entry.window_s, .id = entry.window_id}};
+    return {.key = entry.key,
+            .window = Window{.length_s = entry.window_s, .id = entry.window_id},
+            .label = entry.label};
   }
 
   CounterTable& counters_;

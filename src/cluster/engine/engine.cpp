@@ -283,6 +283,7 @@ ClusterState Engine::cluster_state(Instant now, WallTime wall) const {
                       .rank = membership_.rank(),
                       .isolated = membership_.isolated(),
                       .has_old_peer = live_origins_.has_old_peer(),
+                      .all_know_labels = live_origins_.all_know_labels(),
                       .peer_delay = membership_.peer_delay(),
                       .live_origins = &live_origins_.is_live(),
                       .distances = live_origins_.distances()};

@@ -30,6 +30,7 @@ class LiveOrigins {
   const std::vector<bool>& is_live() const { return is_live_; }
   const Distances* distances() const { return shares_by_demand_ ? &distances_ : nullptr; }
   bool has_old_peer() const { return has_old_peer_; }
+  bool all_know_labels() const { return all_know_labels_; }
 
  private:
   void find(const Membership& membership, const Gossip& gossip);
@@ -39,6 +40,7 @@ class LiveOrigins {
   Distances distances_;
   bool shares_by_demand_ = false;
   bool has_old_peer_ = false;
+  bool all_know_labels_ = true;
 };
 
 }  // namespace starling

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "rules/limit_window.hpp"
-#include "usage/gave_way_mark.hpp"
 
 namespace starling {
 namespace {
@@ -14,6 +13,13 @@ bool all_have_our_rules(const Membership& membership) {
   return std::all_of(membership.peers().begin(), membership.peers().end(), [&](const auto& item) {
     return !item.second.live() || item.second.rules_digest == membership.rules_digest();
   });
+}
+
+/// False for rows about calls and corrections, which outlive their window.
+bool is_about_window(const Window& window, RowKind kind) {
+  if (kind == RowKind::unknown) return !may_be_call_window(window.length_s);
+  return kind == RowKind::hits || kind == RowKind::refunds || kind == RowKind::refund_mark ||
+         kind == RowKind::eviction_mark;
 }
 
 }  // namespace
@@ -35,7 +41,6 @@ void SpareWindows::on_rules(const RuleSet& rules) {
 }
 
 void SpareWindows::note(const Limit& limit, bool reads_previous) {
-  if (is_call_window(limit.window_s)) return;
   Needs& needs = by_length_[limit.window_s];
   needs.reads_previous = needs.reads_previous || reads_previous;
   if (limit.calendar == no_calendar) return;
@@ -84,7 +89,8 @@ std::size_t SpareWindows::give_way(CounterTable& counters, const OverrideTable& 
   const std::uint64_t now_s = ms_since_epoch(wall) / 1000;
   if (std::exchange(judged_s_, now_s) != now_s) judge(roster, wall);
   if (in_vain_at_ == counters.windows_begun()) return 0;
-  const auto is_spare = [this](const Window& window) {
+  const auto is_spare = [this](const Window& window, RowLabel label) {
+    if (!is_about_window(window, label.kind())) return false;
     const auto needs = by_length_.find(window.length_s);
     if (needs == by_length_.end() || window.id >= needs->second.oldest) return false;
     needs->second.whole_from = std::max(needs->second.whole_from, WindowId{window.id.value + 1});
@@ -94,7 +100,7 @@ std::size_t SpareWindows::give_way(CounterTable& counters, const OverrideTable& 
   const auto note_and_forget = [&](CounterRow row, OriginIndex origin, Version version) {
     const CounterId id = counters.component(row, origin).counter;
     WindowId& successor = by_length_[id.window.length_s].successor;
-    if (!GaveWayMark::is_mark(id.key)) successor = std::max(successor, WindowId{id.window.id.value + 1});
+    if (id.key != eviction_mark_key) successor = std::max(successor, WindowId{id.window.id.value + 1});
     forget(row, origin, version);
   };
   const std::size_t gone =

@@ -142,7 +142,7 @@ void CallingClients::check_amounts(Simulation& simulation) {
     const Hits taken_back = saturating_sub(counted(id), cost);
     if (taken_back > (has_refunds ? told.doubled : 0))
       fail(fmt::format("costs: nodes have counted {} hits, but calls have cost only {}", counted(id), cost));
-    const Hits refunded = counted(Refunds::id_of(id));
+    const Hits refunded = counted(refunds_of(id));
     if (refunded > told.given_back + (has_refunds && told.is_calm ? taken_back : told.doubled))
       fail(fmt::format("refunds: {} hits were given back, but calls have told only {}", refunded,
                        told.given_back));

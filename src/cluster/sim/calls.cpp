@@ -4,8 +4,8 @@
 
 #include <algorithm>
 
+#include "counter/row_ids.hpp"
 #include "sim/simulation.hpp"
-#include "usage/call_counters.hpp"
 #include "usage/refunds.hpp"
 
 namespace starling::sim {
@@ -33,7 +33,7 @@ std::optional<Simulation::Begun> Simulation::begin_call(NodeIndex index, std::st
 }
 
 void Simulation::leave_to_nodes(const CounterId& charged, std::string_view client) {
-  for (const CounterId& id : {charged, Refunds::id_of(charged), Refunds::mark_of(charged.window)})
+  for (const CounterId& id : {charged, refunds_of(charged), refund_mark_in(charged.window)})
     ledger_.counter(id, "calls", client, hits_max).counted_by_nodes = true;
 }
 
@@ -107,7 +107,7 @@ void Simulation::learn_truth(Ledger::Counter& counter) {
 
 Ledger::Counter* Simulation::adopt(const CounterId& id) {
   Ledger::Counter* counter = ledger_.find(id);
-  if (counter == nullptr && is_call_window(id.window.length_s)) {
+  if (counter == nullptr && may_be_call_window(id.window.length_s)) {
     counter = &ledger_.counter(id, "about calls", "", hits_max);
     counter->counted_by_nodes = true;
   }

@@ -169,7 +169,7 @@ bool Simulation::slides(std::string_view rule) const {
 void Simulation::check_in_time(NodeIndex node, const CounterId& id, const LimitStatus& status) {
   if (!calm_since_ || id.window.id.value * id.window.length_ms() < ms_since_epoch(*calm_since_)) return;
   const Ledger::Counter* counter = ledger_.find(id);
-  if (ledger_.find(Refunds::id_of(id)) != nullptr) return;  // it may have room again
+  if (ledger_.find(refunds_of(id)) != nullptr) return;  // it may have room again
   if (counter == nullptr || counter->entry.limit != status.limit || counter->entry.used_up_at == never)
     return;
   const Ledger::Observer* observer = counter->find_observer(nodes_[node].engine->origin());
@@ -205,7 +205,7 @@ void Simulation::check_excess(const Datagram& datagram, OriginId origin, Ledger:
   // A leaving node sends all counts at once, and every node does so for a new peer.
   if (node.engine->origin() != origin || node.engine->state() >= EngineState::leaving) return;
   // After each refund the limit may be used up again, which is sent at once.
-  const Ledger::Counter* refunds = ledger_.find(Refunds::id_of(counter.id));
+  const Ledger::Counter* refunds = ledger_.find(refunds_of(counter.id));
   const std::uint64_t refunds_count = refunds == nullptr ? 0 : refunds->entry.offered;
   fail_check(Ledger::on_told(counter, {.origin = origin,
                                        .hits = told,
@@ -235,7 +235,7 @@ void Simulation::check_delta(const Datagram& datagram, const Result<void>& outco
   for (const wire::DeltaEntry& entry : delta.entries) {
     const CounterId id{.key = entry.key, .window = {.length_s = entry.window_s, .id = entry.window_id}};
     const Hits total = nodes_[node].engine->look(id, shares_);
-    if (GaveWayMark::is_mark(id.key) && total == 0) continue;
+    if (id.key == eviction_mark_key && total == 0) continue;
     Ledger::Counter* counter = adopt(id);
     if (counter == nullptr) {
       if (ledger_.demands_truth && !shares_.empty())

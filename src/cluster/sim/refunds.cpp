@@ -22,7 +22,7 @@ bool Simulation::give_back(NodeIndex index, std::string_view principal, Hits hit
   for (std::size_t i = 0; i < decision.limits.size(); ++i) {
     if (decision.limits[i].unlimited) continue;
     for (const CounterId& id :
-         {Refunds::mark_of(decision.counters[i].window), Refunds::id_of(decision.counters[i])}) {
+         {refund_mark_in(decision.counters[i].window), refunds_of(decision.counters[i])}) {
       // No limit applies to refunds.
       ledger_.counter(id, fmt::format("refunds of {}", decision.limits[i].rule), principal, hits_max);
       node.refunds.push_back({.id = id, .until = now_ + 2 * Refunds::charge_awaited});
@@ -49,7 +49,7 @@ void Simulation::see_refunds(NodeIndex index) {
 }
 
 Hits Simulation::refunds_seen(NodeIndex index, const CounterId& charged) {
-  const CounterId id = Refunds::id_of(charged);
+  const CounterId id = refunds_of(charged);
   // Forged packets can contain refunds that no node has sent.
   if (ledger_.demands_truth && ledger_.find(id) == nullptr) return 0;
   std::vector<CounterView::Share> shares;

@@ -12,7 +12,7 @@ namespace starling {
 void CounterReader::note_override(const Rule& rule, const std::vector<Matcher>& match,
                                   const std::vector<Limit>& limits) {
   for (const Limit& limit : limits)
-    if (is_call_window(limit.window_s)) lengths_.insert(limit.window_s);
+    if (may_be_call_window(limit.window_s)) lengths_.insert(limit.window_s);
   for (const Matcher& matcher : match) {
     bool is_in_name = false;
     for_each_caller_key(rule, [&](std::string_view key) { is_in_name = is_in_name || key == matcher.key; });
@@ -59,6 +59,8 @@ std::optional<Terms> CounterReader::terms_of(std::uint32_t rule, std::string_vie
 }
 
 std::optional<CounterReader::Reading> CounterReader::read(const CounterId& id, bool needs_name) const {
+  const RowKind kind = row_kind_of(id);
+  if (kind != RowKind::hits && kind != RowKind::calls_begun && kind != RowKind::unknown) return std::nullopt;
   const std::uint64_t current = Window::at(around_.wall, id.window.length_s).id.value;
   if (id.window.id.value > current || id.window.id.value + 1 < current) return std::nullopt;
   // A calendar period ends in the envelope in which it begins, or in the next one. Its name says when.
@@ -67,7 +69,7 @@ std::optional<CounterReader::Reading> CounterReader::read(const CounterId& id, b
   if (!is_calendar) now.window.id.value = current;
   // The previous window stands for a caller that has no row in this one, but may have hits slid in or held.
   if (now != id && (!looks_back_ || counters_.find(now) != no_counter_row)) return std::nullopt;
-  if (needs_name || looks_back_ || is_calendar || is_call_window(id.window.length_s))
+  if (needs_name || looks_back_ || is_calendar || may_be_call_window(id.window.length_s))
     if (const auto name = names_.peek(id.key)) return read_named(now, *name);
   if (const auto entry = is_calendar ? roster_.find(id.key) : std::nullopt) return read_listed(id, *entry);
   return read_unnamed(now);
@@ -93,7 +95,8 @@ std::optional<CounterReader::Reading> CounterReader::read_named(const CounterId&
   if (name.ends_s != 0 && ms_since_epoch(around_.wall) / 1000 >= name.ends_s && !is_prolonged(id))
     return std::nullopt;
   Account account{.counter = id, .kind = kind_of(id.window)};
-  if (name.caller != 0 && limiter_.usage().calls().counts_slots(id, name.caller))
+  if (name.caller != 0 &&
+      id == call_counter(limiter_.hash(), {.state = name.caller}, RowKind::calls_begun, id.window))
     account.kind = LimitKind::at_once;
   const auto index = limiter_.find_rule(name.rule);
   if (index) apply_rule(*index, name, account);
@@ -125,7 +128,7 @@ void CounterReader::apply_rule(std::uint32_t index, CounterName& name, Account& 
   if (account.kind == LimitKind::at_once) {
     if (terms) name.limit = terms->at_once.value_or(name.limit);
     // After an edit of `lease`, calls run in windows of several lengths. They are one account.
-    if (rule.lease_s > 0) account.counter.window = Window::at(around_.wall, call_window_s(rule.lease_s));
+    if (rule.lease_s > 0) account.counter.window = call_window_at(around_.wall, rule.lease_s);
     return;
   }
   if (terms) {
@@ -143,15 +146,17 @@ void CounterReader::apply_rule(std::uint32_t index, CounterName& name, Account& 
 
 std::optional<CounterReader::Reading> CounterReader::read_unnamed(const CounterId& id) const {
   const Usage& usage = limiter_.usage();
-  if (Refunds::is_mark(id.key) || GaveWayMark::is_mark(id.key) || looks_like_correction(id))
-    return std::nullopt;
+  if (id.label.kind() == RowKind::calls_begun)
+    return Reading{.account = {.counter = id, .kind = LimitKind::at_once},
+                   .used = usage.calls().slots_taken(id, around_, counters_)};
+  const bool has_kind = id.label.kind() != RowKind::unknown;
   // Charges and refunds lead to each other. If nothing tells them apart, the refunds have the sum 0.
-  if (const CounterId twin = Refunds::id_of(id);
-      usage.has_refunds() && (names_.peek(twin.key) || corrections_of(twin, counters_) > 0))
+  if (const CounterId twin = refunds_of(id);
+      !has_kind && usage.has_refunds() && (names_.peek(twin.key) || corrections_of(twin, counters_) > 0))
     return std::nullopt;
   Reading reading{.account = {.counter = id, .kind = kind_of(id.window)},
                   .used = usage.booked(id, counters_).sum()};
-  if (is_call_window(id.window.length_s))
+  if (!has_kind && may_be_call_window(id.window.length_s))
     reading.doubt = doubt_in_call_window(id);
   else if (reading.used == 0 && looks_back_)
     reading.doubt = 2 + static_cast<double>(counters_.value(id.previous()));

@@ -1,8 +1,8 @@
 /// Tells what a row of the counter table means: the account of which caller it is, and what `Usage` says
 /// about it.
 ///
-/// The hard case is a row without a name. Refunds, calls and corrections have such rows too, and are no
-/// callers.
+/// The hard case is a row from a node of 0.3.0 or before. It has no kind, so only its name tells that it is a
+/// caller, and not one of the rows about refunds and calls.
 #pragma once
 
 #include <map>
@@ -48,6 +48,7 @@ class CounterReader {
   /// The terms that the caller has now; nothing if its name does not tell.
   std::optional<Terms> terms_of(std::uint32_t rule, std::string_view principal) const;
   void note_override(const Rule& rule, const std::vector<Matcher>& match, const std::vector<Limit>& limits);
+  /// For a row without a kind.
   double doubt_in_call_window(const CounterId& id) const;
 
   const CounterTable& counters_;

@@ -10,7 +10,7 @@ namespace {
 /// The calls of a caller keep their key when an edit of `lease` changes their window.
 bool fits_window(const wire::CounterName& name, std::uint32_t window_s) {
   return name.window_s == window_s ||
-         (name.caller != 0 && is_call_window(name.window_s) && is_call_window(window_s));
+         (name.caller != 0 && may_be_call_window(name.window_s) && may_be_call_window(window_s));
 }
 
 }  // namespace

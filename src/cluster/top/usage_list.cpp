@@ -57,8 +57,9 @@ void UsageList::prepare(const Selection& selection) {
 
 bool UsageList::is_unknown_caller(const CounterId& id) const {
   const Hits hits = counters_.value(id);
-  if (hits == 0 || Refunds::is_mark(id.key)) return false;
-  const CounterId twin = Refunds::id_of(id);
+  if (hits == 0) return false;
+  if (const RowKind kind = row_kind_of(id); kind != RowKind::unknown) return kind == RowKind::hits;
+  const CounterId twin = refunds_of(id);
   if (counters_.find(twin) == no_counter_row && !limiter_.usage().has_refunds()) return true;
   if (roster_.find(twin.key) || corrections_of(twin, counters_) > 0) return false;
   // Charges and refunds lead to each other. The refunds are not more.

@@ -98,6 +98,9 @@ class DeltaSize {
   struct Group {
     std::uint32_t window_s;
     WindowId window_id;
+    RowLabel label;  // of its first entry
+    bool is_mixed;   // the entries have several labels
+    std::size_t entries_count;
   };
 
   Version from_min_;

@@ -31,13 +31,18 @@ Result<void> read_groups(const fb::Delta& table, Delta& out) {
                             .window_id = WindowId{group->window_id()},
                             .key = {},
                             .count = 0,
-                            .version = {}};
+                            .version = {},
+                            .label = {group->label()}};
+    const auto* labels = group->labels();
+    if (labels != nullptr && labels->size() != count) return tl::unexpected(bad(Field::entries_count));
+    flatbuffers::uoffset_t next = 0;
     if (window.window_s == 0) return tl::unexpected(bad(Field::window_length));
     const auto add = [&](std::uint64_t key, Hits hits, std::uint64_t version) {
       DeltaEntry entry = window;
       entry.key = CounterKey{key};
       entry.count = hits;
       entry.version = Version{version};
+      if (labels != nullptr) entry.label = {labels->Get(next++)};
       out.entries.push_back(entry);
       return version > out.from.value && version <= out.to.value;
     };

@@ -13,6 +13,9 @@ namespace {
 // Upper bounds for the size of one more group (table, its vtable the first time, window, two vectors, offset,
 // padding) and of one more entry.
 constexpr std::size_t group_bytes = 72;
+// The same for the vector of labels in a group whose entries have several, and for each of these.
+constexpr std::size_t labels_bytes = 8;
+constexpr std::size_t label_bytes = sizeof(RowLabel);
 constexpr std::size_t entry_bytes = sizeof(fb::Entry);
 constexpr std::size_t wide_entry_bytes = sizeof(fb::WideEntry);
 /// A datagram has no space for more.
@@ -67,6 +70,8 @@ void Encoder::build(const Delta& delta) {
   std::array<flatbuffers::Offset<fb::Group>, delta_entries_max> groups;
   std::array<fb::Entry, delta_entries_max> entries;
   std::array<fb::WideEntry, delta_entries_max> wide;
+  std::array<std::uint32_t, delta_entries_max> labels;
+  std::array<std::uint32_t, delta_entries_max> wide_labels;
   std::array<std::uint16_t, delta_entries_max> left;
   std::iota(left.begin(), left.begin() + static_cast<std::ptrdiff_t>(delta.entries.size()), std::uint16_t{0});
   std::size_t groups_count = 0;
@@ -75,13 +80,19 @@ void Encoder::build(const Delta& delta) {
     std::size_t entries_count = 0;
     std::size_t wide_count = 0;
     std::size_t others_count = 0;
+    bool is_mixed = false;
     for (std::size_t i = 0; i < left_count; ++i) {
       const DeltaEntry& entry = delta.entries[left[i]];
       if (entry.window_s != lead.window_s || entry.window_id != lead.window_id) {
         left[others_count++] = left[i];
-      } else if (needs_wide(entry, delta.from)) {
+        continue;
+      }
+      is_mixed = is_mixed || entry.label != lead.label;
+      if (needs_wide(entry, delta.from)) {
+        wide_labels[wide_count] = entry.label.bits;
         wide[wide_count++] = fb::WideEntry(entry.key.value, entry.count, entry.version.value);
       } else {
+        labels[entries_count] = entry.label.bits;
         entries[entries_count++] =
             fb::Entry(entry.key.value, static_cast<std::uint32_t>(entry.count),
                       static_cast<std::uint32_t>(entry.version.value - delta.from.value));
@@ -90,8 +101,10 @@ void Encoder::build(const Delta& delta) {
     const auto entries_at =
         entries_count == 0 ? 0 : builder_.CreateVectorOfStructs(entries.data(), entries_count);
     const auto wide_at = wide_count == 0 ? 0 : builder_.CreateVectorOfStructs(wide.data(), wide_count);
-    groups[groups_count++] =
-        fb::CreateGroup(builder_, lead.window_id.value, lead.window_s, entries_at, wide_at);
+    std::copy_n(wide_labels.data(), wide_count, labels.data() + entries_count);
+    const auto labels_at = is_mixed ? builder_.CreateVector(labels.data(), entries_count + wide_count) : 0;
+    groups[groups_count++] = fb::CreateGroup(builder_, lead.window_id.value, lead.window_s, entries_at,
+                                             wide_at, is_mixed ? 0 : lead.label.bits, labels_at);
     left_count = others_count;
   }
   const auto groups_at = groups_count == 0 ? 0 : builder_.CreateVector(groups.data(), groups_count);
@@ -215,15 +228,21 @@ bool DeltaSize::add(const DeltaEntry& entry) {
   const bool wide = needs_wide(entry, from_min_);
   std::size_t more = wide ? wide_entry_bytes : entry_bytes;
   const auto known_end = groups_.begin() + static_cast<std::ptrdiff_t>(groups_count_);
-  const bool known = std::any_of(groups_.begin(), known_end, [&](const Group& group) {
-    return group.window_s == entry.window_s && group.window_id == entry.window_id;
+  const auto group = std::find_if(groups_.begin(), known_end, [&](const Group& each) {
+    return each.window_s == entry.window_s && each.window_id == entry.window_id;
   });
-  if (!known) {
-    if (groups_count_ == groups_max) return false;
-    more += group_bytes;
-  }
+  const bool is_new = group == known_end;
+  if (is_new && groups_count_ == groups_max) return false;
+  const bool is_mixed = !is_new && (group->is_mixed || group->label != entry.label);
+  if (is_new) more += group_bytes;
+  if (is_mixed)
+    more += label_bytes + (group->is_mixed ? 0 : labels_bytes + group->entries_count * label_bytes);
   if (bytes_ + more > datagram_bytes_max) return false;
-  if (!known) groups_[groups_count_++] = Group{entry.window_s, entry.window_id};
+  if (is_new)
+    groups_[groups_count_++] = {
+        .window_s = entry.window_s, .window_id = entry.window_id, .label = entry.label};
+  group->is_mixed = is_mixed;
+  ++group->entries_count;
   bytes_ += more;
   return true;
 }

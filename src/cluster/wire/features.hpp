@@ -19,6 +19,8 @@ enum class Feature : std::uint32_t {
   leases = 1U << 6U,         ///< it reads leases of format 2, and takes back what it has booked twice
   claims = 1U << 7U,         ///< it takes part in strict admission
   installations = 1U << 8U,  ///< it introduces no node of another installation
+  labels =
+      1U << 9U,  ///< it labels its counts, claims and clues with their rule, and reads leases of format 3
 };
 
 template <class... Features>
@@ -29,7 +31,8 @@ constexpr std::uint32_t bits_of(Features... features) {
 inline constexpr std::uint32_t features_of_0_3 = bits_of(
     Feature::secrets, Feature::large_limits, Feature::leases, Feature::claims, Feature::installations);
 inline constexpr std::uint32_t own_features =
-    bits_of(Feature::overrides, Feature::corrections, Feature::vitals, Feature::regions) | features_of_0_3;
+    bits_of(Feature::overrides, Feature::corrections, Feature::vitals, Feature::regions, Feature::labels) |
+    features_of_0_3;
 
 /// Versions up to 0.3.0 do not have the field. What they can do follows from the fields that they send.
 inline std::uint32_t features_of(const Heartbeat& heartbeat) {

@@ -11,6 +11,7 @@
 #include "base/clue.hpp"
 #include "base/endpoint.hpp"
 #include "base/ids.hpp"
+#include "base/row_label.hpp"
 #include "base/time.hpp"
 
 namespace starling::wire {
@@ -108,6 +109,7 @@ struct DeltaEntry {
   CounterKey key;
   Hits count = 0;
   Version version;  ///< at the origin, in (from, to]
+  RowLabel label = {};
 
   friend bool operator==(const DeltaEntry&, const DeltaEntry&) = default;
 };

@@ -1,7 +1,6 @@
 #include "counter/counter_table.hpp"
 
 #include <array>
-#include <iterator>
 
 #include "base/check.hpp"
 
@@ -20,7 +19,6 @@ CounterTable::CounterTable(Options options)
     : options_(options),
       index_(options.counters_max),
       counters_(options.counters_max),
-      windows_(options.counters_max),
       counters_crowded_(crowded_from(options.counters_max)),
       components_crowded_(crowded_from(options.components_max)) {
   STARLING_CHECK(options.counters_max > 0 && options.counters_max < none / 2);
@@ -31,18 +29,37 @@ CounterTable::~CounterTable() {
   for (std::uint32_t row = 0; row < counters_used_; ++row) counters_[row].others.clear();
 }
 
-std::uint32_t CounterTable::window_row(const Window& window) {
-  const auto [bucket, fresh] =
-      buckets_.try_emplace(Bucket{options_.retention.expires_ms(window), window}, free_window_);
-  if (!fresh) return bucket->second;
+std::uint32_t CounterTable::shelf_for(const Window& window, RowLabel label) {
+  const auto [bucket, is_new] = buckets_.try_emplace(bucket_of(window, label), free_shelf_);
+  if (!is_new) return bucket->second;
   ++windows_begun_;
-  // There are never more windows with counters than counters, so a row is always free.
-  if (free_window_ == none)
-    bucket->second = windows_used_++;
-  else
-    free_window_ = windows_[free_window_].first;
-  windows_[bucket->second] = LiveWindow{.window = window, .first = none};
+  if (free_shelf_ == none) {
+    bucket->second = static_cast<std::uint32_t>(shelves_.size());
+    shelves_.emplace_back();
+  }
+  Shelf& shelf = shelves_[bucket->second];
+  free_shelf_ = shelf.first;
+  shelf = {.window = window, .label = label};
   return bucket->second;
+}
+
+void CounterTable::drop_if_empty(std::uint32_t shelf) {
+  Shelf& empty = shelves_[shelf];
+  if (empty.rows_count > 0 || empty.first != none) return;
+  buckets_.erase(bucket_of(empty.window, empty.label));
+  empty = {.first = std::exchange(free_shelf_, shelf)};
+}
+
+void CounterTable::relabel(std::uint32_t row, RowLabel label) {
+  const std::uint32_t before = counters_[row].shelf;
+  const Shelf old = shelves_[before];
+  const bool says_more =
+      old.label == RowLabel{} || (old.label.rule() == unknown_rule_tag && label.rule() != unknown_rule_tag);
+  if (!says_more || label == old.label) return;
+  counters_[row].shelf = shelf_for(old.window, label);
+  ++shelves_[counters_[row].shelf].rows_count;
+  --shelves_[before].rows_count;
+  drop_if_empty(before);
 }
 
 Result<CounterRow> CounterTable::insert(const CounterId& id, WallTime wall) {
@@ -53,11 +70,14 @@ Result<CounterRow> CounterTable::insert(const CounterId& id, WallTime wall) {
     free_counter_ = counters_[row].next;
   else
     row = counters_used_++;
-  // Nearly every new counter belongs to the same window as the previous one.
-  if (windows_[newest_window_].window != id.window) newest_window_ = window_row(id.window);
-  LiveWindow& window = windows_[newest_window_];
-  counters_[row] = Counter{.key = id.key.value, .window = newest_window_, .next = window.first};
-  window.first = row;
+  // Nearly every new counter belongs on the same shelf as the previous one.
+  if (const Shelf& newest = shelves_[newest_shelf_]; newest.window != id.window || newest.label != id.label)
+    newest_shelf_ = shelf_for(id.window, id.label);
+  Shelf& shelf = shelves_[newest_shelf_];
+  counters_[row] = Counter{.key = id.key.value, .shelf = newest_shelf_, .next = none};
+  (shelf.first == none ? shelf.first : counters_[shelf.last].next) = row;
+  shelf.last = row;
+  ++shelf.rows_count;
   index_.insert(
       hash_of(id), row, [this](std::uint32_t each) { return hash_of(id_of(each)); },
       [this](std::uint32_t each) { counters_.prefetch(each); });
@@ -78,6 +98,8 @@ Result<CounterRow> CounterTable::add_first_own(CounterRow row, const CounterId& 
     const auto inserted = insert(id, wall);
     if (!inserted) return inserted;
     row = *inserted;
+  } else {
+    relabel(row.value, id.label);
   }
   Counter& counter = counters_[row.value];
   counter.has_own = true;
@@ -121,6 +143,8 @@ Result<CounterTable::Joined> CounterTable::join(CounterRow guess, OriginIndex or
       const auto inserted = insert(id, wall);
       if (!inserted) return tl::unexpected(inserted.error());
       row = *inserted;
+    } else {
+      relabel(row.value, id.label);
     }
     share = &counters_[row.value].others.add(origin);
     ++components_count_;
@@ -187,39 +211,43 @@ void CounterTable::release(std::uint32_t row, const Forget& forget) {
   --counters_count_;
 }
 
-CounterTable::Buckets::iterator CounterTable::release_one(Buckets::iterator bucket, const Forget& forget) {
-  LiveWindow& window = windows_[bucket->second];
-  const std::uint32_t counter = window.first;
-  window.first = counters_[counter].next;
-  release(counter, forget);
-  if (window.first != none) return bucket;
-  window = LiveWindow{.window = {.length_s = 0}, .first = free_window_};  // matches no requested window
-  free_window_ = bucket->second;
-  return buckets_.erase(bucket);
+void CounterTable::release_first(std::uint32_t shelf, const Forget& forget) {
+  const std::uint32_t row = shelves_[shelf].first;
+  const std::uint32_t own_shelf = counters_[row].shelf;
+  shelves_[shelf].first = counters_[row].next;
+  release(row, forget);
+  --shelves_[own_shelf].rows_count;
+  drop_if_empty(own_shelf);
+  if (own_shelf != shelf) drop_if_empty(shelf);
 }
 
 std::size_t CounterTable::expire(WallTime wall, std::size_t budget, const Forget& forget) {
   const std::size_t counters_before = counters_count_;
   const std::size_t components_before = components_count_;
   while (components_before - components_count_ < budget && !buckets_.empty() &&
-         buckets_.begin()->first.first <= ms_since_epoch(wall))
-    release_one(buckets_.begin(), forget);
+         next_expiry_ms() <= ms_since_epoch(wall))
+    release_first(buckets_.begin()->second, forget);
   return counters_before - counters_count_;
 }
 
-std::size_t CounterTable::give_way(const std::function<bool(const Window&)>& is_spare, const Forget& forget) {
+std::size_t CounterTable::give_way(const IsSpare& is_spare, const Forget& forget) {
   const std::size_t counters_before = counters_count_;
   for (auto bucket = buckets_.begin(); bucket != buckets_.end() && is_crowded();) {
-    const Window window = bucket->first.second;
-    const bool goes = is_spare(window);
-    if (goes && is_kept_longer(window.length_s)) losses_.given_way.insert(window);
-    bucket = goes ? release_one(bucket, forget) : std::next(bucket);
+    const auto [key, index] = *bucket;
+    const Shelf shelf = shelves_[index];
+    if (shelf.first == none || !is_spare(shelf.window, shelf.label)) {
+      ++bucket;
+      continue;
+    }
+    if (is_kept_longer(shelf.window.length_s)) losses_.given_way.insert(shelf.window);
+    release_first(index, forget);
+    bucket = buckets_.lower_bound(key);
   }
   return counters_before - counters_count_;
 }
 
 std::uint64_t CounterTable::next_expiry_ms() const {
-  return buckets_.empty() ? std::numeric_limits<std::uint64_t>::max() : buckets_.begin()->first.first;
+  return buckets_.empty() ? std::numeric_limits<std::uint64_t>::max() : std::get<0>(buckets_.begin()->first);
 }
 
 }  // namespace starling

@@ -21,6 +21,9 @@
 /// they are used, because growing a table of millions would stall requests for a quarter of a second. So a
 /// live counter of up to three nodes takes 64 bytes, and 5 to 11 bytes in the index.
 ///
+/// Counters with the same window and label are on one *shelf*, so a row needs no bytes for either. A row that
+/// has come without a label gets the one of the next node that counts in it.
+///
 /// Source: Shapiro et al., "A comprehensive study of CRDTs" (2011), G-Counter.
 #pragma once
 
@@ -31,36 +34,20 @@
 #include <map>
 #include <set>
 #include <span>
+#include <tuple>
 #include <utility>
+#include <vector>
 
 #include "base/ids.hpp"
 #include "base/packed_uint.hpp"
 #include "base/result.hpp"
 #include "base/zeroed_array.hpp"
 #include "counter/growing_index.hpp"
+#include "counter/row_ids.hpp"
 #include "counter/shares.hpp"
 #include "counter/window.hpp"
 
 namespace starling {
-
-struct CounterId {
-  CounterKey key;
-  Window window;
-
-  /// The same counter one window before. Window 0 has none before it and names itself.
-  constexpr CounterId previous() const {
-    CounterId id = *this;
-    if (id.window.id.value > 0) --id.window.id.value;
-    return id;
-  }
-
-  friend constexpr auto operator<=>(const CounterId&, const CounterId&) = default;
-
-  template <class H>
-  friend H AbslHashValue(H state, const CounterId& id) {
-    return H::combine(std::move(state), id.key, id.window);
-  }
-};
 
 /// One origin's share of one counter.
 struct Component {
@@ -175,7 +162,7 @@ class CounterTable {
   /// Moves this node's hits in the counter to the share of `heir`, under whose name they are published, at
   /// `version`. Returns the previous version of that share. The value stays the same.
   Version publish_as(CounterRow row, OriginIndex heir, Version version);
-  const Window& window_of(CounterRow row) const { return windows_[counters_[row.value].window].window; }
+  const Window& window_of(CounterRow row) const { return shelves_[counters_[row.value].shelf].window; }
 
   /// True if `add_own` would not fail for lack of space.
   bool has_room_for_own(CounterRow row) const {
@@ -234,7 +221,8 @@ class CounterTable {
   }
   /// Removes counters of the windows that `is_spare` selects, as `expire` does, but only while the table is
   /// crowded. O(windows + removed components).
-  std::size_t give_way(const std::function<bool(const Window&)>& is_spare, const Forget& forget);
+  using IsSpare = std::function<bool(const Window&, RowLabel)>;
+  std::size_t give_way(const IsSpare& is_spare, const Forget& forget);
   /// Windows with `is_kept_longer` in which counts are missing for lack of room.
   struct Losses {
     std::set<Window> given_way;
@@ -265,8 +253,8 @@ class CounterTable {
   /// A row of zero bytes is a free row.
   struct alignas(64) Counter {
     std::uint64_t key = 0;
-    std::uint32_t window = 0;  // index in `windows_`
-    std::uint32_t next = 0;    // the next counter of its window, or the next free row
+    std::uint32_t shelf = 0;
+    std::uint32_t next = 0;    // the next counter in the list of a shelf, or the next free row
     PackedUint<6> own;         // this node's component
     PackedUint<6> own_published;
     PackedUint<6> own_version;
@@ -277,14 +265,18 @@ class CounterTable {
   };
   static_assert(sizeof(Counter) == 64);
 
-  /// A window with counters. They expire together.
-  struct LiveWindow {
-    Window window;
-    std::uint32_t first = 0;  // the first of its counters, linked by `next`; in a free row: the next free row
+  /// Its counters expire together. One that gets a label later stays in the list of its first shelf, which
+  /// has the same window and comes earlier in `buckets_`.
+  struct Shelf {
+    Window window{.length_s = 0};  // a free shelf matches no requested window
+    RowLabel label;
+    std::uint32_t rows_count = 0;
+    std::uint32_t first = none;  // of its list, the oldest row; in a free shelf: the next free one
+    std::uint32_t last = none;
   };
 
-  // By (expiry in ms, window).
-  using Bucket = std::pair<std::uint64_t, Window>;
+  // By (expiry in ms, window, label).
+  using Bucket = std::tuple<std::uint64_t, Window, RowLabel>;
   using Buckets = std::map<Bucket, std::uint32_t>;
 
   std::uint32_t hash_of(const CounterId& id) const {
@@ -301,16 +293,23 @@ class CounterTable {
   static Hits value_of(const Counter& counter) { return counter.own.value() + counter.others.sum(); }
   CounterId id_of(std::uint32_t row) const {
     const Counter& counter = counters_[row];
-    return {CounterKey{counter.key}, windows_[counter.window].window};
+    const Shelf& shelf = shelves_[counter.shelf];
+    return {CounterKey{counter.key}, shelf.window, shelf.label};
   }
   bool is_of(std::uint32_t row, const CounterId& id) const {
     const Counter& counter = counters_[row];
-    return counter.key == id.key.value && windows_[counter.window].window == id.window;
+    return counter.key == id.key.value && shelves_[counter.shelf].window == id.window;
   }
 
   Result<CounterRow> add_first_own(CounterRow row, const CounterId& id, Hits hits, WallTime wall);
   Result<CounterRow> insert(const CounterId& id, WallTime wall);
-  std::uint32_t window_row(const Window& window);
+  Bucket bucket_of(const Window& window, RowLabel label) const {
+    return {options_.retention.expires_ms(window), window, label};
+  }
+  std::uint32_t shelf_for(const Window& window, RowLabel label);
+  void drop_if_empty(std::uint32_t shelf);
+  /// Does nothing unless `label` says more than the one that the row has.
+  void relabel(std::uint32_t row, RowLabel label);
   bool components_full() const { return components_count_ >= options_.components_max; }
   bool counters_full() const { return counters_count_ >= options_.counters_max; }
   tl::unexpected<Error> refuse() {
@@ -318,21 +317,19 @@ class CounterTable {
     return fail(ErrorCode::table_full);
   }
   Result<CounterRow> refuse_own(const Window& window);
-  /// Removes one counter of the bucket's window. Returns the bucket, or the next one if that was its last
-  /// counter.
-  Buckets::iterator release_one(Buckets::iterator bucket, const Forget& forget);
+  /// Removes the oldest counter in the list of a shelf.
+  void release_first(std::uint32_t shelf, const Forget& forget);
   void release(std::uint32_t row, const Forget& forget);
 
   Options options_;
   GrowingIndex index_;
   ZeroedArray<Counter> counters_;
-  ZeroedArray<LiveWindow> windows_;
-  Buckets buckets_;                  // rows of `windows_`
-  std::uint32_t newest_window_ = 0;  // row of the window to which a counter was added last
+  std::vector<Shelf> shelves_{1};
+  Buckets buckets_;                  // the shelves in use
+  std::uint32_t newest_shelf_ = 0;   // the one to which a counter was added last
   std::uint32_t counters_used_ = 0;  // rows that were ever used, free ones included
-  std::uint32_t windows_used_ = 0;
   std::uint32_t free_counter_ = none;
-  std::uint32_t free_window_ = none;
+  std::uint32_t free_shelf_ = 0;
   std::size_t counters_count_ = 0;
   std::size_t components_count_ = 0;
   std::uint64_t refused_count_ = 0;

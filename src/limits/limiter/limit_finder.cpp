@@ -7,7 +7,6 @@
 
 #include "rules/limit_window.hpp"
 #include "rules/matching.hpp"
-#include "usage/call_counters.hpp"
 
 namespace starling {
 namespace {
@@ -166,10 +165,10 @@ inline LimitStatus& LimitFinder::begin_limit(const Claim& claim, std::uint32_t r
     LimitStatus& status = begin_limit(claim, rule_index, asked, terms);
     status.limit = limit.requests;
     if (limit.kind() == LimitKind::calendar) [[unlikely]] {
-      if (!add_calendar_limit(claim, limit, asked.descriptor)) return false;
+      if (!add_calendar_limit(claim, terms.rule, limit, asked.descriptor)) return false;
       continue;
     }
-    const CounterId id = limit_counter(hash_, claim.caller, limit.window_s, 0, wall_);
+    const CounterId id = limit_counter(hash_, {claim.caller, terms.rule}, limit.window_s, 0, wall_);
     status.window_s = limit.window_s;
     status.window_id = id.window.id.value;
     status.reset_ms = id.window.remaining_ms(wall_);
@@ -178,7 +177,8 @@ inline LimitStatus& LimitFinder::begin_limit(const Claim& claim, std::uint32_t r
   return true;
 }
 
-bool LimitFinder::add_calendar_limit(const Claim& claim, const Limit& limit, const Descriptor& descriptor) {
+bool LimitFinder::add_calendar_limit(const Claim& claim, RuleTag rule, const Limit& limit,
+                                     const Descriptor& descriptor) {
   LimitStatus& status = applied_.statuses[applied_.count];
   CalendarId calendar = limit.calendar;
   // A runtime override changes the amount, and not the billing day that the file gives this caller.
@@ -193,7 +193,7 @@ bool LimitFinder::add_calendar_limit(const Claim& claim, const Limit& limit, con
   status.period = calendar_of(calendar).period;
   status.reset_ms = std::max<std::uint64_t>(saturating_sub(period.end_s * 1000, ms_since_epoch(wall_)), 1);
   status.retry_after_max_s = claim.rule->retry_after_max_s.value_or(retry_after_s_default);
-  return keep(limit_counter(hash_, claim.caller, limit.window_s, period.start_s, wall_), claim);
+  return keep(limit_counter(hash_, {claim.caller, rule}, limit.window_s, period.start_s, wall_), claim);
 }
 
 std::uint64_t LimitFinder::group_of(std::uint32_t rule, std::span<const Limit> limits) const {
@@ -231,8 +231,9 @@ bool LimitFinder::add_budget(const Rule& rule, std::uint32_t rule_index, Asked a
   status.limit = *terms.at_once;
   status.reset_ms = 1000;  // any call may end at any time
   status.unit = LimitUnit::requests;
-  return keep(call_counter(hash_, caller, CallCount::begun, Window::at(wall_, call_window_s(rule.lease_s))),
-              claim);
+  return keep(
+      call_counter(hash_, {caller, terms.rule}, RowKind::calls_begun, call_window_at(wall_, rule.lease_s)),
+      claim);
 }
 
 [[gnu::always_inline]] inline bool LimitFinder::add_rule(std::uint32_t rule_index, const Asked& asked) {
@@ -270,7 +271,7 @@ bool LimitFinder::add_both(const Rule& rule, std::uint32_t rule_index, const Ask
     if (!has_window(status.kind())) continue;
     const std::uint64_t began_s = status.period == Period::none ? 0 : status.window_id;
     applied_.claims[i].beside =
-        limit_counter(hash_, other, applied_.counters[i].window.length_s, began_s, wall_).key;
+        limit_counter(hash_, {other, terms.rule}, applied_.counters[i].window.length_s, began_s, wall_).key;
   }
   return has_fit;
 }

@@ -90,7 +90,7 @@ class LimitFinder {
   bool add_budget(const Rule& rule, std::uint32_t rule_index, Asked asked, const Terms& terms,
                   std::uint64_t caller);
   bool add_limits(const Claim& claim, std::uint32_t rule_index, const Asked& asked, const Terms& terms);
-  bool add_calendar_limit(const Claim& claim, const Limit& limit, const Descriptor& descriptor);
+  bool add_calendar_limit(const Claim& claim, RuleTag rule, const Limit& limit, const Descriptor& descriptor);
   /// Adds the limit that `begin_limit` has written, or combines it with an earlier one that has the same
   /// counter.
   bool keep(const CounterId& id, const Claim& claim);

@@ -108,6 +108,7 @@ class Limiter {
 
   /// Tracks which of this node's hits its peers may not have received yet, for `admission: guarded`.
   Guard& guard() { return guard_; }
+  const KeyedHash& hash() const { return hash_; }
   Usage& usage() { return usage_; }
   const Usage& usage() const { return usage_; }
   const Leases& leases() const { return leases_; }

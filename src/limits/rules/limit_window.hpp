@@ -5,9 +5,6 @@
 /// lengths after its end, which is after the end of the next period. The counter's key contains the beginning
 /// of the period, so two periods in one envelope have different counters. Nodes that know no calendars store
 /// these counters and pass them on.
-///
-/// Counters about calls, leases and corrections have windows whose lengths end with the digit 7. Nodes of
-/// 0.2.0 leave those out of `top`. A limit may have such a length too.
 #pragma once
 
 #include <starling/request.hpp>
@@ -18,10 +15,9 @@
 #include <cstdint>
 
 #include "base/ids.hpp"
-#include "base/keyed_hash.hpp"
 #include "base/time.hpp"
 #include "calendar/calendar.hpp"
-#include "counter/counter_table.hpp"
+#include "counter/row_ids.hpp"
 
 namespace starling {
 
@@ -38,20 +34,6 @@ constexpr Period period_of_window(std::uint32_t window_s) {
 }
 constexpr std::uint32_t envelope_s_of(Period period) {
   return envelope_s[static_cast<std::size_t>(period)];
-}
-
-/// The shortest window for calls that is at least `lease_s` long.
-constexpr std::uint32_t call_window_s(std::uint32_t lease_s) {
-  return lease_s + (17 - lease_s % 10) % 10;
-}
-constexpr bool is_call_window(std::uint32_t length_s) {
-  return length_s % 10 == 7;
-}
-
-/// The window for the corrections of a counter. It is kept as long as `corrected`.
-constexpr Window correction_window(const Window& corrected) {
-  const std::uint32_t length_s = call_window_s(std::min(corrected.length_s, window_s_max - 9));
-  return {.length_s = length_s, .id = WindowId{corrected.end_ms() / 1000 / length_s}};
 }
 
 static_assert(std::all_of(envelope_s.begin() + 1, envelope_s.end(), [](std::uint32_t length_s) {
@@ -72,16 +54,6 @@ constexpr std::uint64_t latest_end_ms(const Window& window) {
 constexpr std::uint64_t end_s_of(const LimitStatus& status) {
   return status.kind() == LimitKind::calendar ? status.window_id + status.window_s
                                               : (status.window_id + 1) * status.window_s;
-}
-
-/// `caller`: `PrincipalHasher::state`. `began_s`: when the calendar period began; 0: a window of fixed
-/// length.
-inline CounterId limit_counter(const KeyedHash& hash, std::uint64_t caller, std::uint32_t window_s,
-                               std::uint64_t began_s, WallTime wall) {
-  const std::uint64_t key = hash(caller, window_s);
-  if (began_s == 0) return {.key = CounterKey{key}, .window = Window::at(wall, window_s)};
-  return {.key = CounterKey{hash(key, began_s)},
-          .window = {.length_s = window_s, .id = WindowId{began_s / window_s}}};
 }
 
 }  // namespace starling

@@ -121,9 +121,11 @@ void RuleIndex::set_override(const RuleSet& set, std::span<const RuntimeOverride
     if (own == learning_of_rule.end()) own = learning_of_rule.find(set.rules[i].name);
     rules_[i].terms =
         own_terms(set, set.rules[i], own == learning_of_rule.end() ? learning_of_all : own->second);
+    rules_[i].terms.rule = tag(i);
   }
   request_terms_ = own_terms(set, Rule{}, learning_of_all);
   request_terms_.source = LimitSource::request;
+  request_terms_.rule = request_limits_tag;
 
   for (std::uint32_t i = 0; i < runtime.size(); ++i) {
     const RuntimeOverride& one = runtime[i];

@@ -62,7 +62,9 @@ class RuleIndex {
   std::span<const std::uint32_t> replaced_by(std::uint32_t rule) const { return rules_[rule].replaces; }
   /// `PrincipalHasher::state` after domain, rule name and the keys of `by`.
   std::uint64_t key_state(std::uint32_t rule) const { return rules_[rule].key_state; }
-  /// The same after domain and `Rule::counted_path`; 0 if there is none, or if it leads to the same counters.
+  RuleTag tag(std::uint32_t rule) const { return rule_tag_of(rules_[rule].key_state); }
+  /// `key_state` after domain and `Rule::counted_path`; 0 if there is none, or if it leads to the same
+  /// counters.
   std::uint64_t path_state(std::uint32_t rule) const { return rules_[rule].path_state; }
 
   /// The terms that a rule applies to the caller in `descriptor`, which must fit the rule. No allocation.

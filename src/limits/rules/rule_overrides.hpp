@@ -24,6 +24,7 @@
 #include <span>
 #include <vector>
 
+#include "base/row_label.hpp"
 #include "rules/caller_lists.hpp"
 #include "rules/match_index.hpp"
 #include "rules/rules.hpp"
@@ -40,6 +41,7 @@ struct Terms {
   bool learning = false;
   bool contradiction = false;
   EnforcementSource enforced_by = EnforcementSource::file;
+  RuleTag rule = {};
   std::optional<Hits> at_once;
 
   /// Sets learning mode as the lists of the caller say. Returns false, and changes nothing, if the caller is

@@ -15,6 +15,7 @@ struct Holder {
   std::uint64_t group = 0;    ///< a hash of the callers that learn their mean cost together
   std::uint32_t lease_s = 0;  ///< 0: the rule gives no leases
   Hits expected_cost = 0;     ///< 0: running calls hold nothing
+  RuleTag rule = {};
 
   friend bool operator==(const Holder&, const Holder&) = default;
 };
@@ -29,7 +30,7 @@ struct Account {
   CounterKey beside = {};
 
   bool has_second() const { return beside != CounterKey{}; }
-  CounterId second() const { return {.key = beside, .window = counter.window}; }
+  CounterId second() const { return {beside, counter.window, counter.label}; }
 };
 
 /// What is booked in one window.

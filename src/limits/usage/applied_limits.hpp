@@ -43,7 +43,8 @@ struct AppliedLimits {
             .holder = {.caller = claim.caller,
                        .group = claim.group,
                        .lease_s = claim.rule->lease_s,
-                       .expected_cost = claim.rule->expected_cost},
+                       .expected_cost = claim.rule->expected_cost,
+                       .rule = counters[index].label.rule()},
             .beside = claim.beside};
   }
 };

@@ -48,9 +48,8 @@ Hits Calls::unended(const CounterId& begun, const ClusterState& around, const Co
 Hits Calls::slots_taken(const CounterId& begun, const ClusterState& around,
                         const CounterTable& counters) const {
   Hits sum = 0;
-  for_each_window(begun.window.length_s, around.wall, [&](const Window& window) {
-    sum += unended({.key = begun.key, .window = window}, around, counters);
-  });
+  for_each_window(begun.window.length_s, around.wall,
+                  [&](const Window& window) { sum += unended(begun.in(window), around, counters); });
   return sum;
 }
 
@@ -58,7 +57,7 @@ Hits Calls::slots_taken_by(OriginIndex origin, const CounterId& begun, WallTime 
                            const CounterTable& counters) const {
   Hits sum = 0;
   for_each_window(begun.window.length_s, wall, [&](const Window& window) {
-    const CounterId id{.key = begun.key, .window = window};
+    const CounterId id = begun.in(window);
     sum += saturating_sub(counters.hits_by(counters.find(id), origin),
                           counters.hits_by(counters.find(ended_of(id)), origin));
   });
@@ -66,13 +65,13 @@ Hits Calls::slots_taken_by(OriginIndex origin, const CounterId& begun, WallTime 
 }
 
 Hits Calls::unclosed(const Holder& holder, const Window& window, const CounterTable& counters) const {
-  return saturating_sub(counters.value(of(holder.caller, CallCount::opened, window)),
-                        counters.value(of(holder.caller, CallCount::closed, window)));
+  return saturating_sub(counters.value(of(holder, RowKind::calls_opened, window)),
+                        counters.value(of(holder, RowKind::calls_closed, window)));
 }
 
 Hits Calls::running_in(const Holder& holder, const Window& window, const ClusterState& around,
                        const CounterTable& counters) const {
-  const Hits at_lenders = unended(of(holder.caller, CallCount::opened, window), around, counters);
+  const Hits at_lenders = unended(of(holder, RowKind::calls_opened, window), around, counters);
   return at_lenders == 0 ? 0 : std::min(at_lenders, unclosed(holder, window, counters));
 }
 
@@ -85,11 +84,11 @@ Hits Calls::running(const Holder& holder, const ClusterState& around, const Coun
 
 Hits Calls::mean_cost(const Holder& holder, WallTime wall, const CounterTable& counters) const {
   const auto blend = [&](std::uint64_t state, double otherwise, double weight) {
-    const auto recent = [&](CallCount what) {
-      const CounterId id = of(state, what, Window::at(wall, cost_window_s));
+    const auto recent = [&](RowKind kind) {
+      const CounterId id = call_counter(hash_, {state, holder.rule}, kind, Window::at(wall, cost_window_s));
       return static_cast<double>(counters.value(id) + counters.value(id.previous()));
     };
-    return (weight * otherwise + recent(CallCount::cost)) / (weight + recent(CallCount::known_costs));
+    return (weight * otherwise + recent(RowKind::cost)) / (weight + recent(RowKind::known_costs));
   };
   const double of_group = blend(holder.group, static_cast<double>(holder.expected_cost), weight_of_file);
   return std::clamp<Hits>(static_cast<Hits>(blend(holder.caller, of_group, weight_of_group)), 1,
@@ -97,10 +96,10 @@ Hits Calls::mean_cost(const Holder& holder, WallTime wall, const CounterTable& c
 }
 
 std::optional<CounterId> Calls::open(const Holder& holder, Hits room, WallTime wall, CounterTable& counters) {
-  const CounterId id = of(holder.caller, CallCount::opened, Window::at(wall, call_window_s(holder.lease_s)));
+  const CounterId id = of(holder, RowKind::calls_opened, call_window_at(wall, holder.lease_s));
   if (!charges_.raise(id, 1, room, wall, counters)) return std::nullopt;
   // The table may be full when the call is closed. A later cost without a lease would then free no call.
-  (void)counters.add_own(of(holder.caller, CallCount::closed, id.window), 0, wall);
+  (void)counters.add_own(of(holder, RowKind::calls_closed, id.window), 0, wall);
   return id;
 }
 
@@ -109,7 +108,7 @@ void Calls::end(const CounterId& begun, Hits room, CounterTable& counters) {
 }
 
 void Calls::close(const Holder& holder, const Window& window, Hits room, CounterTable& counters) {
-  charges_.raise(of(holder.caller, CallCount::closed, window), 1, room, time_in(window), counters);
+  charges_.raise(of(holder, RowKind::calls_closed, window), 1, room, time_in(window), counters);
 }
 
 void Calls::close_oldest(const Holder& holder, Hits room, const ClusterState& around,
@@ -119,15 +118,14 @@ void Calls::close_oldest(const Holder& holder, Hits room, const ClusterState& ar
     if (!oldest && running_in(holder, window, around, counters) > 0) oldest = window;
   });
   // A peer may have permitted the call and not have told it yet.
-  if (!oldest && around.known_count > 1) oldest = Window::at(around.wall, call_window_s(holder.lease_s));
+  if (!oldest && around.known_count > 1) oldest = call_window_at(around.wall, holder.lease_s);
   if (!oldest) return;
   // Two lenders whose calls run out at the same moment each take an earlier cost for their own call, and
   // close none. This cost must not be spent on what they have left open.
-  const Hits unended_count = unended(of(holder.caller, CallCount::opened, *oldest), {}, counters);
+  const Hits unended_count = unended(of(holder, RowKind::calls_opened, *oldest), {}, counters);
   const Hits left_open =
       counters.full() ? 0 : saturating_sub(unclosed(holder, *oldest, counters), unended_count);
-  charges_.raise(of(holder.caller, CallCount::closed, *oldest), 1 + left_open, room, time_in(*oldest),
-                 counters);
+  charges_.raise(of(holder, RowKind::calls_closed, *oldest), 1 + left_open, room, time_in(*oldest), counters);
 }
 
 void Calls::learn(const Holder& holder, Hits cost, WallTime wall, CounterTable& counters) {
@@ -139,11 +137,12 @@ void Calls::learn(const Holder& holder, Hits cost, WallTime wall, CounterTable& 
     // An old lease does not tell the expected cost.
     const Hits learned =
         state == holder.caller || holder.expected_cost == 1 ? cost : std::min(cost, usual_max);
-    const CounterId sum = of(state, CallCount::cost, window);
+    const CounterId sum = call_counter(hash_, {state, holder.rule}, RowKind::cost, window);
     // A call without its cost would lower the mean.
     if (counters.value(sum) + learned <= component_hits_max &&
         charges_.raise(sum, learned, hits_max, wall, counters))
-      charges_.raise(of(state, CallCount::known_costs, window), 1, hits_max, wall, counters);
+      charges_.raise(call_counter(hash_, {state, holder.rule}, RowKind::known_costs, window), 1, hits_max,
+                     wall, counters);
     if (holder.caller == holder.group) break;  // the rule does not distinguish callers
   }
 }

@@ -2,7 +2,8 @@
 /// for those whose calls have a cost that is known only at the end (`expected_cost`).
 ///
 /// Each node counts the calls that it has permitted, and their ends. What runs is the difference, summed over
-/// the nodes that are alive.
+/// the nodes that are alive. Both are counted in the window in which the call began, and only the current and
+/// the previous window are looked at. So a call whose end is never reported is forgotten by itself.
 ///
 /// **Costs.** A limit that only looks at costs that are known lets many calls pass at once, which together
 /// cost many times the limit. Reserving the highest possible cost blocks most of the limit. So a running call
@@ -19,7 +20,6 @@
 
 #include "base/keyed_hash.hpp"
 #include "usage/account.hpp"
-#include "usage/call_counters.hpp"
 #include "usage/charge.hpp"
 #include "usage/cluster_state.hpp"
 
@@ -45,10 +45,6 @@ class Calls {
   /// The same of one node.
   Hits slots_taken_by(OriginIndex origin, const CounterId& begun, WallTime wall,
                       const CounterTable& counters) const;
-  /// True if `id` is such a counter of this caller.
-  bool counts_slots(const CounterId& id, std::uint64_t caller) const {
-    return id == of(caller, CallCount::begun, id.window);
-  }
   /// The calls whose cost is not known yet.
   Hits running(const Holder& holder, const ClusterState& around, const CounterTable& counters) const;
   Hits mean_cost(const Holder& holder, WallTime wall, const CounterTable& counters) const;
@@ -68,8 +64,8 @@ class Calls {
   void learn(const Holder& holder, Hits cost, WallTime wall, CounterTable& counters);
 
  private:
-  CounterId of(std::uint64_t caller, CallCount what, Window window) const {
-    return call_counter(hash_, caller, what, window);
+  CounterId of(const Holder& holder, RowKind kind, Window window) const {
+    return call_counter(hash_, {holder.caller, holder.rule}, kind, window);
   }
   /// Visits the windows in which running calls may have begun, the older ones first.
   template <class Visit>

@@ -5,29 +5,19 @@
 #include <cstdlib>
 #include <iterator>
 
-#include "rules/limit_window.hpp"
 #include "rules/rules.hpp"
 #include "usage/refunds.hpp"
 
 namespace starling {
 namespace {
 
-enum class Part : std::uint64_t { count, as_charges, as_refunds, lowers, raises };
+using Part = CorrectionPart;
 
 /// Corrections that nodes make without knowing of each other leave gaps in the numbers.
 constexpr Hits gap_max = 256;
 
 /// The most that a correction books for nodes of 0.2.0: ten shares as large as they can read.
 constexpr auto difference_max = static_cast<std::int64_t>(10 * older_nodes_limit_max);
-
-/// Keys are hashes, so odd multiples keep the parts apart. The constants must never change.
-CounterId part_of(const CounterId& charged, Part part, Hits number = 0) {
-  const std::uint64_t which = 8 * number + static_cast<std::uint64_t>(part) + 1;
-  const std::uint64_t mixed =
-      charged.key.value + charged.window.id.value * 0xC2B2'AE3D'27D4'EB4F + which * 0x9E37'79B9'7F4A'7C15;
-  const std::uint64_t tag = correction_tag + (is_saved(charged) ? 1 : 0);
-  return {.key = CounterKey{tag << 44 | mixed >> 20}, .window = correction_window(charged.window)};
-}
 
 std::int64_t largest_share(const CounterId& id, const CounterTable& counters) {
   Hits largest = 0;
@@ -48,38 +38,25 @@ std::int64_t difference_of(const Account& account, Hits used, Booked stored, Boo
 
 }  // namespace
 
-bool looks_like_correction(const CounterId& id) {
-  return is_call_window(id.window.length_s) && has_correction_tag(id.key);
-}
-
 bool uses_up_share(const CounterId& charged, Hits sum, const CounterTable& counters) {
   return saturating_sub(static_cast<Hits>(largest_share(charged, counters)), sum) > Refunds::given_back_max;
 }
 
-bool is_saved(const CounterId& id) {
-  if (id.window.length_s > call_window_s(saved_window_s_min)) return true;
-  return is_call_window(id.window.length_s) ? id.key.value >> 44 != correction_tag
-                                            : id.window.length_s >= saved_window_s_min;
-}
-
-CounterId corrections_id(const CounterId& charged) {
-  return part_of(charged, Part::count);
-}
-
 Hits corrections_of(const CounterId& charged, const CounterTable& counters) {
-  return counters.value(corrections_id(charged));
+  return counters.value(correction_of(charged, Part::count));
 }
 
 Booked with_corrections(const CounterId& charged, Booked stored, const CounterTable& counters) {
   const Hits count = corrections_of(charged, counters);
   for (Hits number = count; number > saturating_sub(count, gap_max); --number) {
     // Both are one more than their amounts, so that 0 is none.
-    const std::int64_t lowers = largest_share(part_of(charged, Part::lowers, number), counters);
-    const std::int64_t raises = largest_share(part_of(charged, Part::raises, number), counters);
+    const std::int64_t lowers = largest_share(correction_of(charged, Part::lowers, number), counters);
+    const std::int64_t raises = largest_share(correction_of(charged, Part::raises, number), counters);
     if (lowers == 0 && raises == 0) continue;
-    return {.charged = saturating_sub(stored.charged, counters.value(part_of(charged, Part::as_charges))),
-            .refunded = saturating_sub(stored.refunded, counters.value(part_of(charged, Part::as_refunds))),
-            .corrected = lowers > 0 ? 1 - lowers : raises - 1};
+    return {
+        .charged = saturating_sub(stored.charged, counters.value(correction_of(charged, Part::as_charges))),
+        .refunded = saturating_sub(stored.refunded, counters.value(correction_of(charged, Part::as_refunds))),
+        .corrected = lowers > 0 ? 1 - lowers : raises - 1};
   }
   return stored;
 }
@@ -87,8 +64,7 @@ Booked with_corrections(const CounterId& charged, Booked stored, const CounterTa
 Uncounted Correction::add(const Account& account, Hits used) {
   const CounterId& charged = account.counter;
   if (std::ranges::find(corrected_, charged) != corrected_.end()) return Uncounted::none;
-  const Booked stored{.charged = counters_.value(charged),
-                      .refunded = counters_.value(Refunds::id_of(charged))};
+  const Booked stored{.charged = counters_.value(charged), .refunded = counters_.value(refunds_of(charged))};
   const Booked before = with_corrections(charged, stored, counters_);
   const std::int64_t corrected = static_cast<std::int64_t>(used) - before.signed_sum() + before.corrected;
   const std::int64_t difference = difference_of(account, used, stored, before);
@@ -100,12 +76,12 @@ Uncounted Correction::add(const Account& account, Hits used) {
 
   const Hits number = corrections_of(charged, counters_) + 1;
   const std::array<Step, 5> steps{{
-      {Refunds::mark_of(charged.window), 1},
+      {refund_mark_in(charged.window), 1},
       // Before the charge: if a packet ended between the two, a refund that waits at a peer would take it.
-      {part_of(charged, Part::count), 1},
-      {difference < 0 ? Refunds::id_of(charged) : charged, size(difference)},
-      {part_of(charged, difference < 0 ? Part::as_refunds : Part::as_charges), size(difference)},
-      {part_of(charged, corrected < 0 ? Part::lowers : Part::raises, number), size(corrected) + 1},
+      {correction_of(charged, Part::count), 1},
+      {difference < 0 ? refunds_of(charged) : charged, size(difference)},
+      {correction_of(charged, difference < 0 ? Part::as_refunds : Part::as_charges), size(difference)},
+      {correction_of(charged, corrected < 0 ? Part::lowers : Part::raises, number), size(corrected) + 1},
   }};
   corrected_.push_back(charged);
   std::ranges::copy_if(steps, std::back_inserter(steps_), [](const Step& step) { return step.second > 0; });

@@ -21,22 +21,8 @@
 
 namespace starling {
 
-/// The highest 20 bits of all keys; one more if the corrected counter is saved.
-inline constexpr std::uint64_t correction_tag = 0xC0DE0;
-constexpr bool has_correction_tag(CounterKey key) {
-  return key.value >> 45 == correction_tag >> 1;
-}
-
-/// The counter of how often `charged` was corrected.
-CounterId corrections_id(const CounterId& charged);
 /// How often the counter was corrected, as far as this node knows.
 Hits corrections_of(const CounterId& charged, const CounterTable& counters);
-
-/// True for the counters of corrections, and for one in 500,000 others with such a window.
-bool looks_like_correction(const CounterId& id);
-/// True if later runs need the counter: that of a long window, of calls, or of a correction of a saved
-/// counter. Without its counter a correction would be a credit.
-bool is_saved(const CounterId& id);
 
 /// Adds the corrections to `stored`, which has the values of the counters of charges and of refunds.
 Booked with_corrections(const CounterId& charged, Booked stored, const CounterTable& counters);

@@ -65,6 +65,7 @@ class LeaseReader {
 };
 
 constexpr std::size_t check_bytes = 4;
+constexpr std::size_t rule_tag_bytes = 3;
 
 bool is_length(std::uint64_t seconds) {
   return seconds >= window_s_min && seconds <= window_s_max;
@@ -138,7 +139,7 @@ bool read_budget(LeaseReader& bytes, LeasedBudget& budget) {
 
 Account LeasedBudget::account(const LeasedLimit& limit, const KeyedHash& hash, WallTime wall) const {
   const bool is_fixed = limit.began_s == 0;
-  return {.counter = limit_counter(hash, holder.caller, limit.window_s, limit.began_s, wall),
+  return {.counter = limit_counter(hash, {holder.caller, holder.rule}, limit.window_s, limit.began_s, wall),
           .limit = limit.requests,
           .kind = is_fixed ? LimitKind::fixed : LimitKind::calendar,
           .slides = slides && is_fixed,
@@ -147,7 +148,7 @@ Account LeasedBudget::account(const LeasedLimit& limit, const KeyedHash& hash, W
 
 std::size_t Lease::write(const KeyedHash& hash, std::string& out) const {
   LeaseWriter bytes;
-  bytes.number(is_old ? 1 : 2, 1);
+  bytes.number(is_old ? 1 : has_rules ? 3 : 2, 1);
   bytes.number(lender.value, 8);
   bytes.number(number, 6);
   bytes.number(taken_s, 5);
@@ -157,6 +158,7 @@ std::size_t Lease::write(const KeyedHash& hash, std::string& out) const {
   for (; count < std::min(budgets.size(), is_old ? old_budgets_max : budgets_max); ++count) {
     const std::size_t before = bytes.written().size();
     (is_old ? write_old_budget : write_budget)(budgets[count], bytes);
+    if (has_rules && !is_old) bytes.number(budgets[count].holder.rule.value, rule_tag_bytes);
     if (bytes.written().size() + check_bytes <= lease_bytes_max) continue;
     bytes.cut(before);
     break;
@@ -177,8 +179,9 @@ bool Lease::read(std::string_view text, const KeyedHash& hash) {
   if (check.number(check_bytes) != (hash(content) & 0xFFFF'FFFF)) return false;
   LeaseReader bytes(content);
   const std::uint64_t format = bytes.number(1);
-  if (format != 1 && format != 2) return false;
+  if (format < 1 || format > 3) return false;
   is_old = format == 1;
+  has_rules = format == 3;
   lender = OriginId{bytes.number(8)};
   number = bytes.number(6);
   taken_s = bytes.number(5);
@@ -187,6 +190,7 @@ bool Lease::read(std::string_view text, const KeyedHash& hash) {
   while (bytes.is_whole() && !bytes.is_complete() && budgets.size() < budgets_max) {
     LeasedBudget& budget = budgets.emplace_back();
     if (!(is_old ? read_old_budget : read_budget)(bytes, budget)) return false;
+    if (has_rules) budget.holder.rule.value = static_cast<std::uint32_t>(bytes.number(rule_tag_bytes));
     for (const LeasedLimit& limit : budget.limits)
       if (!is_length(limit.window_s)) return false;
   }

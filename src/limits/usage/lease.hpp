@@ -7,6 +7,8 @@
 /// report.
 ///
 /// Format 1 is that of 0.2.0. It has only the rules with `expected_cost`, and nothing about the check.
+/// Format 2 is that of 0.3.0. Format 3 adds the tag of each rule, for the label of a counter that a cost
+/// makes.
 #pragma once
 
 #include <array>
@@ -59,8 +61,10 @@ struct Lease {
   bool has_slots = false;     ///< other calls may wait for the end of this one
   std::vector<LeasedBudget> budgets;
   bool is_old = false;  ///< format 1
+  bool has_rules = false;  ///< otherwise format 3, not 2
 
   WallTime taken_at() const { return WallTime{std::chrono::seconds(taken_s)}; }
+  Window window() const { return call_window_at(taken_at(), lease_s); }
   friend bool operator==(const Lease&, const Lease&) = default;
 
   /// Replaces `out`. Returns how many of the last budgets are left out because they do not fit.

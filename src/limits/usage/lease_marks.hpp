@@ -8,7 +8,6 @@
 #include <utility>
 
 #include "base/keyed_hash.hpp"
-#include "rules/limit_window.hpp"
 #include "usage/charge.hpp"
 #include "usage/lease.hpp"
 
@@ -16,12 +15,9 @@ namespace starling {
 
 struct LeaseMark {
   static constexpr std::uint64_t calls_count = 16;
-  /// `refunded` is for lenders of 0.2.0.
-  enum class Of : std::uint64_t { ended = 1, refunded = 2 };
 
-  LeaseMark(const KeyedHash& hash, OriginId lender, std::uint64_t number, Of what = Of::ended)
-      : key{hash(lender.value, static_cast<std::uint64_t>(what) << 56 | number / calls_count)},
-        bit(bit_of(number)) {}
+  LeaseMark(const KeyedHash& hash, OriginId lender, std::uint64_t number, LeaseNews news = LeaseNews::ended)
+      : key(lease_mark_key(hash, lender, number / calls_count, news)), bit(bit_of(number)) {}
 
   static Hits bit_of(std::uint64_t number) { return Hits{1} << number % calls_count; }
   /// The bits of all calls that have ended, in a share of a mark.
@@ -32,30 +28,21 @@ struct LeaseMark {
     other.bit <<= calls_count;
     return other;
   }
-  /// Where nodes of 0.2.0 have their marks.
-  static Window old_window(const Lease& lease) {
-    return Window::at(lease.taken_at(), call_window_s(lease.lease_s));
-  }
-  /// The next window, because tables keep that for at least twice the time of the lease.
-  static Window window_at(const Lease& lease, WallTime wall) {
-    const std::uint32_t length_s = call_window_s(lease.lease_s);
-    return Window::at(wall + std::chrono::seconds(length_s), length_s);
-  }
 
   bool is_set(const Lease& lease, WallTime wall, const CounterTable& counters) const {
     Hits bits = 0;
     const auto collect = [&](const CounterId& id) {
       counters.for_each_share(counters.find(id), [&](OriginIndex, Hits hits) { bits |= hits; });
     };
-    collect({.key = key, .window = old_window(lease)});
-    CounterId id{.key = key, .window = window_at(lease, wall)};
+    collect({.key = key, .window = lease.window()});
+    CounterId id{.key = key, .window = lease_mark_window_at(wall, lease.lease_s)};
     ++id.window.id.value;  // the clock of a peer may be ahead
     for (int i = 0; i < 4; ++i, id = id.previous()) collect(id);
     return (bits & bit) != 0;
   }
   /// False if the table has refused it.
   bool set(const Window& window, Hits room, WallTime wall, CounterTable& counters, Charges& charges) const {
-    const CounterId id{.key = key, .window = window};
+    const CounterId id = lease_mark_in(key, window);
     return (counters.own_hits(counters.find(id)) & bit) != 0 || charges.raise(id, bit, room, wall, counters);
   }
 

@@ -57,6 +57,7 @@ std::string_view Leases::begin(const AppliedLimits& applied, const ClusterState&
   lent_.number = open_.next_number();
   lent_.taken_s = ms_since_epoch(around.wall) / 1000;
   lent_.is_old = around.has_old_peer;
+  lent_.has_rules = around.all_know_labels;
   list_budgets(applied, counters);
   if (lent_.is_old) {
     relayed_.expect(lent_, around.now);
@@ -167,9 +168,9 @@ Uncounted Leases::end(LeaseEnd how, std::span<const CallCost> costs, const Appli
   const bool stays_valid =
       !lease.is_old && (uncounted == Uncounted::full || has_refused_cost(applied, counters));
   const LeaseMark told = stays_valid ? mark.uncounted() : mark;
-  const Window window = LeaseMark::window_at(lease, around.wall);
+  const Window window = lease_mark_window_at(around.wall, lease.lease_s);
   if (!told.set(window, room, around.wall, counters, usage_.charges())) refused_marks_.keep(told, window);
-  if (lease.is_old) mark.set(LeaseMark::old_window(lease), room, around.wall, counters, usage_.charges());
+  if (lease.is_old) mark.set(lease.window(), room, around.wall, counters, usage_.charges());
   if (has_booked)
     receipts_.keep(mark, std::move(settlement.bookings()), stays_valid,
                    around.now + 2 * std::chrono::seconds(call_window_s(lease.lease_s)));
@@ -192,7 +193,7 @@ void Leases::end_without_lease(const AppliedLimits& applied, const ClusterState&
 void Leases::end_old(std::span<const CallCost> costs, const AppliedLimits& applied,
                      const ClusterState& around, CounterTable& counters) {
   for (const LeasedBudget& budget : received_.budgets) {
-    const Window window = Window::at(received_.taken_at(), call_window_s(budget.holder.lease_s));
+    const Window window = call_window_at(received_.taken_at(), budget.holder.lease_s);
     if (counters.retention().accepts(window, around.wall))
       usage_.calls().close(budget.holder, window, 0, counters);
   }

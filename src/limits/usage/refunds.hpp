@@ -1,8 +1,7 @@
 /// Hits that are given back: an estimate was too high, or a call has failed.
 ///
 /// Counters can only grow, so that the replicas of all nodes merge. So hits that are given back have a
-/// counter of their own, and what a caller has used is the difference. Its key differs from that of the
-/// charges by `key_bits`, in both directions.
+/// counter of their own, and what a caller has used is the difference.
 ///
 /// Requests cost nothing more until somebody gives hits back: only then this counter is looked up. A node
 /// learns it from the *mark*, a counter that is raised with the first refund of a window.
@@ -31,16 +30,6 @@ class Refunds {
   /// In one counter. Then a share of the charges that cannot grow any more is above every limit.
   static constexpr Hits given_back_max = 180'000'000'000'000;
 
-  /// The counter of the refunds for a counter of charges, and the other way round.
-  static constexpr CounterId id_of(CounterId charged) {
-    charged.key.value ^= key_bits;
-    return charged;
-  }
-  static constexpr CounterId mark_of(Window window) {
-    return {.key = CounterKey{mark_key}, .window = window};
-  }
-  static constexpr bool is_mark(CounterKey key) { return key.value == mark_key; }
-
   /// A refund for which there is no charge yet.
   struct Waiting {
     Account account;
@@ -57,10 +46,6 @@ class Refunds {
   void sweep(Instant now);
 
  private:
-  // Any constants do, because keys are hashes. They must never change: other versions use them too.
-  static constexpr std::uint64_t key_bits = 0x7265'6675'6E64'6564;  // "refunded"
-  static constexpr std::uint64_t mark_key = 0x7265'6675'6E64'7321;  // "refunds!"
-
   void unwatch(const Waiting& refund);
 
   std::deque<std::shared_ptr<Waiting>> waiting_;

@@ -7,10 +7,6 @@
 
 namespace starling {
 
-CounterKey RelayedRefunds::key_of(const Lease& lease, CounterKey charged) const {
-  return CounterKey{hash_(hash_(lease.lender.value, ~lease.number), charged.value)};
-}
-
 void RelayedRefunds::expect(const Lease& lease, Instant now) {
   const Instant until = now + std::chrono::seconds(lease.lease_s) + Refunds::charge_awaited;
   for (const LeasedBudget& budget : lease.budgets) {
@@ -19,7 +15,9 @@ void RelayedRefunds::expect(const Lease& lease, Instant now) {
       const auto charged = std::make_shared<Charged>(
           Charged{.account = budget.account(limit, hash_, lease.taken_at()), .hits = limit.charged});
       for (const CounterKey key : {CounterKey{}, charged->account.counter.key})
-        order_.emplace_back(until, by_key_.emplace(key_of(lease, key), charged));
+        order_.emplace_back(
+            until,
+            by_key_.emplace(relayed_refund_of(hash_, lease.lender, lease.number, key, {}).key, charged));
     }
   }
   forget(now);
@@ -27,10 +25,10 @@ void RelayedRefunds::expect(const Lease& lease, Instant now) {
 
 void RelayedRefunds::send(const Lease& lease, CounterKey charged, Hits hits, WallTime wall,
                           CounterTable& counters, Charges& charges) {
-  const CounterId id{.key = key_of(lease, charged), .window = LeaseMark::old_window(lease)};
+  const CounterId id = relayed_refund_of(hash_, lease.lender, lease.number, charged, lease.window());
   if (by_key_.contains(id.key)) return take(id.key, hits);
   charges.raise(id, hits, 0, wall, counters);
-  LeaseMark(hash_, lease.lender, lease.number, LeaseMark::Of::refunded)
+  LeaseMark(hash_, lease.lender, lease.number, LeaseNews::refunded)
       .set(id.window, 0, wall, counters, charges);
 }
 

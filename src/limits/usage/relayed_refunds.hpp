@@ -40,7 +40,6 @@ class RelayedRefunds {
   };
   using ByKey = std::multimap<CounterKey, std::shared_ptr<Charged>>;
 
-  CounterKey key_of(const Lease& lease, CounterKey charged) const;
   void take(CounterKey key, Hits hits);
   void forget(Instant now);
 

@@ -27,7 +27,7 @@ bool has_share_at_bound(const CounterTable& counters, const CounterId& id) {
 Booked Usage::booked(const CounterId& id, const CounterTable& counters) const {
   const Hits charged = counters.value(id);
   if (!has_refunds_ || charged == 0) return {.charged = charged};
-  return with_corrections(id, {.charged = charged, .refunded = counters.value(Refunds::id_of(id))}, counters);
+  return with_corrections(id, {.charged = charged, .refunded = counters.value(refunds_of(id))}, counters);
 }
 
 bool Usage::slides_in(const CounterId& current, const CounterTable& counters) const {
@@ -84,14 +84,14 @@ Uncounted Usage::book_refund(const Account& account, Hits& hits, const ClusterSt
   const Hits amount = std::min(hits, before.current);
   if (amount == 0 || counters.retention().is_over(account.counter.window, around.wall))
     return Uncounted::none;
-  const CounterId id = Refunds::id_of(account.counter);
+  const CounterId id = refunds_of(account.counter);
   const Booked parts = booked(account.counter, counters);
   if (std::max(counters.value(id), saturating_sub(parts.charged, parts.sum())) + amount >
           Refunds::given_back_max ||
       uses_up_share(account.counter, saturating_sub(parts.sum(), amount), counters))
     return Uncounted::too_much;
   // The mark first: without it no node would look for the refund.
-  const CounterId mark = Refunds::mark_of(id.window);
+  const CounterId mark = refund_mark_in(id.window);
   const CounterRow marked = counters.find(mark);
   const bool has_marked = counters.has_own(marked) && counters.value(marked) > 0;
   if (!has_marked && !charges_.raise(mark, 1, 0, around.wall, counters)) return Uncounted::full;
@@ -121,7 +121,7 @@ Usage::GivenBack Usage::give_back(const Account& account, Hits hits, Duration wa
 }
 
 void Usage::send_at_once(const Account& account, const CounterTable& counters) {
-  for (const CounterId& id : {account.counter, Refunds::id_of(account.counter)}) {
+  for (const CounterId& id : {account.counter, refunds_of(account.counter)}) {
     const CounterRow row = counters.find(id);
     const CounterTable::Own own = counters.own(row);
     if (own.hits > own.published) charges_.add({.counter = row});
@@ -147,7 +147,7 @@ Uncounted Usage::correct(std::span<const Account> accounts, Hits used, WallTime 
 }
 
 void Usage::mark_gave_way(const Window& next, WallTime wall, CounterTable& counters) {
-  const CounterId mark = GaveWayMark::in(next);
+  const CounterId mark = eviction_mark_in(next);
   if (counters.has_own(counters.find(mark))) return;
   has_gave_way_marks_ = true;
   if (const auto row = counters.add_own(mark, 0, wall)) charges_.add({.counter = *row});
@@ -165,7 +165,7 @@ void Usage::settle(const ClusterState& around, CounterTable& counters) {
   for (const auto& refund : refunds_.waiting()) {
     const CounterId& id = refund->account.counter;
     // A full table may refuse the number of a correction, and merge its charge. No refund may take that.
-    if (refused_.contains(corrections_id(id).key)) refund->until = around.now;
+    if (refused_.contains(correction_of(id, CorrectionPart::count).key)) refund->until = around.now;
     if (!arrived_.contains(id.key) || refund->until <= around.now ||
         corrections_of(id, counters) > refund->corrections)
       continue;

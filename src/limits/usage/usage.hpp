@@ -13,7 +13,6 @@
 #include "usage/charge.hpp"
 #include "usage/cluster_state.hpp"
 #include "usage/corrections.hpp"
-#include "usage/gave_way_mark.hpp"
 #include "usage/refunds.hpp"
 
 namespace starling {
@@ -61,13 +60,13 @@ class Usage {
   void mark_gave_way(const Window& next, WallTime wall, CounterTable& counters);
   /// True if counters of the window before `next` have given way at any node.
   bool gave_way_before(const Window& next, const CounterTable& counters) const {
-    return has_gave_way_marks_ && counters.find(GaveWayMark::in(next)) != no_counter_row;
+    return has_gave_way_marks_ && counters.find(eviction_mark_in(next)) != no_counter_row;
   }
 
   /// Call for each count that arrives from a peer.
   void on_joined(CounterKey key) {
-    if (Refunds::is_mark(key)) has_refunds_ = true;
-    if (GaveWayMark::is_mark(key)) has_gave_way_marks_ = true;
+    if (key == refund_mark_key) has_refunds_ = true;
+    if (key == eviction_mark_key) has_gave_way_marks_ = true;
     if (refunds_.waits_for(key) || has_correction_tag(key)) arrived_.insert(key);
   }
   /// Call for each count from a peer that the table does not take.
@@ -76,7 +75,9 @@ class Usage {
   }
   /// True if a correction of the counter has arrived since the last `settle`.
   bool is_just_corrected(CounterRow row, const CounterTable& counters) const {
-    return has_news() && arrived_.contains(corrections_id(counters.component(row, own_origin).counter).key);
+    return has_news() &&
+           arrived_.contains(
+               correction_of(counters.component(row, own_origin).counter, CorrectionPart::count).key);
   }
   /// Call before this node's hits in a counter move to the origin that it continues. They are no news.
   void on_moving(CounterRow row, const CounterTable& counters);

@@ -27,7 +27,9 @@ struct SmallTable : Net {
 TEST_SUITE("engine.full_table") {
   TEST_CASE("what was refused is fetched when there is room, and not before") {
     SmallTable net(one_limit(1000, 3600));
-    net.small().replace_rules(one_limit(1000, 7));
+    RuleSet sliding = one_limit(1000, 7);
+    sliding.rules[0].algorithm = Algorithm::sliding_window;  // so that its ended window stays
+    net.small().replace_rules(sliding);
     net.ask_many(100);
     net.small().replace_rules(net.rules);
     Net::Side& origin = net.add();
@@ -62,6 +64,7 @@ TEST_SUITE("engine.full_table") {
     }
     SUBCASE("of the length of calls") {
       rules.rules[0].limits[0].window_s = 67;
+      stays = false;
     }
     SmallTable net(rules);
     net.ask_many(callers);

@@ -62,11 +62,13 @@ TEST_SUITE("wire.delta_size") {
       delta.patient = true;
       DeltaSize size(delta.from);
       for (std::uint64_t version = 2; version < 2000; ++version) {
-        const DeltaEntry entry{.window_s = static_cast<std::uint32_t>(random.below(4)),
-                               .window_id = WindowId{random.below(4)},
-                               .key = CounterKey{random.below(2)},
-                               .count = random.chance(0.5) ? hits_max : 0,
-                               .version = Version{version}};
+        const DeltaEntry entry{
+            .window_s = static_cast<std::uint32_t>(random.below(4)),
+            .window_id = WindowId{random.below(4)},
+            .key = CounterKey{random.below(2)},
+            .count = random.chance(0.5) ? hits_max : 0,
+            .version = Version{version},
+            .label = {static_cast<std::uint32_t>(seed % 3 == 0 ? 1 : random.below(seed % 3))}};
         if (!size.add(entry)) continue;  // a narrow one may still fit where a wide one does not
         delta.entries.push_back(entry);
         delta.to = entry.version;

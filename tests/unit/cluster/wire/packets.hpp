@@ -119,6 +119,9 @@ inline Delta draw_delta(Random& random, const DeltaShape& shape) {
                      .count = random.chance(shape.wide_share) ? random.next() : random.below(0x1'0000'0000),
                      .version = Version{version}};
     entry.window_id = WindowId{entry.window_s * 1'000'000ULL};
+    // No label, one for all, or several.
+    const std::uint64_t labels_count = delta.origin.value % 3;
+    if (labels_count > 0) entry.label.bits = static_cast<std::uint32_t>(~(entry.key.value % labels_count));
     if (!size.add(entry)) break;
     delta.entries.push_back(entry);
   }

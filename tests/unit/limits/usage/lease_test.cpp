@@ -17,6 +17,7 @@ Lease drawn(Random& random) {
               .has_slots = random.chance(0.5),
               .budgets = {}};
   lease.is_old = random.chance(0.5);
+  lease.has_rules = !lease.is_old && random.chance(0.5);
   for (std::uint64_t i = random.below(Lease::old_budgets_max + 1); i > 0; --i) {
     LeasedBudget& budget = lease.budgets.emplace_back();
     budget = {.holder = {.caller = random.next(),
@@ -25,6 +26,7 @@ Lease drawn(Random& random) {
                          .expected_cost = lease.is_old ? 1 : 1 + random.below(hits_per_request_max)},
               .unit = static_cast<LimitUnit>(random.below(limit_unit_names.size())),
               .slides = !lease.is_old && random.chance(0.5)};
+    if (lease.has_rules) budget.holder.rule = rule_tag_of(random.next());
     for (std::uint64_t j = random.below(limits_per_rule_max + 1); j > 0; --j)
       budget.limits.push_back(
           {.requests = random.below(lease.is_old ? 1'000'000'000'000 : limit_requests_max),
@@ -67,6 +69,9 @@ TEST_SUITE("usage.lease") {
                              .limits = {{.requests = 100'000, .window_s = 60}}});
     lease.write(KeyedHash("test"), text);
     CHECK(text.size() == 75);
+    lease.has_rules = true;
+    lease.write(KeyedHash("test"), text);
+    CHECK(text.size() == 79);
     lease.is_old = true;
     lease.write(KeyedHash("test"), text);
     CHECK(text.size() == 80);

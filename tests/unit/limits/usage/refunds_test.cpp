@@ -120,8 +120,8 @@ TEST_SUITE("usage.refunds") {
 
   TEST_CASE("the counter of a counter's refunds leads back to it") {
     const CounterId id{.key = CounterKey{42}, .window = {.length_s = 60, .id = {}}};
-    CHECK(Refunds::id_of(id) != id);
-    CHECK(Refunds::id_of(Refunds::id_of(id)) == id);
+    CHECK(refunds_of(id) != id);
+    CHECK(refunds_of(refunds_of(id)) == id);
   }
 }
 
