@@ -268,7 +268,9 @@ struct LimitStatus {
   EnforcementSource enforced_by = EnforcementSource::file;  ///< why the limit is enforced or in learning mode
   /// The caller is on both lists, `enforcing` and `ignoring`: learning mode applies.
   bool contradiction = false;
-  bool counted = true;  ///< false: the counter table was full, so this limit was not enforced
+  /// False: the counter table had no room for this caller. Other nodes do not learn of the hits, and this
+  /// node enforces the limit only for callers with many requests.
+  bool counted = true;
   /// True: hits of the descriptor itself (`Descriptor::hits`) exceeded the limit and were counted anyway.
   /// This may be the report of a past cost rather than the denial of a request.
   bool exceeded = false;

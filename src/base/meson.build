@@ -11,6 +11,7 @@ base_lib = static_library('starling_base', 'amount_text.cpp', 'base64.cpp', 'che
   'fingerprint.cpp',
   'attribute_map.cpp',
   'header_families.cpp',
+  'rule_room.cpp',
   'secret_keys.cpp',
   'text_buffer.cpp',
   'visible_text.cpp',

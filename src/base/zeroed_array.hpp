@@ -1,15 +1,16 @@
 /// An array of fixed size that starts as all zeros and takes memory only where it is written.
 ///
-/// For more than some pages, `calloc` returns memory that the system zeroes at the first access. So a table
-/// can have its maximum size from the start, without stalls for growing and without the memory of a full
-/// table.
+/// The system zeroes each page at its first access. So a table can have its maximum size from the start,
+/// without stalls for growing and without the memory of a full table. That maximum may be above the memory of
+/// the machine, which `calloc` would refuse.
 ///
 /// Errors: std::bad_alloc, if the system does not grant that much memory.
 #pragma once
 
+#include <sys/mman.h>
+
 #include <cstddef>
 #include <cstdint>
-#include <cstdlib>
 #include <memory>
 #include <new>
 #include <type_traits>
@@ -25,48 +26,45 @@ class ZeroedArray {
 
  public:
   explicit ZeroedArray(std::size_t size) : size_(size) {
-    if (size >= SIZE_MAX / sizeof(Row) - line_bytes) throw std::bad_alloc();
-    memory_.reset(std::calloc(size * sizeof(Row) + line_bytes, 1));
-    if (memory_ == nullptr) throw std::bad_alloc();
-    // A row that fits a cache line must not lie across two.
-    const auto address = reinterpret_cast<std::uintptr_t>(memory_.get());
-    rows_ = reinterpret_cast<Row*>((address + line_bytes - 1) / line_bytes * line_bytes);
+    if (size >= SIZE_MAX / sizeof(Row) - 1) throw std::bad_alloc();
+    const std::size_t bytes = bytes_for(size);
+    void* memory =
+        mmap(nullptr, bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
+    if (memory == MAP_FAILED) throw std::bad_alloc();
+    rows_ = {static_cast<Row*>(memory), Unmap{bytes}};
   }
 
   std::size_t size() const { return size_; }
   Row& operator[](std::size_t at) {
     STARLING_CHECK(at < size_);
-    return rows_[at];
+    return rows_.get()[at];
   }
   const Row& operator[](std::size_t at) const {
     STARLING_CHECK(at < size_);
-    return rows_[at];
+    return rows_.get()[at];
   }
   /// Frees the memory behind the first `size` rows, which are kept.
   void shrink(std::size_t size) {
     STARLING_CHECK(size <= size_);
-    const auto offset = reinterpret_cast<std::byte*>(rows_) - static_cast<std::byte*>(memory_.get());
-    void* memory = std::realloc(memory_.get(), size * sizeof(Row) + line_bytes);
-    if (memory == nullptr) return;  // then all rows are kept
-    static_cast<void>(memory_.release());
-    memory_.reset(memory);
-    rows_ = reinterpret_cast<Row*>(static_cast<std::byte*>(memory) + offset);
+    std::size_t& bytes = rows_.get_deleter().bytes;
+    if (mremap(rows_.get(), bytes, bytes_for(size), 0) == MAP_FAILED) return;  // then all rows are kept
+    bytes = bytes_for(size);
     size_ = size;
   }
   /// Prefetches a row for writing, if it exists.
   void prefetch(std::size_t at) const {
-    if (at < size_) __builtin_prefetch(rows_ + at, 1);
+    if (at < size_) __builtin_prefetch(rows_.get() + at, 1);
   }
 
  private:
-  static constexpr std::size_t line_bytes = 64;
-  static_assert(alignof(Row) <= line_bytes);
-  struct Free {
-    void operator()(void* memory) const { std::free(memory); }
+  struct Unmap {
+    std::size_t bytes;
+    void operator()(Row* rows) const { munmap(rows, bytes); }
   };
+  /// A mapping cannot be empty.
+  static std::size_t bytes_for(std::size_t size) { return size == 0 ? 1 : size * sizeof(Row); }
 
-  std::unique_ptr<void, Free> memory_;
-  Row* rows_ = nullptr;
+  std::unique_ptr<Row, Unmap> rows_{nullptr, Unmap{0}};
   std::size_t size_;
 };
 

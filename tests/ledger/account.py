@@ -14,7 +14,6 @@ class Rest(NamedTuple):
     node: int
     amount: Span
     until: Span
-    behind: int = 0  # charges that it may still take: its node had no room for them
 
 
 class Account(NamedTuple):
@@ -28,20 +27,17 @@ class Account(NamedTuple):
     def is_at_bound(self) -> bool:
         return self.charged > CHARGED_MAX or self.given_back > GIVEN_BACK_MAX
 
-    def charge(self, amount: int, node: int, now: int, full_node: int | None) -> "Account":
+    def charge(self, amount: int, node: int, now: int) -> "Account":
         if not amount:
             return self
         own = [each for each in self.rests if each.node == node]
-        waiting = [each if now < each.until.low and each.node != full_node else each._replace(amount=each.amount | ZERO)
+        waiting = [each if now < each.until.low else each._replace(amount=each.amount | ZERO)
                    for each in self.rests if each.node != node and now <= each.until.high]
         by_node = [sum((each.amount for each in waiting if each.node == other), ZERO) for other in {each.node for each in waiting}]
         taken = sum((each.at_most(amount) for each in by_node), ZERO)
         taken |= taken.at_most(amount)
-        taken += Span(0, sum(each.behind for each in waiting))
-        share = exactly(amount) if len(waiting) == 1 and full_node is None and self.used.low >= 0 else Span(0, amount)
-        rests = [each._replace(amount=each.amount | ZERO, behind=min(each.behind + amount, each.amount.high))
-                 if each.behind or each.node == full_node
-                 else each._replace(amount=(each.amount - share).at_least(0)) for each in waiting]
+        share = exactly(amount) if len(waiting) == 1 and self.used.low >= 0 else Span(0, amount)
+        rests = [each._replace(amount=(each.amount - share).at_least(0)) for each in waiting]
         if self.used.low < 0:  # "at most what is counted there"
             taken |= taken.at_most(max(0, self.used.low + amount))
         room = max(0, CHARGED_MAX - self.charged, AMOUNT_MAX - self.used.high)  # "the caller is denied by then"
@@ -61,11 +57,6 @@ class Account(NamedTuple):
     def correct(self, used: int) -> "Account":
         return Account(exactly(used), (), self.corrections + 1,
                        self.charged + max(0, used - self.used.low), self.given_back + max(0, self.used.high - used))
-
-    def with_room_at(self, node: int | None) -> "Account":
-        """The node may hear of a charge before it hears that another one has given it back."""
-        late = sum(each.behind for each in self.rests if each.node == node)
-        return self._replace(used=self.used - Span(0, late), given_back=self.given_back + late, outcomes=()) if late else self
 
     def without_rests_at(self, node: int) -> "Account":
         return self._replace(rests=tuple(each for each in self.rests if each.node != node))
@@ -99,5 +90,4 @@ class Account(NamedTuple):
 
     def seen_as(self, used: int) -> "Account":
         """What the manual left open is decided once all nodes show it. They show no number below 0."""
-        may_go = min(used, sum(each.behind for each in self.rests))
-        return self._replace(used=Span(used - may_go, used) if used else self.used.at_most(0), outcomes=())
+        return self._replace(used=exactly(used) if used else self.used.at_most(0), outcomes=())

@@ -47,9 +47,9 @@ class Calls:
     def end(self, call: Call, now: int) -> None:
         if call in self.open and not call.is_orphan:  # costs without a lease can still be taken for an orphan
             self.open.remove(call)
-            self.doubt_cost_of(call, now)
+            self._doubt_cost_of(call, now)
 
-    def doubt_cost_of(self, call: Call, now: int) -> None:
+    def _doubt_cost_of(self, call: Call, now: int) -> None:
         """Its lease has come back, so a cost without a lease that stood for it was of another call."""
         if call.is_paid or call.may_be_paid:
             self.pay_any(now, call.lease_ms.high)

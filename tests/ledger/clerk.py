@@ -24,16 +24,15 @@ class Clerk:
             case Report():
                 self._report(request, applied)
             case End() if request.call in self._ledger.leases:
-                self.end(request)
+                self._end(request)
             case Correct():
                 self._correct(request, applied)
 
     def _check(self, step: Check, applied: list[Terms]) -> None:
-        answer, is_full = self._cluster.check(step), step.node == self._ledger.full_node
+        answer = self._cluster.check(step)
         self._ledger.now = answer.get("decided_at", self._ledger.now)
-        verdict = Verdict(self._ledger, answer, step.hits, begins_call=True, is_full=is_full)
-        verdict.compare(step.user, applied)
-        self._ledger.check(step.node, step.user, step.hits, step.call, answer["allowed"], verdict.uncounted())
+        Verdict(self._ledger, answer, step.hits, begins_call=True).compare(step.user, applied)
+        self._ledger.check(step.node, step.user, step.hits, step.call, answer["allowed"])
         expect("has a lease", step.user, [step.call in self._ledger.leases], bool(answer["lease"]))
         if answer["lease"]:
             self._lease_texts[step.call] = answer["lease"]
@@ -57,20 +56,18 @@ class Clerk:
         self._ledger.report(step.node, applied, step.amounts)
         self._compare_status(step, status, _statuses(applied, step.amounts), before)
 
-    def end(self, step: End, may_be_known: bool = False) -> int:
-        """Returns the status. `may_be_known`: the node may have heard that the lease came to another one."""
+    def _end(self, step: End) -> None:
         self._ledger.now = self._cluster.now()
         lease = self._ledger.leases[step.call]
         before, status = dict(self._ledger.accounts), self._cluster.end(step, self._lease_texts[step.call])
         statuses = _statuses_with(lease, step.amounts, self._ledger.now)
-        if lease.has_ended or may_be_known or any(self._ledger.is_corrected_since(lease, key) for key in lease.counted):
+        if lease.has_ended or any(self._ledger.is_corrected_since(lease, key) for key in lease.counted):
             statuses.add(200)
         self._ledger.end(step.node, lease, step.amounts)
         self._compare_status(step, status, statuses, before)
-        return status
 
     def _compare_status(self, step: Report | End, status: int, statuses: set[int], before: Accounts) -> None:
-        if status == 507 and (step.node == self._ledger.full_node or self._has_reached_bound(before)):
+        if status == 507 and self._has_reached_bound(before):
             self._ledger.or_else(before)
         else:
             expect("status of a report", step.user, statuses, status)

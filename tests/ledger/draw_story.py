@@ -136,7 +136,7 @@ class StoryDrawer:
                              self._random.choice((None, *range(SMALL_NODE))), self._random.choice((0, 300, None)))
 
     def _slide_after_full(self, place: int) -> list[Step]:
-        """A window with refunds gives way. Then its rule begins to slide, and nodes fetch the rest of it."""
+        """An ended window with refunds must outlast a flood. Then its rule begins to slide."""
         rule = self._files[-1][place]
         if rule.sliding or not self._may_slide[place]:
             return []

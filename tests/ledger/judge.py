@@ -12,7 +12,6 @@ from ledger import Key, Ledger
 from rules import CALLERS, FILLERS
 from steps import (
     NODES,
-    SMALL_NODE,
     Edit,
     End,
     Full,
@@ -34,7 +33,6 @@ from verdicts import Verdict
 from views import compare_counters, compare_top
 
 STEPS_PER_TOP = 12
-FETCHED_WITHIN_MS = 10_000  # from the moment when a full table has room
 
 
 class Judge:
@@ -43,7 +41,6 @@ class Judge:
         self._is_virtual = isinstance(cluster, Engines)
         self._ledger = Ledger(story.rules, has_exact_clock=self._is_virtual)
         self._clerk = Clerk(cluster, self._ledger)
-        self._filled_until = 0
         self._files = [story.rules]
         self.played: list[Step] = []
 
@@ -79,8 +76,6 @@ class Judge:
             case Restart():
                 self._cluster.restart(step)
                 self._ledger.stop(step.nodes)
-                if SMALL_NODE in step.nodes and self._cluster.now() < self._filled_until:
-                    self._engines().wait(FETCHED_WITHIN_MS)  # its peers fill its table again with the ended window
             case Lose():
                 self._lose(step)
             case Together():
@@ -89,8 +84,10 @@ class Judge:
                 self._race(step)
             case Full():
                 self._fill(step)
+                self._take(WaitForEnd(FILLERS[step.filler], 0))  # or the flood would take all rows of `top`
             case FullEnd() if step.end.call in self._ledger.leases:
                 self._end_at_full(step)
+                self._take(WaitForEnd(FILLERS[step.filler], 0))
             case FullEnd():
                 pass
             case _:
@@ -138,59 +135,25 @@ class Judge:
         ledger.allow_for_overlap(before)
 
     def _fill(self, step: Full) -> None:
+        """The ledger knows nothing of tables: a flood of another rule must change nothing."""
         self._engines().fill(step.filler)
-        self._ledger.full_node = SMALL_NODE
-        with self._apart(SMALL_NODE):
-            for request in step.requests:
-                self._clerk.send(request)
-                self._audit([request.user])
-        self._wait_for_room(step.filler)
+        for request in step.requests:
+            self._clerk.send(request)
+            self._audit([request.user])
 
     def _end_at_full(self, step: FullEnd) -> None:
-        ledger, lease = self._ledger, self._ledger.leases[step.end.call]
-        had_ended, before, began = lease.has_ended, dict(ledger.accounts), self._cluster.now()
         self._engines().fill(step.filler)
-        ledger.full_node = SMALL_NODE
-        with self._apart(SMALL_NODE):
-            is_refused = self._clerk.end(step.end) == 507
         if step.repeated_at is None:
-            if is_refused:
-                del ledger.leases[step.end.call]  # the book does not know which part a later repeat would take back
-            self._wait_for_room(step.filler)
+            self._clerk.send(step.end)
             return
-        if step.pause_ms is None:
-            self._wait_for_room(step.filler)
-        else:
-            self._engines().wait(step.pause_ms)
-        if_first = dict(ledger.accounts)
-        may_repeat = is_refused or step.pause_ms is not None  # the full node may have had no row to tell of the end
-        if may_repeat:
-            ledger.accounts, lease.has_ended = dict(before), had_ended
-        with self._apart(step.repeated_at):
-            self._clerk.end(step.end._replace(node=step.repeated_at), may_be_known=not is_refused)
-        if step.pause_ms is None:
-            self._engines().wait(REPAIRED_WITHIN_MS)
-        else:
-            self._wait_for_room(step.filler)
-        if not may_repeat:
+        repeat = step.end._replace(node=step.repeated_at)
+        if step.pause_ms == 0:
+            self._race(Race((step.end, repeat), cut_ms=0))
             return
-        if lease.is_late_at(ledger.now):
-            ledger.keep_both(before, if_first)
-        if is_refused:
-            ledger.count_take_back(before)
-        else:
-            ledger.one_applies(before, if_first)
-        ledger.let_take_back_wait(before, (SMALL_NODE, step.repeated_at), self._cluster.now())
-        ledger.allow_for_overlap(before, began)
-
-    def _wait_for_room(self, filler: str) -> None:
-        engines = self._engines()
-        self._take(WaitForEnd(FILLERS[filler], 0))
-        expiry = FILLERS[filler].around(engines.now())[1]
-        engines.wait(FETCHED_WITHIN_MS)
-        self._ledger.now = engines.now()
-        self._filled_until = max(self._filled_until, expiry)
-        self._ledger.make_room(crowded_until=max(expiry, self._ledger.now))
+        self._clerk.send(step.end)
+        self._audit([step.end.user])
+        self._engines().wait(step.pause_ms or 0)
+        self._clerk.send(repeat)
 
     @contextlib.contextmanager
     def _apart(self, node: int, cut_ms: int = 0) -> Iterator[None]:
@@ -221,7 +184,7 @@ class Judge:
         applied, looks = ledger.policy.terms(user), self._cluster.look(user)
         agreed: dict[Key, int] = {}
         for node, (answer, counters) in enumerate(looks):
-            if node == self._ledger.full_node or looks[node] in looks[:node]:
+            if looks[node] in looks[:node]:
                 continue
             with self._at(node):
                 shown = compare_counters(ledger, applied, counters, "parts" not in self._without)
@@ -232,7 +195,7 @@ class Judge:
             ledger.accounts |= {key: ledger.accounts[key].seen_as(used) for key, used in agreed.items() if key in ledger.accounts}
 
     def _compare_tops(self) -> None:
-        may_lack_names = any(isinstance(each, Restart | Lose | Full | FullEnd) for each in self.played)
+        may_lack_names = any(isinstance(each, Restart | Lose) for each in self.played)
         by = "hits" if may_lack_names or self._story.seed % 2 else "usage"  # a row without a name has no usage
         tops = self._cluster.tops(by)
         self._ledger.now = self._cluster.now()

@@ -13,7 +13,7 @@ from span import ZERO, Span, exactly
 from steps import NODES, Amounts
 from terms import LEASE_DEFAULT_S, Owner, Policy, Terms
 from usage import Usage
-from windows import PERIODS, Window
+from windows import PERIODS
 
 REFUND_WAITS_MS = 8000
 SAVED_FROM_S = 3600
@@ -53,15 +53,11 @@ class Ledger:
         self.accounts: Accounts = {}
         self.calls: dict[Owner, Calls] = defaultdict(Calls)
         self.leases: dict[int, Lease] = {}
-        self.is_calm = True  # False: nodes may not know what the others have just done, or may have no room for it
-        self.full_node: int | None = None
-        self._crowded_until = 0  # the small table may drop the windows that end before
-        self._unheard_ends: list[Call] = []
+        self.is_calm = True  # False: nodes may not know what the others have just done
         self._maybe_corrected: set[Key] = set()  # a correction has met another one, or was not saved
         self._costs: list[tuple[Terms, int]] = []
         self._has_exact_clock = has_exact_clock
         self.terms_asked: dict[Owner, set[Terms]] = defaultdict(set)  # by the callers that share a counter
-        self.call_windows: set[str] = set()  # as `per`; protocol/README.md has their lengths
         self.edit(rules)
 
     # --- reading
@@ -91,11 +87,10 @@ class Ledger:
 
     # --- requests
 
-    def check(self, node: int, user: str, hits: int, call: int, passed: bool, uncounted: set[tuple[str, str]]) -> None:
-        """`uncounted`: rule and window of the limits for which the table had no room."""
+    def check(self, node: int, user: str, hits: int, call: int, passed: bool) -> None:
         applied = self.policy.terms(user)
         counted = {self.key(terms, limit): terms.charge_of(hits) for terms in applied for limit in terms.limits
-                   if (passed or terms.rule.count_denied == "all") and (terms.rule.name, limit.window.per) not in uncounted}
+                   if passed or terms.rule.count_denied == "all"}
         for key, amount in counted.items():
             self._charge(key, amount, node)
         self._note_terms(applied)
@@ -145,12 +140,7 @@ class Ledger:
             for limit in terms.limits:
                 self._settle(node, lease, terms, limit, amount)
         for call in lease.calls:
-            if call.node == self.full_node:  # it hears of the end when it has room
-                call.is_certain = False
-                self.calls[call.terms.owner].doubt_cost_of(call, self.now)  # or at once, if the row for that is there
-                self._unheard_ends.append(call)
-            else:
-                self.calls[call.terms.owner].end(call, self.now)
+            self.calls[call.terms.owner].end(call, self.now)
         if lease.has_ended:
             self.or_else(before)
         lease.has_ended = True
@@ -178,7 +168,7 @@ class Ledger:
             self.accounts[previous] = cleared if terms.rule.sliding else self.accounts[previous].or_else(cleared)
 
     def _charge(self, key: Key, amount: int, node: int) -> None:
-        self.accounts[key] = self.account(key).charge(amount, node, self.now, self.full_node)
+        self.accounts[key] = self.account(key).charge(amount, node, self.now)
 
     def _refund(self, key: Key, amount: int, node: int, waits_ms: int) -> None:
         end = self.now + waits_ms
@@ -192,32 +182,19 @@ class Ledger:
         self._maybe_corrected |= {key for key, account in self.accounts.items() if account.corrections != other.get(key, EMPTY).corrections}
         self.accounts = {key: self.account(key).or_else(other.get(key, EMPTY)) for key in self.accounts | other}
 
-    def allow_for_overlap(self, before: Accounts, began: int | None = None) -> None:
-        """After requests at several nodes at once. `began`: of the first one, if that was earlier."""
+    def allow_for_overlap(self, before: Accounts) -> None:
+        """After requests at several nodes at once."""
         for key, account in self.accounts.items():
             earlier = before.get(key, EMPTY)
-            self.accounts[key] = account.bounded_since(earlier).beside_rests_of(earlier, began or self.now)
+            self.accounts[key] = account.bounded_since(earlier).beside_rests_of(earlier, self.now)
 
     def one_applies(self, before: Accounts, rival: Accounts) -> None:
         """As `or_else`; but the loser is booked and taken back, which counts for the bounds."""
         self.or_else(rival)
-        self.count_take_back(before)
-
-    def count_take_back(self, before: Accounts) -> None:
         for key, account in self.accounts.items():
             old = before.get(key, EMPTY)
             moved = account.charged - old.charged + account.given_back - old.given_back
             self.accounts[key] = account._replace(charged=account.charged + moved, given_back=account.given_back + moved) if moved else account
-
-    def keep_both(self, before: Accounts, rival: Accounts) -> None:
-        """A lease may count twice: here, and as in `rival`."""
-        for key, account in rival.items():
-            if account != (old := before.get(key, EMPTY)):
-                once = self.account(key)
-                more = account.used - old.used
-                if old.rests:  # each of the two costs has met the whole refund that waits
-                    more |= exactly(account.charged - old.charged)
-                self.accounts[key] = once.or_else(once._replace(used=once.used + more, outcomes=()))
 
     def let_take_back_wait(self, before: Accounts, nodes: tuple[int, int], now: int) -> None:
         """A waiting refund may take the cost of the node that loses a lease. Both give it back, or that node's refund waits instead."""
@@ -228,10 +205,8 @@ class Ledger:
                 self.accounts[key] = account._replace(used=account.used - amount, rests=(*account.rests, *rests), outcomes=())
 
     def edit(self, rules: Rules) -> None:
-        self._let_ended_windows_go()
         self.policy.rules = rules
         leases_s = {rule.first_name: rule.lease_s or LEASE_DEFAULT_S for rule in rules}
-        self.call_windows |= {f"{seconds + (7 - seconds) % 10}s" for seconds in (*leases_s.values(), 600)}
         for (name, *_), calls in self.calls.items():
             for call in calls.open if name in leases_s else ():
                 call.lease_ms |= exactly(leases_s[name] * 1000)
@@ -250,23 +225,6 @@ class Ledger:
         for key, account in self.accounts.items():
             if key.per not in PERIODS and int(key.per[:-1]) < SAVED_FROM_S:
                 self._maybe_corrected.add(key)
-                self.accounts[key] = account.or_else(EMPTY)
-
-    def make_room(self, crowded_until: int) -> None:
-        """The full table has room again. It stays nearly full while it keeps the ended window that has filled it."""
-        for call in self._unheard_ends:
-            self.calls[call.terms.owner].end(call, self.now)
-        self.accounts = {key: account.with_room_at(self.full_node) for key, account in self.accounts.items()}
-        self.full_node, self._unheard_ends = None, []
-        self._crowded_until = max(self._crowded_until, crowded_until)
-        self._let_ended_windows_go()
-
-    def _let_ended_windows_go(self) -> None:
-        """A table that is nearly full drops windows that have ended and do not slide."""
-        ended_by = min(self.now, self._crowded_until)
-        sliding = {rule.first_name for rule in self.policy.rules if rule.sliding}
-        for key, account in self.accounts.items():
-            if key.per not in PERIODS and key.owner[0] not in sliding and Window(key.per).around(key.begin)[1] <= ended_by:
                 self.accounts[key] = account.or_else(EMPTY)
 
 

@@ -108,7 +108,7 @@ class Race(NamedTuple):
 
 
 class Full(NamedTuple):
-    """The small table is full during these requests. Only the first one may go to its node, which then misses counts."""
+    """Another rule has filled the small table before these requests."""
     filler: str
     requests: tuple[Request, ...]
 
@@ -118,7 +118,7 @@ class FullEnd(NamedTuple):
     filler: str
     end: End
     repeated_at: int | None
-    pause_ms: int | None  # before the repeat; None: until the table has room
+    pause_ms: int | None  # before the repeat; None: until all nodes know of the end
 
 
 Step = Request | Override | Learn | Edit | Undo | Wait | WaitForEnd | Restart | Lose | Together | Race | Full | FullEnd

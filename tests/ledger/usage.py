@@ -6,7 +6,6 @@ from span import ZERO, Span, exactly
 
 NEVER = exactly(10**18)
 CALL_WAIT_MS = 1000
-FULL_WAIT_MS = 5000
 Reasons = dict[str, Span]  # each reason that may be given, with its wait; "none": the limit allows the request
 
 

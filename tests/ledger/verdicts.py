@@ -8,22 +8,19 @@ from ledger import Ledger
 from rules import Limit
 from span import ZERO, Span, exactly, greatest, least
 from terms import Terms
-from usage import CALL_WAIT_MS, FULL_WAIT_MS, NEVER, reasons_at_once
+from usage import CALL_WAIT_MS, NEVER, reasons_at_once
 
 
 class Verdict:
     """`answer` is that of `explain=1`, with `wait_ms`, and `slack_ms` if the time of the decision is not known exactly."""
 
-    def __init__(self, ledger: Ledger, answer: Json, hits: int, begins_call: bool, is_full: bool = False) -> None:
-        self._ledger, self._answer, self._hits, self._is_full = ledger, answer, hits, is_full
+    def __init__(self, ledger: Ledger, answer: Json, hits: int, begins_call: bool) -> None:
+        self._ledger, self._answer, self._hits = ledger, answer, hits
         self._rows = {(row["rule"], per_of(row)): row for row in answer["limits"] if not row["unlimited"]}
-        self._new_calls = Span(int(begins_call and not is_full), 1) if answer["allowed"] else ZERO
+        self._new_calls = Span(int(begins_call), 1) if answer["allowed"] else ZERO
         self._used_up: list[Json] = []  # rows that deny only because `count_denied: all` has charged this request
         self._may_lack_proof = False
         self._slack = Span(-answer.get("slack_ms", 0), answer.get("slack_ms", 0))
-
-    def uncounted(self) -> set[tuple[str, str]]:
-        return {name for name, row in self._rows.items() if not row["counted"]}
 
     def compare(self, user: str, applied: list[Terms]) -> None:
         limits = {(terms.rule.name, limit.window.per): (limit.amount, terms.enforced) for terms in applied for limit in terms.limits}
@@ -54,27 +51,21 @@ class Verdict:
         reasons = usage.reasons(hits)
         if self._may_lack_proof and terms.rule.admission == "strict":
             reasons["unproved"] = exactly(min(CALL_WAIT_MS, usage.left_ms))
-        may_lack_room = self._is_full and (not usage.booked.low or terms.lease_ms)
-        if may_lack_room and terms.rule.when_full == "deny":
-            reasons["full"] = exactly(min(FULL_WAIT_MS, usage.left_ms))
-            if self._ledger.key(terms, limit) not in self._ledger.accounts:
-                reasons.pop("none", None)
-        expect("counted", about, [True, not may_lack_room], row["counted"])
-        after = usage.plus(hits if row["counted"] and (self._answer["allowed"] or terms.rule.count_denied == "all") else 0)
+        expect("counted", about, [True], row["counted"])
+        after = usage.plus(hits if self._answer["allowed"] or terms.rule.count_denied == "all" else 0)
         booked = self._ledger.account(self._ledger.key(terms, limit)).used
         wait = reasons.get(row["denial"], ZERO)
-        if after is not usage and not self._answer["allowed"] and row["denial"] != "full":
+        if after is not usage and not self._answer["allowed"]:
             later = after._replace(booked=(booked + exactly(hits)).at_least(0))  # "the surplus makes as many later hits free"
             wait = functools.reduce(operator.or_, later.reasons(hits).values())
             if row["denial"] not in reasons and "none" in reasons:
                 self._used_up.append(row)
                 reasons = later.reasons(hits)
         expect("reason", about, reasons, row["denial"])
-        if row["counted"] and row["denial"] != "full":
-            used = after.used() + (self._new_calls | ZERO) * usage.mean  # open: whether its own call holds already
-            if booked.low < 0:
-                used |= usage.used()
-            expect("remainder", about, (exactly(limit.amount) - used).at_least(0), row["remaining"])
+        used = after.used() + (self._new_calls | ZERO) * usage.mean  # open: whether its own call holds already
+        if booked.low < 0:
+            used |= usage.used()
+        expect("remainder", about, (exactly(limit.amount) - used).at_least(0), row["remaining"])
         if row["denial"] == "none" and not wait.high:
             expect("end of window", about, exactly(usage.left_ms) + self._slack, row["reset_ms"])
         return wait
@@ -83,13 +74,10 @@ class Verdict:
         row, about = self._rows[terms.rule.name, AT_ONCE], (terms.user, terms.rule.name)
         running = self._ledger.calls[terms.owner].slots(self._ledger.now)
         reasons = reasons_at_once(running, terms.at_once)
-        if self._is_full and terms.rule.when_full == "deny":
-            reasons["full"] = exactly(CALL_WAIT_MS)
         if self._may_lack_proof and terms.rule.admission == "strict":
             reasons["unproved"] = exactly(CALL_WAIT_MS)
         expect("reason of at_once", about, reasons, row["denial"])
-        if row["denial"] != "full":
-            expect("remainder of at_once", about, (exactly(terms.at_once) - running - self._new_calls).at_least(0), row["remaining"])
+        expect("remainder of at_once", about, (exactly(terms.at_once) - running - self._new_calls).at_least(0), row["remaining"])
         return reasons[row["denial"]]
 
 

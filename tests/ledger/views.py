@@ -41,8 +41,7 @@ def compare_top(ledger: Ledger, rows: list[Json], by: str, may_lack_names: bool,
             continue
         about, found = (rule, principal, per), named.get((rule, principal, per), [])
         nameless = [0, *named.get(("", "", per), [])] if may_lack_names else []
-        is_left_out = may_lack_names and not found and per in ledger.call_windows
-        for used, booked in () if is_left_out else sums.values():
+        for used, booked in sums.values():
             if used.low and not any(each in used for each in found) and not any(each in used | booked for each in nameless):
                 raise Difference("top", f"{about}: expected {used}, found {found}, and without a name {named.get(('', '', per))}")
         for each in () if may_have_old_rows else found:

@@ -17,8 +17,8 @@ namespace starling::ledger {
 class VirtualCluster {
  public:
   static constexpr std::size_t nodes_count = 3;
-  /// The last node has a smaller table, so that it can be full while the others count.
-  static constexpr std::uint32_t small_table_counters = 250;
+  /// The last node has a smaller table, which one rule can fill. With five rules, each has a reserve of 100.
+  static constexpr std::uint32_t small_table_counters = 2400;
 
   struct Options {
     std::uint64_t seed = 0;

@@ -30,7 +30,8 @@ CalendarId RosterWriter::calendar_of_caller(const LimitStatus& status, const Des
   const auto first = static_cast<std::size_t>(std::countr_zero(status.descriptors));
   if (status.rule_index == no_rule || first >= request.descriptors.size()) return;
   // A caller that has no counter and will get none, such as an invented one that is denied, needs no row.
-  if (counters_.find(id) == no_counter_row && (decision.lease.empty() || counters_.full())) return;
+  if (counters_.find(id) == no_counter_row && (decision.lease.empty() || !counters_.has_room_for_own(id)))
+    return;
   if (const auto known = roster_.find(id.key); known && known->principal) return;
   const Rule& rule = limiter_.rules().rules[status.rule_index];
   const CalendarId calendar = calendar_of_caller(status, request.descriptors[first]);
@@ -48,8 +49,8 @@ CalendarId RosterWriter::calendar_of_caller(const LimitStatus& status, const Des
 
 void RosterWriter::note_losses(WallTime wall) {
   const CounterTable::Losses losses = counters_.take_losses();
-  for (const Window& window : losses.given_way) roster_.add_loss(window, Roster::Loss::gave_way, wall);
-  for (const Window& window : losses.uncounted) roster_.add_loss(window, Roster::Loss::uncounted, wall);
+  for (const auto& [window, rule] : losses.given_way) roster_.add_loss(window, Roster::Loss::gave_way, wall);
+  for (const auto& [window, rule] : losses.uncounted) roster_.add_loss(window, Roster::Loss::uncounted, wall);
 }
 
 void RosterWriter::note_older_node(WallTime wall) {

@@ -48,6 +48,8 @@ bool SecretCallers::names_secret(std::uint32_t rule, const Descriptor& descripto
 
 void SecretCallers::on_secret(const Request& request, const CountedDecision& decision, WallTime wall) {
   const auto is_shown = [&](const LimitStatus& status) {
+    // A flood of callers that the table does not take would displace the clues of those that it has.
+    if (!status.counted || status.denial == Denial::full) return false;
     return status.used > 0 || !status.allowed || !decision.lease.empty();
   };
   // A decision that leaves no clue must not be remembered, or the caller's first hit would leave none either.

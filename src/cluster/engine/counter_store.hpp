@@ -72,7 +72,6 @@ class CounterStore final : public GossipStore {
     for (std::size_t i = 0; i < entries.size(); ++i) {
       const auto told = counters_.join(rows[i], origin, ids[i], entries[i].count, entries[i].version, wall_);
       if (!told) {
-        limiter_.usage().on_refused(entries[i].key);
         joined[i] = tl::unexpected(told.error());
         continue;
       }

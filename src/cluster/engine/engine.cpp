@@ -75,7 +75,7 @@ Engine::Engine(EngineOptions options, RuleSet rules, Instant now)
                               .queue = {.flush_coalesce = options_.flush_coalesce,
                                         .sync_interval = options_.sync_interval,
                                         .late_per_beat_min = options_.late_per_beat_min,
-                                        .counters_max = counters_.counters_max()},
+                                        .counters_max = counters_.rows_max()},
                               .egress_bytes_per_s = options_.egress_bytes_per_s,
                               .sync_mode = options_.sync_mode},
               store_, membership_, random_),
@@ -101,7 +101,7 @@ Engine::Engine(EngineOptions options, RuleSet rules, Instant now)
                   .join_timeout = options_.join_timeout,
                   .unlisted_timeout = options_.unlisted_timeout}) {
   begin_join(now);
-  spare_windows_.on_rules(limiter_.rules());
+  on_rules();
   STARLING_CHECK(options_.origin != OriginId{});
   show(options_.keys);
   options_.keys = {};  // the sealer and the unsealer have copies; this one is wiped
@@ -373,8 +373,7 @@ void Engine::on_tick(Instant now, WallTime wall, Effects& effects) {
     roster_writer_.note_losses(wall);
     roster_.expire(ended_by);
   }
-  const bool call_may_need_row = counters_.full() && limiter_.leases().may_need_row();
-  if (table_full_ || call_may_need_row || gossip_.waits_for_room()) make_room(now, wall);
+  if (table_full_ || gossip_.waits_for_room()) make_room(now, wall);
   top_.on_tick(cluster_state(now, wall));
   if (table_full_ && now - table_full_noticed_ >= table_full_notice_interval) {
     table_full_ = false;
@@ -406,6 +405,8 @@ CounterTable::Forget Engine::forgetter() {
 }
 
 void Engine::drop_spare_counters(Instant now, WallTime wall) {
+  if (counters_.room().has_many_marks()) counters_.evict_marks(forgetter());
+  if (!counters_.room().is_crowded()) return;
   const WallTime ended_by = ExpiryClock(expiry_clock_).at(now, wall);
   const std::size_t gone =
       spare_windows_.give_way(counters_, override_table(), membership_, roster_, ended_by, forgetter());
@@ -477,8 +478,14 @@ PreparedRules Engine::replace_rules(PreparedRules rules) {
   membership_.set_rules_digest(rules.digest);
   rules.indexed = limiter_.replace_rules(std::move(rules.indexed));
   secrets_.on_rules();
-  spare_windows_.on_rules(limiter_.rules());
+  on_rules();
   return rules;
+}
+
+void Engine::on_rules() {
+  spare_windows_.on_rules(limiter_.rules());
+  const std::size_t count = limiter_.rules().rules.size();
+  counters_.set_rules_count(count);
 }
 
 void Engine::replace_keys(const wire::KeyRing& keys) {
@@ -499,8 +506,11 @@ EngineCounts Engine::counts() const {
   counts.sent_by_kind = gossip_.outbox().traffic_by_kind();
   counts.gossip = gossip_.counts();
   counts.counters_refused += counters_.refused_count();
-  counts.counters_used = counters_.counters_count();
-  counts.counters_max = counters_.counters_max();
+  counts.table = counters_.use();
+  counts.counters_used = counts.table.counters;
+  counts.counters_max = counts.table.counters_max;
+  if (const auto rule = limiter_.finder().rules().index.find_rule(counts.table.fullest))
+    counts.fullest_rule = rules().rules[*rule].name;
   counts.nodes_count = membership_.nodes_count();
   counts.known_count = membership_.known_count();
   counts.lists_self = membership_.lists_self();

@@ -279,12 +279,13 @@ class Engine {
   void answer_aside(const Endpoint& to, const Membership::Heard& heard, std::size_t bytes_max, Instant now,
                     WallTime wall, Effects& effects);
   void send_composed(const Endpoint& to, std::size_t bytes_max, Effects& effects);
+  void on_rules();
   void update_state(Instant now, WallTime wall, Effects& effects);
   void say_goodbye(Instant now, WallTime wall, Effects& effects);
   void expire(WallTime ended_by, Instant now);
   /// Call before counters may be added, while no row of an ended window is held.
   void make_room(Instant now, WallTime wall) {
-    if (counters_.is_crowded()) [[unlikely]]
+    if (counters_.may_be_crowded()) [[unlikely]]
       drop_spare_counters(now, wall);
   }
   void drop_spare_counters(Instant now, WallTime wall);

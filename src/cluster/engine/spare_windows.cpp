@@ -88,7 +88,7 @@ std::size_t SpareWindows::give_way(CounterTable& counters, const OverrideTable& 
   }
   const std::uint64_t now_s = ms_since_epoch(wall) / 1000;
   if (std::exchange(judged_s_, now_s) != now_s) judge(roster, wall);
-  if (in_vain_at_ == counters.windows_begun()) return 0;
+  if (in_vain_at_ == counters.late_shelves_count()) return 0;
   const auto is_spare = [this](const Window& window, RowLabel label) {
     if (!is_about_window(window, label.kind())) return false;
     const auto needs = by_length_.find(window.length_s);
@@ -105,7 +105,7 @@ std::size_t SpareWindows::give_way(CounterTable& counters, const OverrideTable& 
   };
   const std::size_t gone =
       all_have_our_rules(membership) ? counters.give_way(is_spare, std::cref(note_and_forget)) : 0;
-  if (counters.is_crowded()) in_vain_at_ = counters.windows_begun();
+  if (counters.room().is_crowded()) in_vain_at_ = counters.late_shelves_count();
   return gone;
 }
 

@@ -1,6 +1,6 @@
 /// Finds the ended windows that no decision needs, and lets them give way in a table that is nearly full.
 ///
-/// A counter does not tell its rule, only its window. So windows are judged by their length, and stay in
+/// Counters of older nodes do not tell their rule. So windows are judged by their length, and stay in
 /// doubt: if no rule here has that length, if any rule with it reads the previous window, or while a peer has
 /// other rules. Former rules count too, because an edit may be undone.
 ///
@@ -68,7 +68,7 @@ class SpareWindows {
   bool has_calendars_ = false;
   std::optional<std::uint64_t> overrides_digest_;
   std::optional<std::uint64_t> judged_s_;    // windows and periods end at whole seconds
-  std::optional<std::uint64_t> in_vain_at_;  // `CounterTable::windows_begun` when nothing spare was left
+  std::optional<std::uint64_t> in_vain_at_;  // `CounterTable::late_shelves_count` when nothing spare was left
 };
 
 }  // namespace starling

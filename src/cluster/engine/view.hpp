@@ -12,6 +12,7 @@
 #include "base/ids.hpp"
 #include "base/result.hpp"
 #include "base/time.hpp"
+#include "counter/table_room.hpp"
 #include "gossip/gossip.hpp"
 #include "overrides/override_table.hpp"
 #include "rules/runtime_override.hpp"
@@ -149,6 +150,8 @@ struct EngineCounts {
   std::uint64_t counters_refused = 0;
   std::size_t counters_used = 0;
   std::size_t counters_max = 0;
+  TableUse table;
+  std::string fullest_rule;       ///< the name of `table.fullest`; empty: this node has no such rule
   std::uint32_t nodes_count = 1;  ///< live nodes, this one included
   std::uint32_t known_count = 1;  ///< nodes of the neighborhood, reachable or not
   bool lists_self = false;        ///< DNS lists this node

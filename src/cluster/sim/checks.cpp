@@ -99,9 +99,11 @@ void Simulation::check_any(NodeIndex node) {
 
 void Simulation::check_sizes(NodeIndex node) {
   const EngineSizes sizes = nodes_[node].engine->sizes();
-  const std::size_t components_max = options_.engine.components_max;
+  // As protocol/README.md states them.
+  const std::size_t rows_max = 4 * std::size_t{options_.engine.counters_max} + 2048;
+  const std::size_t components_max = 3 * std::size_t{options_.engine.components_max} + rows_max + 4096;
   const std::array<std::tuple<std::string_view, std::size_t, std::size_t>, 9> bounds{{
-      {"counters", sizes.counters, options_.engine.counters_max},
+      {"counters", sizes.counters, rows_max},
       {"components", sizes.components, components_max},
       {"origins", sizes.origins, origins_max},
       {"peers", sizes.peers, peers_max},

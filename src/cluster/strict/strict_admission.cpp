@@ -81,6 +81,8 @@ StrictAdmission::Verdict StrictAdmission::examine(bool is_last, const ClusterSta
     // A reported cost counts whatever the answer.
     if (claim.rule->admission != Admission::strict || !admits || (claim.has_cost && claim.incurred > 0))
       continue;
+    // Hits that the table will not count cannot be proved, and a flood of them would be a flood of claims.
+    if (!counters_.has_room_for_own(applied.rows[i], applied.counters[i])) continue;
     Want& need = needs_.emplace_back(Want{.account = applied.account(i),
                                           .hits = status.hits,
                                           .needs_all = claim.rule->when_isolated == WhenIsolated::deny});

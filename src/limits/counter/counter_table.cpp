@@ -1,27 +1,26 @@
 #include "counter/counter_table.hpp"
 
 #include <array>
+#include <optional>
 
 #include "base/check.hpp"
 
 namespace starling {
 namespace {
 
-constexpr std::uint32_t headroom_max = 1024;
-
-std::size_t crowded_from(std::uint32_t places) {
-  return places - std::min(places / 8, headroom_max);
-}
+/// Each eviction looks at all shelves, so it removes so many more marks than it must.
+constexpr std::size_t marks_evicted_ahead = 128;
 
 }  // namespace
 
 CounterTable::CounterTable(Options options)
     : options_(options),
-      index_(options.counters_max),
-      counters_(options.counters_max),
-      counters_crowded_(crowded_from(options.counters_max)),
-      components_crowded_(crowded_from(options.components_max)) {
-  STARLING_CHECK(options.counters_max > 0 && options.counters_max < none / 2);
+      room_(options.counters_max, options.components_max),
+      index_(static_cast<std::uint32_t>(TableRoom::rows_max_of(options.counters_max))),
+      counters_(TableRoom::rows_max_of(options.counters_max)),
+      counters_crowded_(room_.counters_crowded_from()),
+      components_crowded_(room_.numbers_crowded_from()) {
+  STARLING_CHECK(options.counters_max > 0 && rows_max() < none / 2);
   STARLING_CHECK(options.components_max > 0 && options.components_max < none);
 }
 
@@ -32,7 +31,6 @@ CounterTable::~CounterTable() {
 std::uint32_t CounterTable::shelf_for(const Window& window, RowLabel label) {
   const auto [bucket, is_new] = buckets_.try_emplace(bucket_of(window, label), free_shelf_);
   if (!is_new) return bucket->second;
-  ++windows_begun_;
   if (free_shelf_ == none) {
     bucket->second = static_cast<std::uint32_t>(shelves_.size());
     shelves_.emplace_back();
@@ -50,29 +48,45 @@ void CounterTable::drop_if_empty(std::uint32_t shelf) {
   empty = {.first = std::exchange(free_shelf_, shelf)};
 }
 
+std::size_t CounterTable::numbers_in(std::uint32_t row) const {
+  std::size_t count = 0;
+  for_each_share(CounterRow{row}, [&](OriginIndex, Hits) { ++count; });
+  return count;
+}
+
+bool CounterTable::belongs_to_known(const CounterId& id) const {
+  const RowKind kind = id.label.kind();
+  if (kind != RowKind::refunds && kind != RowKind::calls_ended) return false;
+  return room_.has_rows() && find(kind == RowKind::refunds ? refunds_of(id) : ended_of(id)) != no_counter_row;
+}
+
 void CounterTable::relabel(std::uint32_t row, RowLabel label) {
   const std::uint32_t before = counters_[row].shelf;
   const Shelf old = shelves_[before];
   const bool says_more =
       old.label == RowLabel{} || (old.label.rule() == unknown_rule_tag && label.rule() != unknown_rule_tag);
-  if (!says_more || label == old.label) return;
+  // A mark is evicted from the list of its own shelf, and this row would not be in it.
+  if (!says_more || label == old.label || TableRoom::is_mark(label) || TableRoom::is_mark(old.label)) return;
+  room_.give_back(old.label, numbers_in(row));
+  room_.take(label, 1, numbers_in(row));
   counters_[row].shelf = shelf_for(old.window, label);
   ++shelves_[counters_[row].shelf].rows_count;
   --shelves_[before].rows_count;
   drop_if_empty(before);
 }
 
-Result<CounterRow> CounterTable::insert(const CounterId& id, WallTime wall) {
-  if (!options_.retention.accepts(id.window, wall)) return fail(ErrorCode::window_out_of_range);
-  if (counters_full()) return refuse();
+CounterRow CounterTable::insert(const CounterId& id, WallTime wall) {
   std::uint32_t row = free_counter_;
   if (row != none)
     free_counter_ = counters_[row].next;
   else
     row = counters_used_++;
   // Nearly every new counter belongs on the same shelf as the previous one.
-  if (const Shelf& newest = shelves_[newest_shelf_]; newest.window != id.window || newest.label != id.label)
+  if (const Shelf& newest = shelves_[newest_shelf_]; newest.window != id.window || newest.label != id.label) {
     newest_shelf_ = shelf_for(id.window, id.label);
+    if (shelves_[newest_shelf_].first == none && id.window.end_ms() <= ms_since_epoch(wall))
+      ++late_shelves_count_;
+  }
   Shelf& shelf = shelves_[newest_shelf_];
   counters_[row] = Counter{.key = id.key.value, .shelf = newest_shelf_, .next = none};
   (shelf.first == none ? shelf.first : counters_[shelf.last].next) = row;
@@ -82,24 +96,25 @@ Result<CounterRow> CounterTable::insert(const CounterId& id, WallTime wall) {
       hash_of(id), row, [this](std::uint32_t each) { return hash_of(id_of(each)); },
       [this](std::uint32_t each) { counters_.prefetch(each); });
   ++counters_count_;
+  room_.take(id.label, 1, 1);
   return CounterRow{row};
 }
 
-[[gnu::noinline]] Result<CounterRow> CounterTable::refuse_own(const Window& window) {
-  if (is_kept_longer(window.length_s)) losses_.uncounted.insert(window);
+[[gnu::noinline]] Result<CounterRow> CounterTable::refuse_own(const CounterId& id) {
+  if (is_kept_longer(id.window.length_s)) losses_.uncounted.emplace(id.window, id.label.rule());
   return refuse();
 }
 
 Result<CounterRow> CounterTable::add_first_own(CounterRow row, const CounterId& id, Hits hits,
                                                WallTime wall) {
-  if (!has_room_for_own(row)) [[unlikely]]
-    return refuse_own(id.window);
   if (row == no_counter_row) {
-    const auto inserted = insert(id, wall);
-    if (!inserted) return inserted;
-    row = *inserted;
+    if (!fits(id)) [[unlikely]]
+      return refuse_own(id);
+    if (!options_.retention.accepts(id.window, wall)) return fail(ErrorCode::window_out_of_range);
+    row = insert(id, wall);
   } else {
     relabel(row.value, id.label);
+    room_.take(label_of(row.value), 0, 1);
   }
   Counter& counter = counters_[row.value];
   counter.has_own = true;
@@ -122,6 +137,7 @@ Version CounterTable::publish_as(CounterRow row, OriginIndex heir, Version versi
   if (share == nullptr) {
     // Even in a full table: the hits are counted already, and must not stay untold.
     share = &counter.others.add(heir);
+    room_.take(label_of(row.value), 0, 1);
     ++components_count_;
   }
   counter.others.raise(*share, capped(saturating_add(share->hits.value(), counter.own.value())));
@@ -137,14 +153,16 @@ Result<CounterTable::Joined> CounterTable::join(CounterRow guess, OriginIndex or
   CounterRow row = guess != no_counter_row && is_of(guess.value, id) ? guess : find(id);
   Shares::Share* share = row == no_counter_row ? nullptr : counters_[row.value].others.find(origin);
   if (share == nullptr) {
-    // A known counter is merged even when there is no space for new counters; it needs one component at most.
-    if (components_full()) return refuse();
     if (row == no_counter_row) {
-      const auto inserted = insert(id, wall);
-      if (!inserted) return tl::unexpected(inserted.error());
-      row = *inserted;
+      if (!options_.retention.accepts(id.window, wall)) return fail(ErrorCode::window_out_of_range);
+      // Refunds and ends of a known caller need a number too.
+      if (!room_.fits_counter(id.label) && !(belongs_to_known(id) && room_.fits_number(id.label)))
+        return refuse();
+      row = insert(id, wall);
     } else {
       relabel(row.value, id.label);
+      if (!room_.fits_number(label_of(row.value))) return refuse();
+      room_.take(label_of(row.value), 0, 1);
     }
     share = &counters_[row.value].others.add(origin);
     ++components_count_;
@@ -196,6 +214,7 @@ void CounterTable::for_each_component(const CounterId& id,
 
 void CounterTable::release(std::uint32_t row, const Forget& forget) {
   Counter& counter = counters_[row];
+  const std::size_t components_before = components_count_;
   if (counter.has_own) {
     forget(CounterRow{row}, own_origin, Version{counter.own_version.value()});
     --components_count_;
@@ -204,6 +223,7 @@ void CounterTable::release(std::uint32_t row, const Forget& forget) {
     forget(CounterRow{row}, OriginIndex{share.origin}, Version{share.version.value()});
     --components_count_;
   });
+  room_.give_back(label_of(row), components_before - components_count_);
   index_.erase(hash_of(id_of(row)), row);
   counter.others.clear();
   counter = Counter{.next = free_counter_};
@@ -230,20 +250,55 @@ std::size_t CounterTable::expire(WallTime wall, std::size_t budget, const Forget
   return counters_before - counters_count_;
 }
 
+void CounterTable::evict_marks(const Forget& forget) {
+  while (room_.has_many_marks()) {
+    // From the lease with the most marks, or those of a short one would go as soon as they are set.
+    struct Length {
+      std::size_t marks_count = 0;
+      std::uint32_t oldest_shelf = 0;
+    };
+    std::map<std::uint32_t, Length> lengths;
+    Length most;
+    for (const auto& [bucket, index] : buckets_) {
+      const Shelf& shelf = shelves_[index];
+      if (!TableRoom::is_mark(shelf.label)) continue;
+      Length& length =
+          lengths.try_emplace(shelf.window.length_s, Length{.oldest_shelf = index}).first->second;
+      length.marks_count += shelf.rows_count;
+      if (length.marks_count > most.marks_count) most = length;
+    }
+    for (std::size_t left = shelves_[most.oldest_shelf].rows_count;
+         left > 0 && room_.has_many_marks(marks_evicted_ahead); --left) {
+      release_first(most.oldest_shelf, forget);
+      ++marks_evicted_;
+    }
+  }
+}
+
 std::size_t CounterTable::give_way(const IsSpare& is_spare, const Forget& forget) {
   const std::size_t counters_before = counters_count_;
-  for (auto bucket = buckets_.begin(); bucket != buckets_.end() && is_crowded();) {
+  std::optional<RuleTag> fullest;
+  for (auto bucket = buckets_.begin(); bucket != buckets_.end() && room_.is_crowded();) {
     const auto [key, index] = *bucket;
     const Shelf shelf = shelves_[index];
-    if (shelf.first == none || !is_spare(shelf.window, shelf.label)) {
+    const bool is_period = is_kept_longer(shelf.window.length_s);
+    if (is_period && !fullest) fullest = room_.use().fullest;
+    if (shelf.first == none || !room_.needs_shared_room(shelf.label.rule()) ||
+        (is_period && shelf.label.rule() != fullest) || !is_spare(shelf.window, shelf.label)) {
       ++bucket;
       continue;
     }
-    if (is_kept_longer(shelf.window.length_s)) losses_.given_way.insert(shelf.window);
+    if (is_period) losses_.given_way.emplace(shelf.window, shelf.label.rule());
     release_first(index, forget);
     bucket = buckets_.lower_bound(key);
   }
   return counters_before - counters_count_;
+}
+
+TableUse CounterTable::use() const {
+  TableUse use = room_.use();
+  use.marks_evicted = marks_evicted_;
+  return use;
 }
 
 std::uint64_t CounterTable::next_expiry_ms() const {

@@ -45,6 +45,7 @@
 #include "counter/growing_index.hpp"
 #include "counter/row_ids.hpp"
 #include "counter/shares.hpp"
+#include "counter/table_room.hpp"
 #include "counter/window.hpp"
 
 namespace starling {
@@ -57,10 +58,11 @@ struct Component {
   Version version;  ///< at which its origin last published it; 0: never
 };
 
-/// A `CounterRow` is valid until the next `expire` or `give_way`.
+/// A `CounterRow` is valid until the next `expire`, `give_way` or `evict_marks`.
 class CounterTable {
  public:
   struct Options {
+    /// `table_room.hpp` says what may go beyond these two.
     std::uint32_t counters_max = 1'000'000;
     std::uint32_t components_max = 4'000'000;  ///< (counter, origin) pairs
     WindowRetention retention;
@@ -164,12 +166,15 @@ class CounterTable {
   Version publish_as(CounterRow row, OriginIndex heir, Version version);
   const Window& window_of(CounterRow row) const { return shelves_[counters_[row.value].shelf].window; }
 
-  /// True if `add_own` would not fail for lack of space.
-  bool has_room_for_own(CounterRow row) const {
-    if (has_own(row)) return true;
-    return !components_full() && (row != no_counter_row || !counters_full());
+  /// True if `add_own` would not fail for lack of space. `row` is the result of `find(id)`.
+  bool has_room_for_own(CounterRow row, const CounterId& id) const {
+    return row != no_counter_row || fits(id);
   }
-  bool has_room_for_own(const CounterId& id) const { return has_room_for_own(find(id)); }
+  bool has_room_for_own(const CounterId& id) const { return has_room_for_own(find(id), id); }
+  const TableRoom& room() const { return room_; }
+  void set_rules_count(std::size_t count) { room_.set_rules_count(count); }
+  /// O(rules).
+  TableUse use() const;
 
   /// The component of `origin`, which must exist. For this node it has the current count, not the published
   /// one.
@@ -215,36 +220,41 @@ class CounterTable {
   using Forget = std::function<void(CounterRow, OriginIndex, Version)>;
   std::size_t expire(WallTime wall, std::size_t budget, const Forget& forget);
 
-  /// True if so little room is left that the next requests or packets may use it up.
-  bool is_crowded() const {
+  /// False if neither `give_way` nor `evict_marks` has anything to do.
+  bool may_be_crowded() const {
     return counters_count_ >= counters_crowded_ || components_count_ >= components_crowded_;
   }
+  /// Removes the oldest marks of calls if there are nearly too many. A late repeat of their leases then
+  /// counts again. To refuse new marks instead would keep ended calls running, under all rules.
+  void evict_marks(const Forget& forget);
   /// Removes counters of the windows that `is_spare` selects, as `expire` does, but only while the table is
-  /// crowded. O(windows + removed components).
+  /// crowded, and none from the reserve of a rule. Bills are made of calendar periods, so only those of the
+  /// fullest rule go. O(shelves + removed components).
   using IsSpare = std::function<bool(const Window&, RowLabel)>;
   std::size_t give_way(const IsSpare& is_spare, const Forget& forget);
-  /// Windows with `is_kept_longer` in which counts are missing for lack of room.
+  /// Windows with `is_kept_longer` in which counts of a rule are missing for lack of room.
   struct Losses {
-    std::set<Window> given_way;
-    std::set<Window> uncounted;  ///< own hits were refused
+    std::set<std::pair<Window, RuleTag>> given_way;
+    std::set<std::pair<Window, RuleTag>> uncounted;  ///< own hits were refused
   };
   /// Those since the last call.
   Losses take_losses() { return std::exchange(losses_, {}); }
-  /// How often a window has got its first counter.
-  std::uint64_t windows_begun() const { return windows_begun_; }
+  /// How often a shelf has got its first counter after the end of its window.
+  std::uint64_t late_shelves_count() const { return late_shelves_count_; }
 
   /// When the next counter expires, in ms since the epoch; the maximum if there is none.
   std::uint64_t next_expiry_ms() const;
 
-  /// True if a new counter, or a new origin's share of a known one, would be refused.
-  bool full() const { return components_full() || counters_full(); }
+  /// True if only the reserves of rules take new callers.
+  bool full() const { return room_.full(); }
 
   /// How often a new counter, or a new origin's share of a known one, was refused because the table was full.
   std::uint64_t refused_count() const { return refused_count_; }
+  /// Marks of calls included.
   std::size_t counters_count() const { return counters_count_; }
   std::size_t components_count() const { return components_count_; }
   /// All row numbers are below this.
-  std::size_t counters_max() const { return options_.counters_max; }
+  std::size_t rows_max() const { return counters_.size(); }
   const WindowRetention& retention() const { return options_.retention; }
 
  private:
@@ -302,7 +312,8 @@ class CounterTable {
   }
 
   Result<CounterRow> add_first_own(CounterRow row, const CounterId& id, Hits hits, WallTime wall);
-  Result<CounterRow> insert(const CounterId& id, WallTime wall);
+  /// The caller has made sure that it `fits`, and adds its first component.
+  CounterRow insert(const CounterId& id, WallTime wall);
   Bucket bucket_of(const Window& window, RowLabel label) const {
     return {options_.retention.expires_ms(window), window, label};
   }
@@ -310,18 +321,21 @@ class CounterTable {
   void drop_if_empty(std::uint32_t shelf);
   /// Does nothing unless `label` says more than the one that the row has.
   void relabel(std::uint32_t row, RowLabel label);
-  bool components_full() const { return components_count_ >= options_.components_max; }
-  bool counters_full() const { return counters_count_ >= options_.counters_max; }
+  bool fits(const CounterId& id) const { return room_.fits_counter(id.label) || belongs_to_known(id); }
+  bool belongs_to_known(const CounterId& id) const;
+  RowLabel label_of(std::uint32_t row) const { return shelves_[counters_[row].shelf].label; }
+  std::size_t numbers_in(std::uint32_t row) const;
   tl::unexpected<Error> refuse() {
     ++refused_count_;
     return fail(ErrorCode::table_full);
   }
-  Result<CounterRow> refuse_own(const Window& window);
+  Result<CounterRow> refuse_own(const CounterId& id);
   /// Removes the oldest counter in the list of a shelf.
   void release_first(std::uint32_t shelf, const Forget& forget);
   void release(std::uint32_t row, const Forget& forget);
 
   Options options_;
+  TableRoom room_;
   GrowingIndex index_;
   ZeroedArray<Counter> counters_;
   std::vector<Shelf> shelves_{1};
@@ -333,7 +347,8 @@ class CounterTable {
   std::size_t counters_count_ = 0;
   std::size_t components_count_ = 0;
   std::uint64_t refused_count_ = 0;
-  std::uint64_t windows_begun_ = 0;
+  std::uint64_t late_shelves_count_ = 0;
+  std::uint64_t marks_evicted_ = 0;
   std::size_t counters_crowded_;
   std::size_t components_crowded_;
   Losses losses_;

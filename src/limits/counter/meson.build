@@ -1,2 +1,7 @@
-counter_lib = static_library('starling_counter', 'counter_table.cpp', 'row_ids.cpp', dependencies: [base_dep], override_options: whole_folder)
-counter_dep = declare_dependency(link_with: counter_lib, dependencies: [base_dep])
+counter_lib = static_library('starling_counter',
+  'counter_table.cpp',
+  'overflow_counts.cpp',
+  'row_ids.cpp',
+  'table_room.cpp',
+  dependencies: [base_dep, absl_hash_map_dep], override_options: whole_folder)
+counter_dep = declare_dependency(link_with: counter_lib, dependencies: [base_dep, absl_hash_map_dep])

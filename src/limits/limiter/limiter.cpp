@@ -8,6 +8,9 @@
 namespace starling {
 namespace {
 
+/// One caller may have many open calls, so a small table of counters does not bound them.
+constexpr std::size_t open_calls_min = 1'000'000;
+
 /// True if `a` tells a client more about how long it can go on than `b`. A number of calls at the same time
 /// says nothing about that.
 bool has_less_left(const LimitStatus& a, const LimitStatus& b) {
@@ -57,16 +60,21 @@ Hits budget_of(const Rule& rule, Hits limit, const ClusterState& around) {
 Limiter::Limiter(RuleSet rules, KeyedHash hash, std::size_t counters_max, OriginId self)
     : hash_(hash),
       finder_(std::move(rules), hash_, counters_max),
-      guard_(counters_max),
+      guard_(TableRoom::rows_max_of(counters_max)),
       usage_(hash_),
-      leases_(hash_, self, usage_) {
-  tallies_.replace_rules(this->rules(), finder_.rules().index.domain_names());
+      leases_(hash_, self, usage_, std::max(counters_max, open_calls_min)) {
+  on_rules();
+}
+
+void Limiter::on_rules() {
+  tallies_.replace_rules(rules(), finder_.rules().index.domain_names());
+  leases_.set_rules_count(rules().rules.size());
 }
 
 IndexedRules Limiter::replace_rules(IndexedRules rules) {
   ++changes_count_;
   IndexedRules old = finder_.replace_rules(std::move(rules));
-  tallies_.replace_rules(this->rules(), finder_.rules().index.domain_names());
+  on_rules();
   for (const Rule& rule : old.rules->rules) {
     if (rule.lease_s == 0) continue;
     const auto now = find_rule(rule.counted_name());
@@ -123,7 +131,8 @@ bool Limiter::guard_admits(std::size_t index, Hits remaining, const ClusterState
   if (after > budget) return Denial::share;
   if (balance.held > 0 && !applied.claims[index].has_cost && balance.used() + balance.mean > budget)
     return Denial::in_flight;
-  if (rule.when_full == WhenFull::deny && !counters.has_room_for_own(applied.rows[index]))
+  if (rule.when_full == WhenFull::deny &&
+      !counters.has_room_for_own(applied.rows[index], applied.counters[index]))
     return Denial::full;
   if (guarded(rule, status.limit, around) && status.hits > 0 &&
       !guard_admits(index, budget - balance.counted(), around, counters))
@@ -171,6 +180,22 @@ Hits Limiter::level_when_spent(std::size_t index, const ClusterState& around,
   return hits_max;
 }
 
+[[gnu::noinline]] void Limiter::count_overflow(std::size_t index, Hits hits, const CounterTable& counters) {
+  AppliedLimits& applied = finder_.applied();
+  LimitStatus& status = applied.statuses[index];
+  const AppliedLimits::Claim& claim = applied.claims[index];
+  const CounterId& id = applied.counters[index];
+  if (status.kind() == LimitKind::at_once) {  // `Leases` counts the calls that pass
+    if (hits == 0) usage_.overflow().add(id, 0);
+    return;
+  }
+  // The lease will say that nothing is charged, so the whole cost will be counted.
+  if (claim.asks && status.unit != LimitUnit::requests) hits = 0;
+  usage_.overflow().add(usage_.overflow_id(id, counters), hits);
+  status.used += hits;
+  status.remaining = saturating_sub(status.remaining, hits);
+}
+
 inline void Limiter::count(std::size_t index, Hits hits, const ClusterState& around, CounterTable& counters) {
   AppliedLimits& applied = finder_.applied();
   LimitStatus& status = applied.statuses[index];
@@ -180,7 +205,7 @@ inline void Limiter::count(std::size_t index, Hits hits, const ClusterState& aro
   if (is_first) {
     const auto added = counters.add_own(row, applied.counters[index], hits, around.wall);
     status.counted = added.has_value();
-    if (!added) return;
+    if (!added) return count_overflow(index, hits, counters);
     row = applied.rows[index] = *added;
   } else {
     counters.raise_own(row, hits);
@@ -328,6 +353,8 @@ CountedDecision Limiter::decide_found(const Request& request, const ClusterState
     has_more = has_more || applied.claims[i].given_back > 0;
     if (const Hits hits = decision.allowed ? status.hits : applied.claims[i].incurred; hits > 0) {
       count(i, hits, around, counters);
+    } else if (applied.rows[i] == no_counter_row && status.used > 0 && !usage_.overflow().empty()) {
+      count_overflow(i, 0, counters);  // a heavy caller keeps its row there by its requests, also denied ones
     } else if (const CounterRow row = applied.rows[i]; status.denial == Denial::held_back &&
                                                        follows_demand(i, around) &&
                                                        counters.own_hits(row) > counters.own_published(row)) {

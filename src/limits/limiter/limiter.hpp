@@ -16,7 +16,7 @@
 /// what this node knows about the cluster: how many nodes are live, how many cannot be reached, and how late
 /// the counts of peers arrive. The policies of a rule (`when_isolated`, `admission`) use it to lower the
 /// limit, to deny a request or to turn on learning mode. `when_full` applies when the counter table has no
-/// space.
+/// space for a caller of the rule.
 #pragma once
 
 #include <starling/request.hpp>
@@ -68,7 +68,7 @@ Hits budget_of(const Rule& rule, Hits limit, const ClusterState& around);
 
 class Limiter {
  public:
-  /// `counters_max`: the maximum of the counter table; `Guard` needs a row for each of its counters.
+  /// `counters_max`: as in the options of the counter table; `Guard` needs a row for each of its rows.
   /// `self`: the origin that leases name as their lender.
   Limiter(RuleSet rules, KeyedHash hash, std::size_t counters_max = CounterTable::Options{}.counters_max,
           OriginId self = OriginId{1});
@@ -154,6 +154,7 @@ class Limiter {
   const std::vector<RuntimeOverride>& runtime_overrides() const { return finder_.runtime_overrides(); }
 
  private:
+  void on_rules();
   CountedDecision judge_all(const ClusterState& around, const CounterTable& counters);
   /// Checks limit `index`: fills in its status with the hits used and whether the request fits.
   void judge(std::size_t index, const ClusterState& around, const CounterTable& counters);
@@ -164,6 +165,7 @@ class Limiter {
                     const CounterTable& counters);
 
   void count(std::size_t index, Hits hits, const ClusterState& around, CounterTable& counters);
+  void count_overflow(std::size_t index, Hits hits, const CounterTable& counters);
   /// `Charge::limit` for hits that are counted although nothing is left.
   Hits level_when_spent(std::size_t index, const ClusterState& around, const CounterTable& counters) const;
   /// What a request can do besides its hits: refunds, and the beginning and the end of a call.

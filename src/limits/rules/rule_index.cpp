@@ -68,6 +68,12 @@ RuleIndex::Domain& RuleIndex::domain_of(std::string_view name, const KeyedHash& 
   return domains_[found->second];
 }
 
+std::optional<std::uint32_t> RuleIndex::find_rule(RuleTag wanted) const {
+  for (std::uint32_t rule = 0; rule < rules_.size(); ++rule)
+    if (tag(rule) == wanted) return rule;
+  return std::nullopt;
+}
+
 void RuleIndex::note_unit_keys(const Rule& rule) {
   const auto note = [&](std::string_view key) {
     if (const auto unit = parse_unit(key)) unit_keys_[static_cast<std::size_t>(*unit)] = true;

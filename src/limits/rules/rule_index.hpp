@@ -57,6 +57,8 @@ class RuleIndex {
 
   /// The position of the rule with this present or first name; nothing if there is none.
   std::optional<std::uint32_t> find_rule(std::string_view name) const;
+  /// The same for a tag. O(rules).
+  std::optional<std::uint32_t> find_rule(RuleTag wanted) const;
 
   /// Rules that do not apply to a request that this rule matches.
   std::span<const std::uint32_t> replaced_by(std::uint32_t rule) const { return rules_[rule].replaces; }

@@ -123,8 +123,9 @@ void Calls::close_oldest(const Holder& holder, Hits room, const ClusterState& ar
   // Two lenders whose calls run out at the same moment each take an earlier cost for their own call, and
   // close none. This cost must not be spent on what they have left open.
   const Hits unended_count = unended(of(holder, RowKind::calls_opened, *oldest), {}, counters);
-  const Hits left_open =
-      counters.full() ? 0 : saturating_sub(unclosed(holder, *oldest, counters), unended_count);
+  const Hits left_open = counters.full() && !counters.room().has_reserve(holder.rule)
+                             ? 0
+                             : saturating_sub(unclosed(holder, *oldest, counters), unended_count);
   charges_.raise(of(holder, RowKind::calls_closed, *oldest), 1 + left_open, room, time_in(*oldest), counters);
 }
 

@@ -4,9 +4,6 @@
 /// most once, so its share only grows, as gossip demands. Readers take the shares as sets.
 #pragma once
 
-#include <deque>
-#include <utility>
-
 #include "base/keyed_hash.hpp"
 #include "usage/charge.hpp"
 #include "usage/lease.hpp"
@@ -40,35 +37,13 @@ struct LeaseMark {
     for (int i = 0; i < 4; ++i, id = id.previous()) collect(id);
     return (bits & bit) != 0;
   }
-  /// False if the table has refused it.
-  bool set(const Window& window, Hits room, WallTime wall, CounterTable& counters, Charges& charges) const {
+  void set(const Window& window, Hits room, WallTime wall, CounterTable& counters, Charges& charges) const {
     const CounterId id = lease_mark_in(key, window);
-    return (counters.own_hits(counters.find(id)) & bit) != 0 || charges.raise(id, bit, room, wall, counters);
+    if ((counters.own_hits(counters.find(id)) & bit) == 0) charges.raise(id, bit, room, wall, counters);
   }
 
   CounterKey key;
   Hits bit = 0;
-};
-
-/// Marks that a full table has refused. Without them, the lender would hold the call until its lease is over,
-/// and two nodes that have taken one lease would both keep its cost.
-class RefusedMarks {
- public:
-  static constexpr std::size_t marks_max = 65'536;  ///< beyond it the oldest is forgotten
-
-  void keep(const LeaseMark& mark, const Window& window) {
-    if (marks_.size() == marks_max) marks_.pop_front();
-    marks_.emplace_back(mark, window);
-  }
-  bool empty() const { return marks_.empty(); }
-  /// Sets those for which there is room now, unless their window has expired.
-  void retry(WallTime wall, CounterTable& counters, Charges& charges) {
-    for (; !marks_.empty() && !counters.full(); marks_.pop_front())
-      marks_.front().first.set(marks_.front().second, 0, wall, counters, charges);
-  }
-
- private:
-  std::deque<std::pair<LeaseMark, Window>> marks_;
 };
 
 }  // namespace starling

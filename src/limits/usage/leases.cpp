@@ -21,23 +21,6 @@ bool stands_for_holder(const AppliedLimits& applied, std::size_t index) {
   return true;
 }
 
-/// The account of a hold in the window of today.
-Account account_at(const OpenCalls::Hold& hold, WallTime wall) {
-  Account account = hold.account;
-  if (account.kind == LimitKind::fixed)
-    account.counter.window = Window::at(wall, account.counter.window.length_s);
-  return account;
-}
-
-/// A full table has no row for the end of a hold. Then it ends a second later, when there may be one.
-bool postpone_if_full(OpenCalls::Hold& hold, Instant now, const CounterTable& counters) {
-  if (counters.has_room_for_own(counters.find(ended_of(hold.begun))) ||
-      counters.find(hold.begun) == no_counter_row)
-    return false;
-  hold.until = now + std::chrono::seconds(1);
-  return true;
-}
-
 /// Of the costs that descriptors have.
 bool has_refused_cost(const AppliedLimits& applied, const CounterTable& counters) {
   for (std::size_t i = 0; i < applied.count; ++i)
@@ -67,10 +50,15 @@ std::string_view Leases::begin(const AppliedLimits& applied, const ClusterState&
                        .is_old = lent_.is_old,
                        .until = around.now + std::chrono::seconds(lent_.lease_s)};
   lent_.has_slots = !call.holds.empty();
-  // A check that has counted nothing and holds nothing needs no end.
-  const auto statuses = std::span(applied.statuses).first(applied.count);
-  if (lent_.has_slots ||
-      std::any_of(statuses.begin(), statuses.end(), [](const LimitStatus& each) { return each.hits > 0; }))
+  bool has_counted = false;
+  for (std::size_t i = 0; i < applied.count; ++i) {
+    has_counted = has_counted || (applied.statuses[i].hits > 0 && applied.statuses[i].counted);
+    const RuleTag rule = applied.counters[i].label.rule();
+    if (call.rule == RuleTag{} && applied.claims[i].asks && open_.room().fits(rule)) call.rule = rule;
+  }
+  if (call.rule == RuleTag{})  // its end could not free it
+    release(call, around, counters);
+  else if (lent_.has_slots || has_counted)
     open_.begin(lent_.number, std::move(call));
   ++totals_.begun;
   totals_.uncounted += lent_.write(hash_, text_);
@@ -117,12 +105,17 @@ std::vector<OpenCalls::Hold> Leases::take_holds(const AppliedLimits& applied, co
     if (stands_for_holder(applied, i))
       begun = usage_.calls().open(account.holder, usage_.room_for_calls(account, around, counters),
                                   around.wall, counters);
+    // Without room a call counts only if its caller has come before, so that invented ones hold nothing.
+    const bool is_overflow =
+        account.kind == LimitKind::at_once && !begun && usage_.overflow().add(account.counter, 0);
+    if (is_overflow) usage_.overflow().add(*(begun = account.counter), 1);
     if (!begun) continue;
-    // The row for the end is taken now, because the table may be full by then. See also `postpone_if_full`.
-    (void)counters.add_own(ended_of(*begun), 0, around.wall);
+    // The row for the end would fit later too, but then beyond the size of the table.
+    if (!is_overflow) (void)counters.add_own(ended_of(*begun), 0, around.wall);
     holds.push_back({.account = account,
                      .begun = *begun,
-                     .until = around.now + std::chrono::seconds(account.holder.lease_s)});
+                     .until = around.now + std::chrono::seconds(account.holder.lease_s),
+                     .is_overflow = is_overflow});
   }
   return holds;
 }
@@ -167,9 +160,8 @@ Uncounted Leases::end(LeaseEnd how, std::span<const CallCost> costs, const Appli
   // Otherwise a node that has room would refuse the cost, or take it back.
   const bool stays_valid =
       !lease.is_old && (uncounted == Uncounted::full || has_refused_cost(applied, counters));
-  const LeaseMark told = stays_valid ? mark.uncounted() : mark;
-  const Window window = lease_mark_window_at(around.wall, lease.lease_s);
-  if (!told.set(window, room, around.wall, counters, usage_.charges())) refused_marks_.keep(told, window);
+  (stays_valid ? mark.uncounted() : mark)
+      .set(lease_mark_window_at(around.wall, lease.lease_s), room, around.wall, counters, usage_.charges());
   if (lease.is_old) mark.set(lease.window(), room, around.wall, counters, usage_.charges());
   if (has_booked)
     receipts_.keep(mark, std::move(settlement.bookings()), stays_valid,
@@ -208,33 +200,38 @@ void Leases::end_old(std::span<const CallCost> costs, const AppliedLimits& appli
   relayed_.settle(usage_, around, counters);
 }
 
+Hits Leases::end_hold(const OpenCalls::Hold& hold, const ClusterState& around, CounterTable& counters) {
+  Account today = hold.account;
+  if (today.kind == LimitKind::fixed)
+    today.counter.window = Window::at(around.wall, today.counter.window.length_s);
+  const Hits room = usage_.room_for_calls(today, around, counters);
+  if (hold.is_overflow)
+    usage_.overflow().give_back(hold.begun, 1);
+  else
+    usage_.calls().end(hold.begun, room, counters);
+  return room;
+}
+
 void Leases::release(const OpenCalls::Call& call, const ClusterState& around, CounterTable& counters) {
   Calls& calls = usage_.calls();
-  OpenCalls::Call rest{.holds = {}, .is_old = call.is_old, .until = never};
-  for (OpenCalls::Hold hold : call.holds) {
-    const Hits room = usage_.room_for_calls(account_at(hold, around.wall), around, counters);
-    if (postpone_if_full(hold, around.now, counters))
-      rest.holds.push_back(hold);
-    else
-      calls.end(hold.begun, room, counters);
+  for (const OpenCalls::Hold& hold : call.holds) {
+    const Hits room = end_hold(hold, around, counters);
     if (has_window(hold.account.kind) && !call.is_old &&
         calls.unclosed(hold.account.holder, hold.begun.window, counters) > 0)
       calls.close(hold.account.holder, hold.begun.window, room, counters);
   }
-  if (!rest.holds.empty()) open_.begin(open_.next_number(), std::move(rest));
 }
 
 void Leases::expire(std::uint64_t number, const ClusterState& around, CounterTable& counters) {
   Calls& calls = usage_.calls();
   OpenCalls::Call call = open_.end(number);
   bool was_running = call.holds.empty();
-  for (OpenCalls::Hold& hold : std::exchange(call.holds, {})) {
-    if (hold.until > around.now || postpone_if_full(hold, around.now, counters)) {
+  for (const OpenCalls::Hold& hold : std::exchange(call.holds, {})) {
+    if (hold.until > around.now) {
       call.holds.push_back(hold);
       continue;
     }
-    const Hits room = usage_.room_for_calls(account_at(hold, around.wall), around, counters);
-    calls.end(hold.begun, room, counters);
+    const Hits room = end_hold(hold, around, counters);
     // Otherwise a cost without a lease has closed it.
     const bool is_unclosed =
         has_window(hold.account.kind) && calls.unclosed(hold.account.holder, hold.begun.window, counters) >
@@ -252,7 +249,6 @@ void Leases::expire(std::uint64_t number, const ClusterState& around, CounterTab
 void Leases::settle(const Receipts::YieldsTo& yields_to, const ClusterState& around, CounterTable& counters) {
   for (const std::uint64_t number : open_.take_returned()) release(open_.end(number), around, counters);
   while (const auto overdue = open_.next_overdue(around.now)) expire(*overdue, around, counters);
-  refused_marks_.retry(around.wall, counters, usage_.charges());
   receipts_.settle(yields_to, usage_, around, counters);
   relayed_.settle(usage_, around, counters);
 }

@@ -36,8 +36,8 @@ struct CallTotals {
 class Leases {
  public:
   /// `hash` and `usage` must outlive this.
-  Leases(const KeyedHash& hash, OriginId self, Usage& usage)
-      : hash_(hash), self_(self), usage_(usage), open_(hash, self), relayed_(hash) {}
+  Leases(const KeyedHash& hash, OriginId self, Usage& usage, std::size_t calls_max)
+      : hash_(hash), self_(self), usage_(usage), open_(hash, self, calls_max), relayed_(hash) {}
 
   /// Begins the call of a request that has passed and is counted. Returns its lease, valid until the next
   /// one; empty if no rule gives one.
@@ -61,8 +61,7 @@ class Leases {
   void settle(const Receipts::YieldsTo& yields_to, const ClusterState& around, CounterTable& counters);
 
   std::size_t open_count() const { return open_.size(); }
-  /// True if `settle` may need a row: for the end of a call, for its mark, or to take a booking back.
-  bool may_need_row() const { return open_count() > 0 || !refused_marks_.empty() || receipts_.has_owed(); }
+  void set_rules_count(std::size_t count) { open_.room().set_rules_count(count); }
   const CallTotals& totals() const { return totals_; }
 
  private:
@@ -73,6 +72,8 @@ class Leases {
   /// What nodes of 0.2.0 expect of the node that takes a lease.
   void end_old(std::span<const CallCost> costs, const AppliedLimits& applied, const ClusterState& around,
                CounterTable& counters);
+  /// Returns the number of further calls that would pass.
+  Hits end_hold(const OpenCalls::Hold& hold, const ClusterState& around, CounterTable& counters);
   void release(const OpenCalls::Call& call, const ClusterState& around, CounterTable& counters);
   void expire(std::uint64_t number, const ClusterState& around, CounterTable& counters);
 
@@ -81,7 +82,6 @@ class Leases {
   Usage& usage_;
   OpenCalls open_;
   Receipts receipts_;
-  RefusedMarks refused_marks_;
   RelayedRefunds relayed_;
   CallTotals totals_;
   // Of the current request.

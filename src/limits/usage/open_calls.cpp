@@ -7,7 +7,7 @@
 namespace starling {
 
 void OpenCalls::begin(std::uint64_t number, Call&& call) {
-  if (calls_.size() >= calls_max) return;  // then its windows free what it holds
+  room_.take(call.rule);
   for (const Hold& hold : call.holds) call.until = std::min(call.until, hold.until);
   ends_.emplace(call.until, number);
   calls_.emplace(number, std::move(call));
@@ -21,6 +21,7 @@ OpenCalls::Call OpenCalls::end(std::uint64_t number) {
   if (found == calls_.end()) return {};
   Call call = std::move(found->second);
   calls_.erase(found);
+  room_.give_back(call.rule);
   ends_.erase({call.until, number});
   const LeaseMark mark(hash_, self_, number);
   Hits& open = watched_[mark.key].open;

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "base/keyed_hash.hpp"
+#include "base/rule_room.hpp"
 #include "base/time.hpp"
 #include "usage/account.hpp"
 
@@ -24,16 +25,19 @@ class OpenCalls {
     Account account;  ///< the one with the least room
     CounterId begun;  ///< counts the call
     Instant until;    ///< when the `lease` of its rule is over
+    bool is_overflow = false;  ///< `begun` is in `OverflowCounts`
   };
   struct Call {
     std::vector<Hold> holds;
+    RuleTag rule = {};    ///< whose room it takes
     bool is_old = false;  ///< as in its lease
     Instant until = {};   ///< when to look at it again
   };
-  static constexpr std::size_t calls_max = 1'000'000;
 
-  OpenCalls(const KeyedHash& hash, OriginId self) : hash_(hash), self_(self) {}
+  OpenCalls(const KeyedHash& hash, OriginId self, std::size_t calls_max)
+      : hash_(hash), self_(self), room_(calls_max) {}
 
+  RuleRoom& room() { return room_; }
   std::uint64_t next_number() { return next_number_++; }
   void begin(std::uint64_t number, Call&& call);
   /// Forgets the call, and returns what it held; nothing if it is not open.
@@ -60,6 +64,7 @@ class OpenCalls {
 
   const KeyedHash& hash_;
   OriginId self_;
+  RuleRoom room_;
   std::uint64_t next_number_ = 0;
   absl::flat_hash_map<std::uint64_t, Call> calls_;
   absl::flat_hash_map<CounterKey, Watched> watched_;

@@ -3,32 +3,16 @@
 #include <algorithm>
 #include <utility>
 
-#include "usage/corrections.hpp"
-
 namespace starling {
 
 void Receipts::take_back(Booking booking, Usage& usage, const ClusterState& around, CounterTable& counters) {
   if (const auto rest = std::exchange(booking.rest, {})) booking.hits -= std::exchange(rest->hits, 0);
   if (booking.hits == 0) return;
-  const Uncounted uncounted =
-      booking.is_refund
-          ? usage.charge(booking.account, booking.hits, around, counters)
-          : usage.give_back(booking.account, booking.hits, Refunds::charge_awaited, around, counters)
-                .uncounted;
+  if (booking.is_refund)
+    usage.charge(booking.account, booking.hits, around, counters);
+  else
+    usage.give_back(booking.account, booking.hits, Refunds::charge_awaited, around, counters);
   usage.send_at_once(booking.account, counters);  // until then a kill leaves both counts
-  if (uncounted == Uncounted::full && owed_.size() < bookings_max)
-    owed_.push_back({.booking = booking, .corrections = corrections_of(booking.account.counter, counters)});
-}
-
-void Receipts::wait_again(Booking& booking, Usage& usage, const ClusterState& around,
-                          CounterTable& counters) {
-  const Refunds::Waiting* rest = booking.rest.get();
-  if (rest == nullptr || rest->hits == 0 || rest->until > around.now ||
-      corrections_of(booking.account.counter, counters) > rest->corrections)
-    return;
-  const Usage::GivenBack given =
-      usage.give_back(booking.account, rest->hits, Refunds::charge_awaited, around, counters);
-  if (given.uncounted == Uncounted::none) booking.rest = given.rest;
 }
 
 void Receipts::keep(const LeaseMark& mark, std::vector<Booking> bookings, bool is_partial, Instant until) {
@@ -56,24 +40,14 @@ void Receipts::forget_oldest() {
 
 void Receipts::settle(const YieldsTo& yields_to, Usage& usage, const ClusterState& around,
                       CounterTable& counters) {
-  for (std::size_t left = owed_.size(); left > 0 && !counters.full(); --left) {
-    const Owed owed = std::move(owed_.front());
-    owed_.pop_front();
-    if (corrections_of(owed.booking.account.counter, counters) <= owed.corrections)
-      take_back(owed.booking, usage, around, counters);
-  }
   for (const Rival& rival : rivals_) {
     const auto found = by_mark_.find(rival.mark);
     if (found == by_mark_.end()) continue;
     for (Receipt& receipt : found->second) {
-      // Later the mark may be gone, so the rival has taken a late repeat, whose amounts may be other ones.
-      if ((receipt.bit & LeaseMark::ended_in(rival.bits)) == 0 || receipt.until <= around.now) continue;
-      const bool has_booked_all = (receipt.bit & rival.bits) != 0;
-      if (!has_booked_all || (!receipt.is_partial && !yields_to(rival.origin))) {
-        if (!receipt.is_partial)
-          for (Booking& booking : receipt.bookings) wait_again(booking, usage, around, counters);
-        continue;
-      }
+      // After `until` our mark may have expired. The rival has then counted a late repeat, not the same
+      // report.
+      if ((receipt.bit & rival.bits) == 0 || receipt.until <= around.now) continue;
+      if (!receipt.is_partial && !yields_to(rival.origin)) continue;
       receipt.bit = 0;
       for (const Booking& booking : receipt.bookings) take_back(booking, usage, around, counters);
     }

@@ -2,8 +2,8 @@
 ///
 /// A node books a report at once and alone, so no report depends on a node that may be gone. Two nodes can
 /// take the same lease before they hear of each other. Then each sees the mark of the other, and the one with
-/// the higher origin id books the opposite. A node whose full table has refused a part of the amounts gives
-/// way to any node that has booked them all, and each node gives way to one of 0.2.0.
+/// the higher origin id books the opposite. A node whose full table has refused a part of the amounts yields
+/// to any node that has booked them all, and each node yields to one of 0.2.0.
 #pragma once
 
 #include <absl/container/flat_hash_map.h>
@@ -25,13 +25,13 @@ class Receipts {
     bool is_refund = false;
     std::shared_ptr<Refunds::Waiting> rest = {};  ///< the part of a refund that is not booked
   };
-  /// True if this node gives way to that one.
+  /// True if this node yields to that one.
   using YieldsTo = std::function<bool(OriginIndex)>;
   static constexpr std::size_t bookings_max = 100'000;
 
   /// The oldest are forgotten if there are too many.
   void keep(const LeaseMark& mark, std::vector<Booking> bookings, bool is_partial, Instant until);
-  /// True if this node has booked the lease. A full table may have had no room for its mark.
+  /// True if this node has booked the lease. Its mark may be evicted, or leave it valid at other nodes.
   bool has(const LeaseMark& mark) const;
 
   /// Call for each count that arrives from a peer.
@@ -40,7 +40,6 @@ class Receipts {
       rivals_.push_back({.origin = origin, .mark = key, .bits = hits});
   }
   bool has_news() const { return !rivals_.empty(); }
-  bool has_owed() const { return !owed_.empty(); }
   void settle(const YieldsTo& yields_to, Usage& usage, const ClusterState& around, CounterTable& counters);
 
  private:
@@ -50,11 +49,6 @@ class Receipts {
     std::vector<Booking> bookings;
     bool is_partial = false;
   };
-  /// A booking whose opposite waits for room in the table.
-  struct Owed {
-    Booking booking;
-    Hits corrections = 0;  // of its account; a later one settles it
-  };
   struct Rival {
     OriginIndex origin;
     CounterKey mark;
@@ -62,16 +56,12 @@ class Receipts {
   };
 
   void forget_oldest();
-  /// A rival has given back the same hits, so a refund here found too few. It is due when the rival takes its
-  /// own back, which a full table may do after the refund has stopped waiting.
-  static void wait_again(Booking& booking, Usage& usage, const ClusterState& around, CounterTable& counters);
-  void take_back(Booking booking, Usage& usage, const ClusterState& around, CounterTable& counters);
+  static void take_back(Booking booking, Usage& usage, const ClusterState& around, CounterTable& counters);
 
   absl::flat_hash_map<CounterKey, std::vector<Receipt>> by_mark_;  // the oldest first
   std::deque<std::pair<Instant, CounterKey>> order_;
   std::size_t bookings_count_ = 0;
   std::vector<Rival> rivals_;
-  std::deque<Owed> owed_;  // at most `bookings_max`
 };
 
 }  // namespace starling

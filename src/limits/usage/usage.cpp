@@ -40,17 +40,21 @@ Balance Usage::balance(const Account& account, const ClusterState& around,
                        const CounterTable& counters) const {
   const CounterId& id = account.counter;
   Balance balance{.stored = counters.value(id)};
+  const auto overflowed = [&](const CounterId& each) -> Hits {
+    if (overflow_.empty() || counters.find(each) != no_counter_row) return 0;
+    return overflow_.hits(overflow_id(each, counters));
+  };
   if (account.kind == LimitKind::at_once) {
-    balance.current = balance.running = calls_.slots_taken(id, around, counters);
+    balance.current = balance.running = calls_.slots_taken(id, around, counters) + overflow_.hits(id);
     return balance;
   }
-  balance.current = has_refunds_ ? booked(id, counters).sum() : balance.stored;
+  balance.current = (has_refunds_ ? booked(id, counters).sum() : balance.stored) + overflowed(id);
   if (account.has_second()) balance.current += booked(account.second(), counters).sum();
   // Nodes can give back too much at once. Later charges would then be free in a share that cannot grow.
   if (balance.stored >= component_hits_max && has_share_at_bound(counters, id))
     balance.current = std::max(balance.current, limit_requests_max);
   if (account.slides && slides_in(id, counters)) {
-    balance.previous = booked(id.previous(), counters).sum();
+    balance.previous = booked(id.previous(), counters).sum() + overflowed(id.previous());
     balance.slid_in = weighted_previous(balance.previous, id.window, around.wall, account.limit);
   }
   if (account.holder.expected_cost > 0) {
@@ -71,7 +75,11 @@ Uncounted Usage::charge(const Account& account, Hits hits, const ClusterState& a
                         CounterTable& counters) {
   const Balance before = balance(account, around, counters);
   const auto row = counters.add_own(account.counter, hits, around.wall);
-  if (!row) return row.error().code == ErrorCode::table_full ? Uncounted::full : Uncounted::no_limit;
+  if (!row && row.error().code != ErrorCode::table_full) return Uncounted::no_limit;
+  if (!row) {
+    overflow_.add(overflow_id(account.counter, counters), hits);
+    return Uncounted::full;
+  }
   // What is above the limit already changes no decision, and a packet for each report would be a flood.
   charges_.add(
       {.counter = *row, .limit = before.current >= account.limit ? hits_max : before.level(account.limit)});
@@ -81,7 +89,9 @@ Uncounted Usage::charge(const Account& account, Hits hits, const ClusterState& a
 Uncounted Usage::book_refund(const Account& account, Hits& hits, const ClusterState& around,
                              CounterTable& counters) {
   const Balance before = balance(account, around, counters);
-  const Hits amount = std::min(hits, before.current);
+  const Hits amount = counters.find(account.counter) == no_counter_row && !account.has_second()
+                          ? 0
+                          : std::min(hits, before.current);
   if (amount == 0 || counters.retention().is_over(account.counter.window, around.wall))
     return Uncounted::none;
   const CounterId id = refunds_of(account.counter);
@@ -108,9 +118,11 @@ Uncounted Usage::book_refund(const Account& account, Hits& hits, const ClusterSt
 Usage::GivenBack Usage::give_back(const Account& account, Hits hits, Duration wait,
                                   const ClusterState& around, CounterTable& counters) {
   // The table may have refused the very charge, and another node can take the refund now.
-  if (counters.full() && hits > booked(account.counter, counters).sum() &&
-      !counters.retention().is_over(account.counter.window, around.wall))
+  if (!counters.has_room_for_own(account.counter) &&
+      !counters.retention().is_over(account.counter.window, around.wall)) {
+    overflow_.give_back(overflow_id(account.counter, counters), hits);
     return {.uncounted = Uncounted::full};
+  }
   const Uncounted uncounted = book_refund(account, hits, around, counters);
   if (uncounted != Uncounted::none || hits == 0) return {.uncounted = uncounted};
   return {.rest = refunds_.wait({.account = account,
@@ -164,8 +176,6 @@ void Usage::settle(const ClusterState& around, CounterTable& counters) {
   absl::flat_hash_map<CounterId, Hits> taken_to;  // of what others have counted; each hit serves one refund
   for (const auto& refund : refunds_.waiting()) {
     const CounterId& id = refund->account.counter;
-    // A full table may refuse the number of a correction, and merge its charge. No refund may take that.
-    if (refused_.contains(correction_of(id, CorrectionPart::count).key)) refund->until = around.now;
     if (!arrived_.contains(id.key) || refund->until <= around.now ||
         corrections_of(id, counters) > refund->corrections)
       continue;
@@ -180,7 +190,7 @@ void Usage::settle(const ClusterState& around, CounterTable& counters) {
     taken_to[id] = refund->others += due;
   }
   arrived_.clear();
-  refused_.clear();
+  overflow_.expire(around.wall);
   refunds_.sweep(around.now);
 }
 

@@ -8,6 +8,7 @@
 #include <memory>
 #include <span>
 
+#include "counter/overflow_counts.hpp"
 #include "usage/applied_limits.hpp"
 #include "usage/calls.hpp"
 #include "usage/charge.hpp"
@@ -27,8 +28,9 @@ class Usage {
   Balance balance(const AppliedLimits& applied, std::size_t index, const ClusterState& around,
                   const CounterTable& counters) const {
     const Rule& rule = *applied.claims[index].rule;
-    if (has_refunds_ || rule.lease_s != 0 || rule.algorithm != Algorithm::fixed_window ||
-        applied.claims[index].beside != CounterKey{}) [[unlikely]]
+    if (has_refunds_ || (applied.rows[index] == no_counter_row && !overflow_.empty()) || rule.lease_s != 0 ||
+        rule.algorithm != Algorithm::fixed_window || applied.claims[index].beside != CounterKey{})
+        [[unlikely]]
       return balance(applied.account(index), around, counters);
     const Hits stored = counters.value(applied.rows[index]);
     return {.stored = stored, .current = stored};
@@ -69,10 +71,6 @@ class Usage {
     if (key == eviction_mark_key) has_gave_way_marks_ = true;
     if (refunds_.waits_for(key) || has_correction_tag(key)) arrived_.insert(key);
   }
-  /// Call for each count from a peer that the table does not take.
-  void on_refused(CounterKey key) {
-    if (has_correction_tag(key) && !refunds_.waiting().empty()) refused_.insert(key);
-  }
   /// True if a correction of the counter has arrived since the last `settle`.
   bool is_just_corrected(CounterRow row, const CounterTable& counters) const {
     return has_news() &&
@@ -81,10 +79,16 @@ class Usage {
   }
   /// Call before this node's hits in a counter move to the origin that it continues. They are no news.
   void on_moving(CounterRow row, const CounterTable& counters);
-  bool has_news() const { return !arrived_.empty() || !refused_.empty(); }
+  bool has_news() const { return !arrived_.empty(); }
   /// Books the refunds whose charges have arrived.
   void settle(const ClusterState& around, CounterTable& counters);
 
+  /// The counter in `overflow` for one that the table has refused. A correction lets it begin anew.
+  CounterId overflow_id(CounterId id, const CounterTable& counters) const {
+    if (has_refunds_) id.key.value += corrections_of(id, counters);
+    return id;
+  }
+  OverflowCounts& overflow() { return overflow_; }
   Calls& calls() { return calls_; }
   const Calls& calls() const { return calls_; }
   Charges& charges() { return charges_; }
@@ -102,9 +106,9 @@ class Usage {
   Charges charges_;
   Calls calls_;
   Refunds refunds_;
+  OverflowCounts overflow_;
   // Since the last `settle`, and only keys of corrections and of charges for which refunds wait.
   absl::flat_hash_set<CounterKey> arrived_;
-  absl::flat_hash_set<CounterKey> refused_;
 };
 
 }  // namespace starling

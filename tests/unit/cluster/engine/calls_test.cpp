@@ -63,10 +63,12 @@ struct Calls3 : Net {
     }
     settle();
   }
-  /// Fills a table of 100 counters for a few seconds.
+  /// Fills a table of 100 counters with callers of the first rule, for 8 to 15 seconds.
   void fill(std::size_t side, const RuleSet& usual) {
     Engine& engine = *sides[side].engine;
-    engine.replace_rules(one_limit(1000, 7));
+    RuleSet brief = one_limit(1000, 7);
+    brief.rules[0].algorithm = Algorithm::sliding_window;  // so that its ended window stays
+    engine.replace_rules(brief);
     for (int i = 0; i < 100; ++i) ask_at(side, 1, std::to_string(i));
     engine.replace_rules(usual);
     REQUIRE_FALSE(engine.has_room());
@@ -113,7 +115,7 @@ TEST_SUITE("engine.calls") {
     CHECK(net.end(0, second) == LeaseEnd::ended);
   }
 
-  TEST_CASE("a lease that comes back to full tables counts once and ends its call when they have room") {
+  TEST_CASE("a lease that comes back to full tables counts once and ends its call") {
     RuleSet rules = budget(10'000, 10);
     rules.rules[0].at_once = 1;
     Calls3 net(rules, 0);
@@ -122,7 +124,7 @@ TEST_SUITE("engine.calls") {
     net.pass(seconds(1));
     for (std::size_t side = 0; side < 3; ++side) net.fill(side, rules);
     for (const std::size_t side : {1U, 2U}) CHECK(net.end(side, lease, 100) == LeaseEnd::ended);
-    net.pass(seconds(25));
+    net.pass(seconds(1));
     for (std::size_t side = 0; side < 3; ++side) {
       const CountedDecision decision = net.ask_at(side, 0);
       CHECK(decision.allowed);
@@ -172,7 +174,7 @@ TEST_SUITE("engine.calls") {
     for (std::size_t side = 0; side < 3; ++side) CHECK(net.look(side).used == 100);
   }
 
-  TEST_CASE("a refund waits on while a table is full, unless the table refuses a correction of its count") {
+  TEST_CASE("a refund waits on while a table is full, unless its count is corrected") {
     RuleSet rules = one_limit(10'000, 3600);
     rules.rules[0].lease_s = 60;
     for (const bool corrects : {false, true}) {
@@ -224,7 +226,7 @@ TEST_SUITE("engine.calls") {
     }
   }
 
-  TEST_CASE("a full table without requests makes room to tell that a call has ended") {
+  TEST_CASE("a full table tells at once that a call has ended") {
     RuleSet rules = slots(1, 600);
     rules.rules.push_back(one_limit(1000, 60).rules[0]);
     rules.rules[1].name = "crowd";
@@ -242,24 +244,22 @@ TEST_SUITE("engine.calls") {
     }
     REQUIRE_FALSE(full.has_room());
     REQUIRE(net.end(0, lease) == LeaseEnd::ended);
-    net.pass(seconds(1));
-    REQUIRE(net.sides[1].engine->counts().calls_open == 1);
-    net.pass(seconds(62));  // the window of the visitors ends, but does not expire
+    net.pass(milliseconds(10));
     CHECK(net.sides[1].engine->counts().calls_open == 0);
   }
 
-  TEST_CASE("a full table takes a lease back when it has room for that") {
+  TEST_CASE("a full table takes back a lease that another node has counted") {
     const RuleSet rules = budget(10'000, 10);
     Calls3 net(rules, 0);
     net.add_with_tables({1000, 1000, 100});
     const std::string first = net.begin(0);
     const std::string second = net.begin(0);
-    net.end(2, first, 1);  // now it has a row for the marks of both
+    net.end(2, first, 1);
     net.end(0, net.begin(0), 1);
     net.pass(seconds(1));
     net.fill(2, rules);
     for (const std::size_t side : {0U, 2U}) REQUIRE(net.end(side, second, 100) == LeaseEnd::ended);
-    net.pass(seconds(25));
+    net.pass(seconds(1));
     for (std::size_t side = 0; side < 3; ++side) CHECK(net.look(side).used == 102);
   }
 

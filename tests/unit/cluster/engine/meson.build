@@ -4,6 +4,7 @@ unit_sources = files(
   'calls_test.cpp',
   'engine_test.cpp',
   'expiry_clock_test.cpp',
+  'flood_test.cpp',
   'flush_order_test.cpp',
   'full_table_test.cpp',
   'keys_test.cpp',

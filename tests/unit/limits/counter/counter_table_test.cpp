@@ -209,7 +209,6 @@ TEST_SUITE("counter.counter_table") {
     REQUIRE(join(table, OriginIndex{1}, counter_id(2), 1, start));
     const Snapshot before = snapshot(table, some_ids());
     CHECK(join(table, OriginIndex{2}, counter_id(1), 9, start).error().code == ErrorCode::table_full);
-    CHECK(table.add_own(counter_id(2), 9, start).error().code == ErrorCode::table_full);
     CHECK(table.add_own(counter_id(3), 9, start).error().code == ErrorCode::table_full);
     CHECK(join(table, OriginIndex{1}, counter_id(3), 9, start).error().code == ErrorCode::table_full);
     CHECK(snapshot(table, some_ids()) == before);
@@ -218,6 +217,8 @@ TEST_SUITE("counter.counter_table") {
     CHECK(join(table, OriginIndex{1}, counter_id(2), 5, start));
     CHECK(table.value(counter_id(1)) == 3);
     CHECK(table.value(counter_id(2)) == 5);
+    CHECK(table.add_own(counter_id(2), 9, start));  // this node's own number is part of the row
+    CHECK(table.value(counter_id(2)) == 14);
   }
 
   TEST_CASE("counts of many origins in one counter are all there") {

@@ -93,16 +93,17 @@ TEST_SUITE("limiter.limiter_several") {
   }
 
   TEST_CASE("when the table is full a request passes and says that it was not counted") {
-    LimiterWorld world(per_principal(1), {.counters_max = 1, .components_max = 10});
-    CHECK(world.decide(alice).limits[0].counted);
-    for (int i = 0; i < 3; ++i) {
+    LimiterWorld world(per_principal(3), {.counters_max = 1, .components_max = 10});
+    for (int i = 0; i < 3; ++i) CHECK(world.decide(alice).limits[0].counted);
+    for (Hits used = 1; used <= 3; ++used) {
       const Decision decision = world.decide(bob);
       CHECK(decision.allowed);
       CHECK_FALSE(decision.limits[0].counted);
-      CHECK(decision.limits[0].used == 0);
-      CHECK(decision.limits[0].remaining == 1);
+      CHECK(decision.limits[0].used == used);
+      CHECK(decision.limits[0].remaining == 3 - used);
       CHECK(world.last.charges.empty());
     }
+    CHECK_FALSE(world.allows(bob));    // by this node's own count
     CHECK_FALSE(world.allows(alice));  // known counters are still held
   }
 

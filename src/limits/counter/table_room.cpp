@@ -1,0 +1,113 @@
+#include "counter/table_room.hpp"
+
+#include <algorithm>
+
+namespace starling {
+namespace {
+
+/// More than one request or packet can add, unless the table is very small.
+std::size_t headroom_of(std::size_t size) {
+  return std::min<std::size_t>(size / 8, 1024);
+}
+
+/// With the default size, that is 10,000 calls a second under `lease: 10m`.
+std::size_t for_marks(std::size_t size, std::size_t least) {
+  return std::max(size + size / 4, least);
+}
+
+double fill_of(const RuleRoom& room) {
+  return std::min(1.0, static_cast<double>(room.filled()) / static_cast<double>(room.size()));
+}
+
+}  // namespace
+
+std::uint64_t TableUse::bytes_when_full() const {
+  // As `scripts/bench memory` measures them. A row has places for three numbers.
+  constexpr double counter_bytes = 100;
+  constexpr double further_number_bytes = 35;
+  const double each =
+      counters == 0 ? 1 : std::max(1.0, static_cast<double>(numbers) / static_cast<double>(counters));
+  const double rows = std::min(static_cast<double>(counters_max), static_cast<double>(numbers_max) / each);
+  return static_cast<std::uint64_t>(rows * (counter_bytes + further_number_bytes * std::max(0.0, each - 3)));
+}
+
+TableRoom::TableRoom(std::size_t counters_max, std::size_t numbers_max)
+    : counters_(counters_max),
+      numbers_(numbers_max),
+      marks_max_(for_marks(counters_max, 1024)),
+      mark_numbers_max_(for_marks(numbers_max, 4096)),
+      caller_rows_max_(rows_max_of(counters_max) - marks_max_) {}
+
+void TableRoom::set_rules_count(std::size_t count) {
+  counters_.set_rules_count(count);
+  numbers_.set_rules_count(count);
+}
+
+/// Refunds need the mark of their window, and an operator must be able to correct a count in a flood. With
+/// many rules, the usual reserve would be too small for that.
+bool TableRoom::fits_cluster_row(RowLabel label) const {
+  return label.rule() == cluster_rows_tag && numbers_.used_by(cluster_rows_tag) < numbers_.size() / 64 + 256;
+}
+
+bool TableRoom::fits_otherwise(RowLabel label) const {
+  if (is_mark(label)) return marks_ < marks_max_ && fits_number(label);
+  return has_rows() &&
+         ((counters_.fits(label.rule()) && numbers_.fits(label.rule())) || fits_cluster_row(label));
+}
+
+bool TableRoom::fits_number(RowLabel label) const {
+  if (is_mark(label)) return mark_numbers_ < mark_numbers_max_;
+  return numbers_.has_shared_room(numbers_.size() / 8) || numbers_.has_reserve(label.rule()) ||
+         fits_cluster_row(label);
+}
+
+void TableRoom::give_back(RowLabel label, std::size_t numbers) {
+  if (is_mark(label)) {
+    --marks_;
+    mark_numbers_ -= numbers;
+    return;
+  }
+  counters_.give_back(label.rule());
+  numbers_.give_back(label.rule(), numbers);
+}
+
+bool TableRoom::is_crowded() const {
+  return counters_.shared_left() <= headroom_of(counters_.size()) ||
+         numbers_.shared_left() <= headroom_of(numbers_.size());
+}
+
+bool TableRoom::needs_shared_room(RuleTag rule) const {
+  const auto needs = [&](const RuleRoom& room) { return 8 * room.used_by(rule) >= 7 * room.reserve(); };
+  return needs(counters_) || needs(numbers_);
+}
+
+bool TableRoom::has_many_marks(std::size_t more) const {
+  return marks_ + more + headroom_of(marks_max_) >= marks_max_ ||
+         mark_numbers_ + more + headroom_of(mark_numbers_max_) >= mark_numbers_max_;
+}
+
+std::size_t TableRoom::counters_crowded_from() const {
+  return std::min(counters_.size() - headroom_of(counters_.size()), marks_max_ - headroom_of(marks_max_));
+}
+
+std::size_t TableRoom::numbers_crowded_from() const {
+  return std::min(numbers_.size() - headroom_of(numbers_.size()),
+                  mark_numbers_max_ - headroom_of(mark_numbers_max_));
+}
+
+TableUse TableRoom::use() const {
+  const RuleRoom& fuller = fill_of(numbers_) > fill_of(counters_) ? numbers_ : counters_;
+  const RuleTag fullest = fuller.fullest();
+  return {.counters = counters_.total(),
+          .counters_max = counters_.size(),
+          .numbers = numbers_.total(),
+          .numbers_max = numbers_.size(),
+          .fill = full() ? 1 : fill_of(fuller),
+          .fullest = fullest,
+          .fullest_counters = counters_.used_by(fullest),
+          .reserve = counters_.reserve(),
+          .marks = marks_,
+          .marks_max = marks_max_};
+}
+
+}  // namespace starling

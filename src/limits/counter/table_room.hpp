@@ -1,0 +1,97 @@
+/// Decides which rows the counter table takes. The table is bounded in two ways: by its *counters*, and by
+/// the *numbers* in them, one for each node that has counted.
+///
+/// - Both are divided among the rules (`base/rule_room.hpp`), so a flood of one rule leaves the others room.
+/// - A full rule takes no new callers, but keeps those that it has exact. Their refunds, the ends of their
+///   calls and this node's own numbers always fit. The numbers of further nodes may take an eighth more.
+/// - Marks of calls grow with the rate of calls, not with callers, and have a bound of their own. The table
+///   evicts the oldest before it is reached.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+
+#include "base/row_label.hpp"
+#include "base/rule_room.hpp"
+
+namespace starling {
+
+/// How full the table is.
+struct TableUse {
+  std::size_t counters = 0;  ///< without marks of calls, as the numbers
+  std::size_t counters_max = 0;
+  std::size_t numbers = 0;
+  std::size_t numbers_max = 0;
+  double fill = 0;  ///< of the fuller of the two; at 1 only the reserves of rules take new callers
+  RuleTag fullest;  ///< the rule that holds the most of it
+  std::size_t fullest_counters = 0;
+  std::size_t reserve = 0;  ///< counters of each rule
+  std::size_t marks = 0;
+  std::size_t marks_max = 0;
+  std::uint64_t marks_evicted = 0;  ///< since the start
+
+  /// About the memory of a full table whose counters have as many numbers as now.
+  std::uint64_t bytes_when_full() const;
+};
+
+class TableRoom {
+ public:
+  TableRoom(std::size_t counters_max, std::size_t numbers_max);
+  void set_rules_count(std::size_t count);
+
+  /// All row numbers of a table with this `counters_max` are below it.
+  static constexpr std::size_t rows_max_of(std::size_t counters_max) { return 4 * counters_max + 2048; }
+  static constexpr bool is_mark(RowLabel label) {
+    return label.kind() == RowKind::lease_mark || label.kind() == RowKind::relayed_refund;
+  }
+
+  bool fits_counter(RowLabel label) const {
+    return (!is_mark(label) && !full() && has_rows()) || fits_otherwise(label);
+  }
+  /// For the refunds of a counter that is there, or for the ends of its calls.
+  bool has_rows() const { return counters_.total() < caller_rows_max_; }
+  /// For another node's number in a counter that is there.
+  bool fits_number(RowLabel label) const;
+
+  void take(RowLabel label, std::size_t counters, std::size_t numbers) {
+    if (is_mark(label)) {
+      marks_ += counters;
+      mark_numbers_ += numbers;
+      return;
+    }
+    if (counters > 0) counters_.take(label.rule(), counters);
+    numbers_.take(label.rule(), numbers);
+  }
+  /// For one counter.
+  void give_back(RowLabel label, std::size_t numbers);
+
+  /// True if only the reserves of rules take new callers.
+  bool full() const { return !counters_.has_shared_room() || !numbers_.has_shared_room(); }
+  bool has_reserve(RuleTag rule) const { return counters_.has_reserve(rule) && numbers_.has_reserve(rule); }
+  /// True if the next requests or packets may make it `full`.
+  bool is_crowded() const;
+  /// True if the rule holds most of its reserve, or more.
+  bool needs_shared_room(RuleTag rule) const;
+  /// True if the next requests or packets, or `more` marks, may use up the room for marks.
+  bool has_many_marks(std::size_t more = 0) const;
+  /// Below these totals of all rows, neither `is_crowded` nor `has_many_marks` is true.
+  std::size_t counters_crowded_from() const;
+  std::size_t numbers_crowded_from() const;
+
+  /// Without `marks_evicted`. O(rules).
+  TableUse use() const;
+
+ private:
+  bool fits_otherwise(RowLabel label) const;
+  bool fits_cluster_row(RowLabel label) const;
+
+  RuleRoom counters_;
+  RuleRoom numbers_;
+  std::size_t marks_max_;
+  std::size_t mark_numbers_max_;
+  std::size_t caller_rows_max_;
+  std::size_t marks_ = 0;
+  std::size_t mark_numbers_ = 0;
+};
+
+}  // namespace starling
