@@ -71,11 +71,12 @@ std::uint32_t NameBook::take_row() {
     rows_.emplace_back();
     return static_cast<std::uint32_t>(rows_.size() - 1);
   }
-  // Ends after one round at most, because the hand unmarks each name that it passes.
+  // Ends in the second round at the latest: the hand unmarks each name that it passes, and at most a quarter
+  // of the names are within a reserve.
   for (;;) {
     const std::uint32_t at = hand_;
     hand_ = (hand_ + 1) % static_cast<std::uint32_t>(rows_.size());
-    if (!rows_[at].warm) {
+    if (!rows_[at].warm && 4 * rules_.size() * rows_[at].rule->second > names_max_) {
       index_.erase(hash_of(rows_[at].key), at);
       leave_rule(rows_[at].rule);
       prefetch(rows_[hand_].key);  // most likely the next to be replaced

@@ -9,7 +9,8 @@
 /// The number of names and the bytes of each are bounded. When the book is full, a clock hand goes round and
 /// replaces the first name that was not used since the hand last passed it (second chance). So a flood of
 /// callers that come once replaces other callers that came once, but not those that come in every window or
-/// are looked up.
+/// are looked up. The hand also passes the names of a limit that has few, so a flood of one rule leaves those
+/// of the others.
 ///
 /// Source: Corbato, "A Paging Experiment with the Multics System" (1968), the clock algorithm.
 #pragma once

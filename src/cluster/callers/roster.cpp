@@ -24,11 +24,24 @@ bool is_kept_term(const Roster::Term& term, WallTime wall) {
          term.next_ends_s - term.begins_s <= 3 * std::uint64_t{term.window_s};
 }
 
-/// Keys of counters are hashes, so no caller has such a small one.
-CounterKey key_of_loss(const Window& envelope, Roster::Loss loss) {
-  return CounterKey{envelope.id.value << 16U |
-                    static_cast<std::uint64_t>(period_of_window(envelope.length_s)) << 8U |
-                    static_cast<std::uint64_t>(loss)};
+/// Equal on all nodes, because it is part of their digests (FNV-1a). 0 for an empty name.
+std::uint64_t hash_of_rule(std::string_view rule) {
+  std::uint64_t hash = 0;
+  for (const char each : rule) hash = (hash ^ static_cast<std::uint8_t>(each)) * 0x100'0000'01B3;
+  return hash;
+}
+
+/// Terms have the name of their rule, and not the tag of its counters.
+RuleTag tag_of_term(const Roster::Term& term) {
+  return rule_tag_of(hash_of_rule(term.rule));
+}
+
+/// Keys of counters are hashes, so no caller has this one.
+CounterKey key_of_loss(const Window& envelope, std::string_view rule, Roster::Loss loss) {
+  return CounterKey{hash_of_rule(rule) * 0x9E37'79B9'7F4A'7C15 ^
+                    (envelope.id.value << 16U |
+                     static_cast<std::uint64_t>(period_of_window(envelope.length_s)) << 8U |
+                     static_cast<std::uint64_t>(loss))};
 }
 
 }  // namespace
@@ -58,39 +71,36 @@ std::optional<Roster::Entry> Roster::find(CounterKey key) const {
   return entry_of(rows_.find(found->second)->second);
 }
 
-bool Roster::has_loss(const Window& envelope, Loss loss) const {
-  return positions_.contains(key_of_loss(envelope, loss).value);
-}
-
 void Roster::add(const Entry& entry, WallTime wall) {
   const Term& term = *entry.term;
   if (!is_kept_term(term, wall)) return;
-  if (term.loss != Loss::none) return add_loss(envelope_of(term), term.loss, wall);
+  if (term.loss != Loss::none) return add_loss(envelope_of(term), term.rule, term.loss, wall);
   const auto known = positions_.find(entry.key.value);
   const auto row = known == positions_.end() ? rows_.end() : rows_.find(known->second);
   if (row != rows_.end() && (row->second.principal || !entry.principal)) return;
-  if (bytes_ + row_bytes + entry.principal.value_or("").size() + term_bytes + term.rule.size() > bytes_max_)
-    return add_loss(envelope_of(term), Loss::names_full, wall);
+  if (!room_.fits(tag_of_term(term))) return add_loss(envelope_of(term), term.rule, Loss::names_full, wall);
   if (row != rows_.end()) erase(row);
   put(entry);
 }
 
-void Roster::add_loss(const Window& envelope, Loss loss, WallTime wall) {
+void Roster::add_loss(const Window& envelope, std::string_view rule, Loss loss, WallTime wall) {
+  // Losses are entered in a full roster too. Only a forger names so many rules that they need a bound.
+  if (room_.total() > 2 * room_.size()) rule = {};
+  const CounterKey key = key_of_loss(envelope, rule, loss);
+  if (positions_.contains(key.value)) return;
   const std::uint64_t end_s = envelope.end_ms() / 1000;
-  const Term term{.window_s = envelope.length_s,
+  const Term term{.rule = std::string(rule),
+                  .window_s = envelope.length_s,
                   .begins_s = end_s - envelope.length_s,
                   .ends_s = end_s,
                   .next_ends_s = end_s,
                   .loss = loss};
-  // Also above `bytes_max_`: a table keeps only a few envelopes.
-  if (is_kept_term(term, wall) && !has_loss(envelope, loss))
-    put({.key = key_of_loss(envelope, loss), .term = &term, .is_own = true});
+  if (is_kept_term(term, wall)) put({.key = key, .term = &term, .is_own = true});
 }
 
 void Roster::put(const Entry& entry) {
   const auto [term, is_new] = terms_.try_emplace(*entry.term, 0);
   ++term->second;
-  if (is_new) bytes_ += term_bytes + term->first.rule.size();
   next_expiry_ms_ = std::min(next_expiry_ms_, row_expires_ms(term->first));
   Row row{.key = entry.key, .term = term, .principal = {}, .is_own = entry.is_own};
   if (entry.principal) {
@@ -98,7 +108,8 @@ void Roster::put(const Entry& entry) {
     row.principal = std::make_unique<char[]>(text.size());
     row.principal_bytes = static_cast<std::uint16_t>(text.copy(row.principal.get(), text.size()));
   }
-  bytes_ += row_bytes + row.principal_bytes;
+  room_.take(tag_of_term(term->first),
+             row_bytes + row.principal_bytes + (is_new ? term_bytes + term->first.rule.size() : 0));
   digest_ += digest_of(row);
   positions_[entry.key.value] = end_;
   rows_.emplace_hint(rows_.end(), end_++, std::move(row));
@@ -107,11 +118,12 @@ void Roster::put(const Entry& entry) {
 
 Roster::Rows::iterator Roster::erase(Rows::iterator at) {
   const Row& row = at->second;
-  bytes_ -= row_bytes + row.principal_bytes;
+  const RuleTag rule = tag_of_term(row.term->first);
+  room_.give_back(rule, row_bytes + row.principal_bytes);
   digest_ -= digest_of(row);
   positions_.erase(row.key.value);
   if (--row.term->second == 0) {
-    bytes_ -= term_bytes + row.term->first.rule.size();
+    room_.give_back(rule, term_bytes + row.term->first.rule.size());
     terms_.erase(row.term);
   }
   return rows_.erase(at);

@@ -5,8 +5,8 @@
 /// *position*, a peer or the saved file, finds all that is new behind it. A row may lack the name, if it
 /// comes from a file without names. It then moves to the end when the name arrives.
 ///
-/// A *loss* is a row without a caller. It says that counts or names of an envelope are missing. As a row it
-/// reaches all nodes and outlives their restarts, like the list that it makes incomplete.
+/// A *loss* is a row without a caller. It says that counts or names of a rule are missing in an envelope. As
+/// a row it reaches all nodes and outlives their restarts, like the list that it makes incomplete.
 ///
 /// Both maps are B-trees, which grow without the pause of a rehash.
 #pragma once
@@ -21,6 +21,7 @@
 #include <string_view>
 
 #include "base/ids.hpp"
+#include "base/rule_room.hpp"
 #include "base/time.hpp"
 #include "counter/window.hpp"
 #include "wire/messages.hpp"
@@ -52,7 +53,8 @@ class Roster {
   /// With the number of their rows.
   using Terms = std::map<Term, std::size_t, Before>;
 
-  explicit Roster(std::size_t bytes_max) : bytes_max_(bytes_max) {}
+  explicit Roster(std::size_t bytes_max) : room_(bytes_max) {}
+  void set_rules_count(std::size_t count) { room_.set_rules_count(count); }
 
   static Window envelope_of(const Term& term) {
     return {.length_s = term.window_s, .id = WindowId{term.begins_s / term.window_s}};
@@ -61,9 +63,8 @@ class Roster {
   /// Does nothing if the entry says nothing new, or is about no period that a table would keep. Without room
   /// it adds a loss instead.
   void add(const Entry& entry, WallTime wall);
-  /// Does nothing for a window that is no envelope.
-  void add_loss(const Window& envelope, Loss loss, WallTime wall);
-  bool has_loss(const Window& envelope, Loss loss) const;
+  /// Does nothing for a window that is no envelope. An empty `rule` stands for all.
+  void add_loss(const Window& envelope, std::string_view rule, Loss loss, WallTime wall);
   std::optional<Entry> find(CounterKey key) const;
 
   /// Calls `take(entry)` from a position on, until it returns false or `rows_max` rows are read. Returns the
@@ -84,7 +85,7 @@ class Roster {
   /// Equal in rosters with the same rows.
   std::uint64_t digest() const { return digest_; }
   const Terms& terms() const { return terms_; }
-  std::size_t bytes() const { return bytes_; }
+  std::size_t bytes() const { return room_.total(); }
 
  private:
   struct Row {
@@ -101,8 +102,7 @@ class Roster {
   void put(const Entry& entry);
   Rows::iterator erase(Rows::iterator at);
 
-  std::size_t bytes_max_;
-  std::size_t bytes_ = 0;
+  RuleRoom room_;  // bytes
   Terms terms_;
   Rows rows_;
   absl::btree_map<std::uint64_t, Position> positions_;  // by key

@@ -49,8 +49,13 @@ CalendarId RosterWriter::calendar_of_caller(const LimitStatus& status, const Des
 
 void RosterWriter::note_losses(WallTime wall) {
   const CounterTable::Losses losses = counters_.take_losses();
-  for (const auto& [window, rule] : losses.given_way) roster_.add_loss(window, Roster::Loss::gave_way, wall);
-  for (const auto& [window, rule] : losses.uncounted) roster_.add_loss(window, Roster::Loss::uncounted, wall);
+  const auto add = [&](const Window& window, RuleTag tag, Roster::Loss loss) {
+    const auto rule = limiter_.finder().rules().index.find_rule(tag);
+    const std::string_view name = rule ? limiter_.rules().rules[*rule].counted_name() : std::string_view();
+    roster_.add_loss(window, name.substr(0, rule_text_bytes_max), loss, wall);
+  };
+  for (const auto& [window, tag] : losses.given_way) add(window, tag, Roster::Loss::gave_way);
+  for (const auto& [window, tag] : losses.uncounted) add(window, tag, Roster::Loss::uncounted);
 }
 
 void RosterWriter::note_older_node(WallTime wall) {
@@ -58,7 +63,7 @@ void RosterWriter::note_older_node(WallTime wall) {
     Window dropped = Window::at(wall, envelope_s_of(period));
     if (dropped.id.value < 2) continue;
     dropped.id.value -= 2;  // it keeps the current envelope and the one before
-    roster_.add_loss(dropped, Roster::Loss::older_node, wall);
+    roster_.add_loss(dropped, {}, Roster::Loss::older_node, wall);
   }
 }
 

@@ -20,13 +20,13 @@ void SecretCallers::on_overrides() {
 }
 
 template <class Answer>
-void SecretCallers::leave(std::uint64_t asked, std::uint64_t ends_s, const Answer& answer) {
+void SecretCallers::leave(std::uint64_t asked, RuleTag rule, std::uint64_t ends_s, const Answer& answer) {
   // In whole steps, so that all nodes make the same clue, and a caller of short windows rarely renews it.
   const auto until_s = static_cast<std::uint32_t>(std::min<std::uint64_t>(
       (ends_s / kept_longer_s + 2) * kept_longer_s, std::numeric_limits<std::uint32_t>::max()));
   const Clue* known = limiter_.callers().clues().find(asked);
   if (known != nullptr && known->until_s >= until_s) return;
-  limiter_.callers().clues().add({.question = asked, .answer = answer(), .until_s = until_s},
+  limiter_.callers().clues().add({.question = asked, .answer = answer(), .until_s = until_s, .rule = rule},
                                  ClueBook::Source::here);
 }
 
@@ -63,7 +63,7 @@ void SecretCallers::on_secret(const Request& request, const CountedDecision& dec
       if (!entry.is_secret || (now_s == marked_key_at_s_ && entry.key == marked_key_)) continue;
       marked_key_ = entry.key;
       marked_key_at_s_ = now_s;
-      leave(question(Topic::key, 0, entry.key), now_s + window_s_max, [] { return 0U; });
+      leave(question(Topic::key, 0, entry.key), cluster_rows_tag, now_s + window_s_max, [] { return 0U; });
     }
     // Invented keys that a limit per address denies are in no counter and no log, and need no clues.
     bool is_named = false;
@@ -82,22 +82,24 @@ void SecretCallers::note(std::string_view domain, const Descriptor& descriptor, 
   limiter_.callers().find_fitting(domain, descriptor, fitting_);
   const bool stands_in = std::any_of(descriptor.entries.begin(), descriptor.entries.end(),
                                      [](const Entry& entry) { return entry.is_stand_in; });
+  RuleTag tag;  // the clues about values take the room of the last rule that needs them
   for (const std::uint32_t rule : fitting_) {
     if (!names_secret(rule, descriptor) || (stands_in && !limiter_.callers().caller_state(rule, descriptor)))
       continue;
-    leave(limiter_.callers().question_of(rule, descriptor), ends_s,
+    tag = limiter_.index().tag(rule);
+    leave(limiter_.callers().question_of(rule, descriptor), tag, ends_s,
           [&] { return limiter_.callers().caller_state(rule, descriptor).value_or(0); });
     if (limiter_.index().path_state(rule) == 0) continue;
     if (const auto state = limiter_.callers().path_caller_state(rule, descriptor))
-      leave(limiter_.callers().path_question_of(rule, descriptor), ends_s, [&] { return *state; });
+      leave(limiter_.callers().path_question_of(rule, descriptor), tag, ends_s, [&] { return *state; });
   }
   for (const Entry& entry : descriptor.entries) {
     if (!keys_.is_secret(entry)) continue;
     if (const KeyPatterns& patterns = written_.patterns(entry.key); !patterns.empty())
-      leave(question(Topic::patterns, Fingerprint::of_caller(entry).value ^ patterns.digest()), ends_s,
+      leave(question(Topic::patterns, Fingerprint::of_caller(entry).value ^ patterns.digest()), tag, ends_s,
             [&] { return patterns.fitting(entry.value); });
     if (!entry.is_stand_in && !looks_like_credential(entry.value))
-      leave(question(Topic::value, Fingerprint::of(entry.value).value), ends_s, [] { return 0U; });
+      leave(question(Topic::value, Fingerprint::of(entry.value).value), tag, ends_s, [] { return 0U; });
   }
 }
 

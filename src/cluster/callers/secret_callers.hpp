@@ -89,7 +89,7 @@ class SecretCallers {
   bool is_credential(std::string_view value) const;
   bool names_secret(std::uint32_t rule, const Descriptor& descriptor) const;
   template <class Answer>
-  void leave(std::uint64_t asked, std::uint64_t ends_s, const Answer& answer);
+  void leave(std::uint64_t asked, RuleTag rule, std::uint64_t ends_s, const Answer& answer);
   std::uint64_t question(Topic topic, std::uint64_t number, std::string_view text = {}) const {
     return hash_(static_cast<std::uint64_t>(topic), number, text);
   }

@@ -372,6 +372,7 @@ void Engine::on_tick(Instant now, WallTime wall, Effects& effects) {
     expire(ended_by, now);
     roster_writer_.note_losses(wall);
     roster_.expire(ended_by);
+    limiter_.callers().clues().on_time(ms_since_epoch(ended_by) / 1000);
   }
   if (table_full_ || gossip_.waits_for_room()) make_room(now, wall);
   top_.on_tick(cluster_state(now, wall));
@@ -486,6 +487,8 @@ void Engine::on_rules() {
   spare_windows_.on_rules(limiter_.rules());
   const std::size_t count = limiter_.rules().rules.size();
   counters_.set_rules_count(count);
+  roster_.set_rules_count(count);
+  strict_.set_rules_count(count);
 }
 
 void Engine::replace_keys(const wire::KeyRing& keys) {
@@ -587,7 +590,8 @@ tl::expected<UsagePage, UsageRefusal> Engine::usage(const UsageQuery& query, Ins
   auto page = usage_list_.page(query, wall);
   if (!page) return page;
   page->node = options_.node_name;
-  if (counters_.full() || gossip_.waits_for_room()) page->gaps.insert(UsageGap::table_full);
+  if ((counters_.full() || gossip_.waits_for_room()) && usage_list_.is_beyond_reserve())
+    page->gaps.insert(UsageGap::table_full);
   if (!is_in_sync(now)) page->gaps.insert(UsageGap::not_in_sync);
   return page;
 }

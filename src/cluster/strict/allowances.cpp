@@ -37,7 +37,10 @@ Hits Allowances::open_part(const CounterId& id, Hits limit) const {
 }
 
 Hits Allowances::free_part(const Account& account) const {
-  if (!begins_empty(account) || account.counter.window.end_ms() <= closed_until_ms_) return 0;
+  const std::size_t place = account.counter.label.rule().value % closed_until_ms_.size();
+  if (!begins_empty(account) ||
+      account.counter.window.end_ms() <= std::max(closed_until_ms_[0], closed_until_ms_[place]))
+    return 0;
   const auto found = tickets_.find(account.counter);
   return found != tickets_.end() && found->second.is_closed ? 0 : open_part(account.counter, account.limit);
 }
@@ -51,11 +54,15 @@ Hits Allowances::granted_part(const Account& account) const {
 
 Allowances::Ticket& Allowances::renew(const Account& account, Instant now) {
   const Hits granted = granted_part(account);
-  Ticket& ticket = tickets_[strict_key(account)];
+  const auto [found, is_new] =
+      tickets_.try_emplace(strict_key(account), Ticket{.rule = account.counter.label.rule()});
+  Ticket& ticket = found->second;
+  if (is_new) room_.take(ticket.rule);
   ticket = {.granted = granted,
             .limit = account.limit,
             .epoch = epoch_,
             .used_at = now,
+            .rule = ticket.rule,
             .is_closed = ticket.is_closed};
   return ticket;
 }
@@ -76,7 +83,10 @@ Hits Allowances::take_back(const Account& account, Hits hits) {
   if (found == tickets_.end()) return 0;
   const Hits taken = std::min(hits, found->second.granted);
   found->second.granted -= taken;
-  if (found->second.granted == 0 && !found->second.is_closed) tickets_.erase(found);
+  if (found->second.granted == 0 && !found->second.is_closed) {
+    room_.give_back(found->second.rule);
+    tickets_.erase(found);
+  }
   return taken;
 }
 
@@ -92,8 +102,9 @@ Hits Allowances::shrink(const Account& account, Hits keep, Instant now) {
   if (free + granted <= keep) return free + granted;
   if (free <= keep) {
     take_back(account, free + granted - keep);
-  } else if (granted == 0 && full()) {
-    closed_until_ms_ = account.counter.window.end_ms();
+  } else if (granted == 0 && full(account)) {
+    closed_until_ms_[account.counter.label.rule().value % closed_until_ms_.size()] =
+        account.counter.window.end_ms();
     return 0;
   } else {
     Ticket& ticket = renew(account, now);
@@ -123,9 +134,11 @@ wire::Ceiling Allowances::admitted_here(const Account& account, WallTime wall) c
 void Allowances::sweep(Instant now, WallTime wall) {
   absl::erase_if(tickets_, [&](const auto& item) {
     const auto& [id, ticket] = item;
-    if (id.window != Window{} && !counters_.retention().accepts(id.window, wall)) return true;
+    const bool is_over = id.window != Window{} && !counters_.retention().accepts(id.window, wall);
     const bool is_in_use = ticket.granted > 0 && ticket.epoch == epoch_ && now - ticket.used_at < unused_kept;
-    return !is_in_use && (!ticket.is_closed || open_part(id, ticket.limit) == 0);
+    const bool goes = is_over || (!is_in_use && (!ticket.is_closed || open_part(id, ticket.limit) == 0));
+    if (goes) room_.give_back(ticket.rule);
+    return goes;
   });
 }
 

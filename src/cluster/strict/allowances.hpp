@@ -8,6 +8,9 @@
 
 #include <absl/container/flat_hash_map.h>
 
+#include <array>
+
+#include "base/rule_room.hpp"
 #include "gossip/gossip.hpp"
 #include "usage/usage.hpp"
 
@@ -45,7 +48,9 @@ class Allowances {
 
   void sweep(Instant now, WallTime wall);
   std::size_t size() const { return tickets_.size(); }
-  bool full() const { return tickets_.size() >= tickets_max; }
+  /// True if the rule of the account has no room for another allowance.
+  bool full(const Account& account) const { return !room_.fits(account.counter.label.rule()); }
+  void set_rules_count(std::size_t count) { room_.set_rules_count(count); }
 
  private:
   struct Ticket {
@@ -53,6 +58,7 @@ class Allowances {
     Hits limit = 0;  // under which it was granted
     std::uint64_t epoch = 0;
     Instant used_at;
+    RuleTag rule;
     bool is_closed = false;  // the free part is given up
   };
 
@@ -67,9 +73,12 @@ class Allowances {
   const Gossip& gossip_;
   const Usage& usage_;
   absl::flat_hash_map<CounterId, Ticket> tickets_;
+  RuleRoom room_{tickets_max};
   std::uint64_t epoch_ = 0;
   std::uint32_t nodes_most_ = 1;       // never falls, or free parts would grow after they were told
-  std::uint64_t closed_until_ms_ = 0;  // no window that ends by then has a free part: a ticket did not fit
+  /// By the tag of a rule, modulo the size: none of its windows that end by then has a free part, because a
+  /// ticket did not fit. Older nodes name no rule, so the first place applies to all.
+  std::array<std::uint64_t, 1024> closed_until_ms_{};
 };
 
 }  // namespace starling

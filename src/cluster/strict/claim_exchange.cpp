@@ -51,7 +51,8 @@ wire::Stake ClaimExchange::stake_of(const Want& want, bool is_first, const Clust
           .limit = account.limit,
           .keep = rest * 3 / 4 / around.nodes_count,  // a quarter is for hits that are on their way
           .window_s = account.counter.window.length_s,
-          .shape = account.kind == LimitKind::at_once ? Shape::at_once : of_hits};
+          .shape = account.kind == LimitKind::at_once ? Shape::at_once : of_hits,
+          .rule = account.counter.label.rule()};
 }
 
 void ClaimExchange::ask(std::uint64_t time, Open& claim, const ClusterState& around, Effects& effects) {
@@ -99,7 +100,7 @@ void ClaimExchange::answer(const wire::Claim& question, const Peer& from, const 
   for (const wire::Stake& stake : question.stakes) {
     const Window window{.length_s = stake.window_s, .id = stake.window_id};
     const Account account{
-        .counter = {.key = stake.key, .window = window},
+        .counter = {.key = stake.key, .window = window, .label = RowLabel::of(RowKind::unknown, stake.rule)},
         .limit = stake.limit,
         .kind = stake.shape == wire::Stake::Shape::at_once ? LimitKind::at_once : kind_of(window),
         .slides = stake.shape == wire::Stake::Shape::sliding};

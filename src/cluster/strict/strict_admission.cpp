@@ -103,13 +103,20 @@ StrictAdmission::Verdict StrictAdmission::examine(bool is_last, const ClusterSta
   return may_be_proved ? Verdict::waits : Verdict::misses_node;
 }
 
+RuleTag StrictAdmission::unproved_rule() const {
+  const AppliedLimits& applied = limiter_.applied();
+  for (std::size_t i = 0; i < applied.count; ++i)
+    if (applied.claims[i].veto == Denial::unproved) return applied.counters[i].label.rule();
+  return unknown_rule_tag;
+}
+
 Hits StrictAdmission::refill_of(const Want& need, const ClusterState& around) const {
   const Hits used = limiter_.usage().balance(need.account, around, counters_).counted() + need.hits;
   // The last hits go only to requests that wait. To collect them from allowances would take more round trips.
   const Hits fair =
       saturating_sub(need.account.limit, used + need.account.limit / 32) / 2 / around.nodes_count;
   const Hits left = saturating_sub(allowances_.of(need.account), need.hits);
-  return 2 * left >= fair || allowances_.full() ? 0 : fair - left;
+  return 2 * left >= fair || allowances_.full(need.account) ? 0 : fair - left;
 }
 
 CountedDecision StrictAdmission::finish(Verdict verdict, const Request& request, BeginsCall begins,
@@ -138,13 +145,13 @@ CountedDecision StrictAdmission::finish(Verdict verdict, const Request& request,
 CountedDecision StrictAdmission::decide(const Request& request, BeginsCall begins, MayWait may_wait,
                                         const ClusterState& around) {
   refresh(around.now);
-  const bool is_crowded =
-      waiting_.size() + decided_.size() >= waiting_max || waiting_bytes_ >= waiting_bytes_max;
   const Verdict verdict = examine(false, around);
-  if (verdict == Verdict::waits && may_wait == MayWait::yes && is_crowded &&
-      !limiter_.would_pass(around, counters_))
-    ++counts_.crowded_out;
   if (verdict != Verdict::waits) return finish(verdict, request, begins, around);
+  const RuleTag rule = unproved_rule();
+  // Decisions pile up only if the program that embeds this does not take them.
+  const bool is_crowded = !waiting_room_.fits(rule) || decided_.size() >= 2 * waiting_max;
+  if (may_wait == MayWait::yes && is_crowded && !limiter_.would_pass(around, counters_))
+    ++counts_.crowded_out;
   if (may_wait == MayWait::no || is_crowded)
     return finish(limiter_.would_pass(around, counters_) ? Verdict::passes : verdict, request, begins,
                   around);
@@ -152,11 +159,12 @@ CountedDecision StrictAdmission::decide(const Request& request, BeginsCall begin
   later.allowed = false;
   later.waiting = ++counts_.waited;
   KeptRequest kept(request);
-  waiting_bytes_ += kept.bytes_count();
+  waiting_room_.enter(rule, kept.bytes_count());
   waiting_.emplace_hint(waiting_.end(), later.waiting,
                         Waiting{.request = std::move(kept),
                                 .begins = begins,
                                 .since = around.now,
+                                .rule = rule,
                                 .rooms = rooms_of_needs(around)});
   unclaimed_.push_back(later.waiting);
   return later;
@@ -202,7 +210,7 @@ bool StrictAdmission::try_again(std::uint64_t number, Occasion occasion, const C
   if (verdict == Verdict::waits && !is_last) return false;
   const CountedDecision decision = finish(verdict, waiting.request.get(), waiting.begins, around);
   counts_.waited_for += around.now - waiting.since;
-  waiting_bytes_ -= waiting.request.bytes_count();
+  waiting_room_.leave(waiting.rule, waiting.request.bytes_count());
   decided_.emplace_back(number, std::move(waiting.request), decision, limiter_.shared_rules(), around.wall);
   waiting_.erase(found);
   return true;
@@ -218,7 +226,7 @@ std::optional<LateDecision> StrictAdmission::take_decided() {
 bool StrictAdmission::withdraw(std::uint64_t number) {
   const auto found = waiting_.find(number);
   if (found == waiting_.end()) return false;
-  waiting_bytes_ -= found->second.request.bytes_count();
+  waiting_room_.leave(found->second.rule, found->second.request.bytes_count());
   waiting_.erase(found);
   return true;
 }
@@ -274,8 +282,8 @@ void StrictAdmission::on_answers(std::uint64_t time, const ClusterState& around,
   for (std::size_t i = 0; i < wants.size(); ++i) {
     const auto found = lacking.find(strict_key(wants[i].account));
     // What a request still waits for stays in the claim, where no later one can take it.
-    const Hits unused = allowances_.take_back(wants[i].account,
-                                              found != lacking.end() || allowances_.full() ? granted[i] : 0);
+    const Hits unused = allowances_.take_back(
+        wants[i].account, found != lacking.end() || allowances_.full(wants[i].account) ? granted[i] : 0);
     wants[i].hits =
         found == lacking.end() ? 0 : std::min(found->second.hits, wants[i].hits - granted[i] + unused);
   }

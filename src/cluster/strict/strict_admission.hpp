@@ -18,6 +18,7 @@
 #include "strict/claim_exchange.hpp"
 #include "strict/kept_request.hpp"
 #include "strict/strict_counts.hpp"
+#include "strict/waiting_room.hpp"
 
 namespace starling {
 
@@ -29,8 +30,7 @@ inline constexpr Duration strict_wait_default = std::chrono::milliseconds(500);
 
 class StrictAdmission {
  public:
-  static constexpr std::size_t waiting_max = 20'000;
-  static constexpr std::size_t waiting_bytes_max = std::size_t{32} << 20;
+  static constexpr std::size_t waiting_max = WaitingRoom::requests_max;
   /// While so many claims are open, requests gather for the next one.
   static constexpr std::size_t claims_max = 128;
 
@@ -48,6 +48,10 @@ class StrictAdmission {
   /// The client has left. False if the request is decided already.
   bool withdraw(std::uint64_t number);
 
+  void set_rules_count(std::size_t count) {
+    allowances_.set_rules_count(count);
+    waiting_room_.set_rules_count(count);
+  }
   /// This node has its peers' counts, or has stopped waiting for them.
   void on_ready();
   /// Errors (state unchanged): unknown_sender.
@@ -76,6 +80,7 @@ class StrictAdmission {
     KeptRequest request;
     BeginsCall begins;
     Instant since;
+    RuleTag rule;  // whose room it takes
     std::vector<Room> rooms;
   };
   using Wants = std::map<CounterId, Want>;  // by `strict_key`; ordered, so that a simulation can be repeated
@@ -88,6 +93,8 @@ class StrictAdmission {
   /// Sets the vetoes for the request that the limiter has found, and `needs_`. `is_last`: it cannot wait any
   /// more.
   Verdict examine(bool is_last, const ClusterState& around);
+  /// The first rule for which the examined request lacks a proof.
+  RuleTag unproved_rule() const;
   Denial veto_of(const Want& need, bool is_last, const ClusterState& around) const;
   CountedDecision finish(Verdict verdict, const Request& request, BeginsCall begins,
                          const ClusterState& around);
@@ -120,7 +127,7 @@ class StrictAdmission {
   Instant next_sweep_{};
 
   std::map<std::uint64_t, Waiting> waiting_;  // by number, so the oldest first
-  std::size_t waiting_bytes_ = 0;
+  WaitingRoom waiting_room_;
   std::vector<std::uint64_t> unclaimed_;                         // numbers
   std::map<std::uint64_t, std::vector<std::uint64_t>> claimed_;  // numbers, by the time of their claim
   Wants refills_;

@@ -1,5 +1,6 @@
 #include "top/usage_list.hpp"
 
+#include <algorithm>
 #include <chrono>
 #include <utility>
 
@@ -40,6 +41,8 @@ void UsageList::prepare(const Selection& selection) {
   prepared_ = selection;
   prepared_changes_ = limiter_.changes_count();
   envelopes_.clear();
+  rules_ = {unknown_rule_tag};
+  if (const auto rule = limiter_.find_rule(selection.rule)) rules_.insert(limiter_.index().tag(*rule));
   has_limits_ = false;
   const auto wall_at = [](std::uint64_t second) { return WallTime{std::chrono::seconds(second)}; };
   for (const CalendarId calendar : calendars_of(selection)) {
@@ -51,7 +54,9 @@ void UsageList::prepare(const Selection& selection) {
   // Periods of former rules, and of runtime overrides.
   for (const auto& [term, rows_count] : roster_.terms()) {
     has_limits_ = has_limits_ || selection.has_limit(term);
-    if (selection.has(term)) envelopes_.insert(Roster::envelope_of(term));
+    if (!selection.has(term)) continue;
+    envelopes_.insert(Roster::envelope_of(term));
+    if (const auto rule = limiter_.find_rule(term.rule)) rules_.insert(limiter_.index().tag(*rule));
   }
 }
 
@@ -70,6 +75,9 @@ bool UsageList::is_unknown_caller(const CounterId& id) const {
 std::optional<UsageRow> UsageList::row_of(const CounterId& id, const Selection& selection) {
   const auto entry = roster_.find(id.key);
   if (entry ? !selection.has(*entry->term) : !is_unknown_caller(id)) return std::nullopt;
+  if (!entry && !selection.rule.empty() && id.label.rule() != unknown_rule_tag &&
+      !rules_.contains(id.label.rule()))
+    return std::nullopt;  // of another rule
   UsageRow row{.key = id.key,
                .per = period_of_window(id.window.length_s),
                .booked = limiter_.usage().booked(id, counters_)};
@@ -86,12 +94,18 @@ std::optional<UsageRow> UsageList::row_of(const CounterId& id, const Selection& 
 
 void UsageList::add_losses(std::set<UsageGap>& gaps) const {
   using Loss = Roster::Loss;
-  for (const Window& envelope : envelopes_) {
-    if (roster_.has_loss(envelope, Loss::gave_way)) gaps.insert(UsageGap::gave_way);
-    if (roster_.has_loss(envelope, Loss::uncounted)) gaps.insert(UsageGap::uncounted);
-    if (roster_.has_loss(envelope, Loss::names_full)) gaps.insert(UsageGap::names_full);
-    if (roster_.has_loss(envelope, Loss::older_node)) gaps.insert(UsageGap::older_node);
+  for (const auto& [term, rows_count] : roster_.terms()) {
+    if (term.loss == Loss::none || !envelopes_.contains(Roster::envelope_of(term))) continue;
+    if (!term.rule.empty() && !prepared_.rule.empty() && term.rule != prepared_.rule) continue;
+    if (term.loss == Loss::gave_way) gaps.insert(UsageGap::gave_way);
+    if (term.loss == Loss::uncounted) gaps.insert(UsageGap::uncounted);
+    if (term.loss == Loss::names_full) gaps.insert(UsageGap::names_full);
+    if (term.loss == Loss::older_node) gaps.insert(UsageGap::older_node);
   }
+}
+
+bool UsageList::is_beyond_reserve() const {
+  return std::ranges::any_of(rules_, [&](RuleTag rule) { return !counters_.room().has_reserve(rule); });
 }
 
 tl::expected<UsagePage, UsageRefusal> UsageList::page(const UsageQuery& query, WallTime wall) {

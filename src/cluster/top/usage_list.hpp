@@ -39,6 +39,8 @@ class UsageList {
       : self_(self), roster_(roster), counters_(counters), limiter_(limiter), secrets_(secrets) {}
 
   tl::expected<UsagePage, UsageRefusal> page(const UsageQuery& query, WallTime wall);
+  /// True if a rule of the last page needs more than its reserve in the table of counters.
+  bool is_beyond_reserve() const;
 
  private:
   /// A query as the roster and the table can answer it.
@@ -54,7 +56,7 @@ class UsageList {
     friend bool operator==(const Selection&, const Selection&) = default;
   };
 
-  /// Finds `envelopes_` and `has_limits_`.
+  /// Finds `envelopes_`, `rules_` and `has_limits_`.
   void prepare(const Selection& selection);
   std::set<CalendarId> calendars_of(const Selection& selection) const;
   std::optional<UsageRow> row_of(const CounterId& id, const Selection& selection);
@@ -70,6 +72,7 @@ class UsageList {
   Selection prepared_;
   std::uint64_t prepared_changes_ = 0;  // of the limiter
   std::set<Window> envelopes_;          // in which the selected periods begin
+  std::set<RuleTag> rules_;             // that have callers in them
   bool has_limits_ = false;
 };
 

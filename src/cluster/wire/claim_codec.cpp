@@ -23,8 +23,14 @@ std::span<const std::byte> Encoder::encode(const Claim& claim) {
     std::array<fb::Stake, stakes_per_claim_max> stakes;
     fb::Stake* out = stakes.data();
     for (const Stake& each : std::span(claim.stakes).first(count))
-      *out++ = {each.key.value, each.window_id.value, each.limit,
-                each.keep,      each.window_s,        static_cast<std::uint8_t>(each.shape)};
+      *out++ = {each.key.value,
+                each.window_id.value,
+                each.limit,
+                each.keep,
+                each.window_s,
+                static_cast<std::uint8_t>(each.shape),
+                static_cast<std::uint8_t>(each.rule.value >> 16U),
+                static_cast<std::uint16_t>(each.rule.value)};
     stakes_at = builder_.CreateVectorOfStructs(stakes.data(), count);
   }
   builder_.Finish(fb::CreateClaim(builder_, claim.sender.value, claim.recipient.value, claim.is_answer,
@@ -58,7 +64,8 @@ Result<const Claim*> Decoder::claim() {
                                .limit = each->limit(),
                                .keep = each->keep(),
                                .window_s = each->window_s(),
-                               .shape = static_cast<Stake::Shape>(each->shape())});
+                               .shape = static_cast<Stake::Shape>(each->shape()),
+                               .rule = {std::uint32_t{each->rule_high()} << 16U | each->rule_low()}});
   if (claim_.stakes.size() + claim_.ceilings.size() > stakes_per_claim_max)
     return tl::unexpected(bad(Field::claim_list));
   for (const Stake& each : claim_.stakes) {

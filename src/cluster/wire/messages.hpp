@@ -433,6 +433,7 @@ struct Stake {
   Hits keep = 0;
   std::uint32_t window_s = 1;
   Shape shape = Shape::fixed;
+  RuleTag rule = {};
 
   friend bool operator==(const Stake&, const Stake&) = default;
 };

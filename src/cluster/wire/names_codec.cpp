@@ -20,7 +20,8 @@ std::string_view text(const flatbuffers::String* string) {
 flatbuffers::Offset<fb::CluePage> write_clues(flatbuffers::FlatBufferBuilder& builder, const CluePage& page) {
   std::vector<fb::Clue> clues;
   for (const Clue& clue : page.clues)
-    if (clues.size() < clues_per_page_max) clues.emplace_back(clue.question, clue.answer, clue.until_s);
+    if (clues.size() < clues_per_page_max)
+      clues.emplace_back(clue.question, clue.answer, clue.until_s, clue.rule.value);
   const auto clues_at = clues.empty() ? 0 : builder.CreateVectorOfStructs(clues);
   return fb::CreateCluePage(builder, static_cast<std::uint8_t>(page.role), page.from, page.to, page.digest,
                             clues_at);
@@ -36,8 +37,10 @@ Result<CluePage> read_clues(const fb::CluePage& table) {
   if (table.clues() == nullptr) return page;
   if (table.clues()->size() > clues_per_page_max) return tl::unexpected(bad(Field::names_list));
   for (const fb::Clue* clue : *table.clues())
-    page.clues.push_back(
-        {.question = clue->question(), .answer = clue->answer(), .until_s = clue->until_s()});
+    page.clues.push_back({.question = clue->question(),
+                          .answer = clue->answer(),
+                          .until_s = clue->until_s(),
+                          .rule = {clue->rule() & rule_tag_max}});
   return page;
 }
 

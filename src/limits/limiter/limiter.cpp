@@ -69,6 +69,7 @@ Limiter::Limiter(RuleSet rules, KeyedHash hash, std::size_t counters_max, Origin
 void Limiter::on_rules() {
   tallies_.replace_rules(rules(), finder_.rules().index.domain_names());
   leases_.set_rules_count(rules().rules.size());
+  callers().clues().set_rules_count(rules().rules.size());
 }
 
 IndexedRules Limiter::replace_rules(IndexedRules rules) {

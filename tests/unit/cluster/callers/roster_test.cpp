@@ -43,9 +43,15 @@ TEST_SUITE("callers.roster") {
   TEST_CASE("a full roster notes the loss, and has all its room again after the counters have expired") {
     DayRoster day;
     for (std::uint64_t key = 0; key < 20'000; ++key) day.add(key, "user=alice");
-    CHECK(day.roster.bytes() <= (std::size_t{1} << 20) + Roster::row_bytes + Roster::term_bytes);
+    // The last name, and the loss.
+    CHECK(day.roster.bytes() <= (std::size_t{1} << 20) + 2 * Roster::row_bytes + Roster::term_bytes + 11);
     const Window envelope = Roster::envelope_of(day.term);
-    CHECK(day.roster.has_loss(envelope, Roster::Loss::names_full));
+    CHECK(std::ranges::count_if(day.roster.terms(), [](const auto& each) {
+            return each.first.loss == Roster::Loss::names_full && each.first.rule == "r";
+          }) == 1);
+    day.term.rule = "other";
+    day.add(20'000, "user=bob");
+    CHECK(day.roster.find(CounterKey{~20'000ULL}));
     const WallTime expired{std::chrono::milliseconds(WindowRetention{}.expires_ms(envelope))};
     const std::size_t bytes = day.roster.bytes();
     day.roster.expire(expired);

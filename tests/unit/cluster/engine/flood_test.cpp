@@ -234,6 +234,99 @@ TEST_SUITE("engine.flood") {
     net.pass(milliseconds(10));
     CHECK(net.check(0, "login", "alice").allowed);
   }
+
+  TEST_CASE("calls that never end fill the book of open calls, and another rule still ends its own") {
+    RuleSet rules = keys_and_login();
+    for (Rule& rule : rules.rules) {
+      rule.limits.clear();
+      rule.lease_s = 60;
+    }
+    rules.rules[0].at_once = 2'000'000;
+    rules.rules[1].at_once = 1;
+    Flooded net(rules, 1);
+    for (int call = 0; call < 1'000'100; ++call) net.check(0, "keys", "busy");
+    CHECK(net.at(0).counts().calls_open == 1'000'000);
+    const std::string lease(net.check(0, "login", "alice").lease);
+    CHECK_FALSE(net.check(0, "login", "alice").allowed);
+    net.at(0).decide({.lease = lease}, net.now, net.wall());
+    CHECK(net.check(0, "login", "alice").allowed);
+  }
+
+  TEST_CASE("requests that wait under one strict rule leave another room to wait") {
+    RuleSet rules = keys_and_login(1);
+    for (Rule& rule : rules.rules) rule.admission = Admission::strict;
+    Flooded net(rules);
+    const auto waits = [&](std::string_view rule, const std::string& caller) {
+      return net.at(0)
+                 .decide(net.about(rule, caller), net.now, net.wall(), BeginsCall::yes, MayWait::yes)
+                 .waiting > 0;
+    };
+    std::size_t waiting = 0;
+    while (waits("keys", std::to_string(waiting))) ++waiting;
+    CHECK(waiting == WaitingRoom::requests_max);
+    CHECK(waits("login", "alice"));
+  }
+
+  TEST_CASE("allowances of one strict rule leave another its free parts") {
+    RuleSet rules = keys_and_login(1000);
+    for (Rule& rule : rules.rules) rule.admission = Admission::strict;
+    Flooded net(rules, 0);
+    for (std::uint64_t origin = 1; origin <= 2; ++origin) {
+      EngineOptions options = net.options_for(OriginId{origin});
+      options.counters_max = options.components_max = 1'000'000;
+      net.add(options);
+    }
+    net.settle();
+    // Each claim wants so much that the peer gives up its free part, and has to remember that.
+    for (std::size_t caller = 0; caller < Allowances::tickets_max + 2000; ++caller) {
+      net.at(0).decide(net.about("keys", std::to_string(caller), 490), net.now, net.wall(), BeginsCall::yes,
+                       MayWait::yes);
+      if (caller % 1000 != 999) continue;
+      net.pass(milliseconds(20));
+      while (net.at(0).take_decided()) {
+      }
+    }
+    REQUIRE(net.at(1).counts().strict.allowances == Allowances::tickets_max);
+    CHECK_FALSE(net.check(1, "keys", "bob").allowed);  // it would have to wait
+    CHECK(net.check(1, "login", "alice").allowed);
+  }
+
+  TEST_CASE("`top` keeps the names of another rule") {
+    Flooded net(keys_and_login(), 1);
+    net.check(0, "login", "bob", 3);
+    net.rules.rules[0].limits[0].window_s = 1;
+    net.at(0).replace_rules(net.rules);
+    for (int window = 0; window < 3; ++window) {
+      net.invent(0, Flooded::size);
+      net.pass(seconds(1));
+    }
+    const TopView top = net.at(0).top({.rule = "login"}, net.now, net.wall(), net.sides[0]);
+    REQUIRE(top.rows.size() == 1);
+    CHECK(top.rows[0].principal == "login=bob");
+  }
+
+  TEST_CASE("the bill of another rule stays complete, also that of its previous period") {
+    RuleSet rules = keys_and_login();
+    const Calendar day{.period = Period::day};
+    for (Rule& rule : rules.rules)
+      rule.limits = {Limit{5, envelope_s_of(Period::day), find_calendar(day).value()}};
+    Flooded net(rules, 2);
+    net.check(0, "login", "alice");
+    net.pass(seconds(1));
+    net.now += std::chrono::hours(24);
+    net.pass(seconds(6));
+    net.flood();
+    net.check(1, "login", "bob");
+    net.pass(seconds(9));
+    for (const bool is_previous : {false, true}) {
+      const UsagePage page =
+          net.at(0).usage({.rule = "login", .is_previous = is_previous}, net.now, net.wall()).value();
+      CHECK(page.gaps.empty());
+      REQUIRE(page.rows.size() == 1);
+      CHECK(page.rows[0].principal == (is_previous ? "login=alice" : "login=bob"));
+    }
+    CHECK(net.at(0).usage({.rule = "keys"}, net.now, net.wall()).value().gaps.contains(UsageGap::uncounted));
+  }
 }
 
 }  // namespace

@@ -100,7 +100,8 @@ struct ClaimFields {
 };
 
 Error refusal(const ClaimFields& fields) {
-  const std::vector stakes(fields.count, fb::Stake(1, 1, fields.limit, 0, fields.window_s, fields.shape));
+  const std::vector stakes(fields.count,
+                           fb::Stake(1, 1, fields.limit, 0, fields.window_s, fields.shape, 0, 0));
   const std::vector ceilings(fields.is_answer ? fields.count : 0, fb::Ceiling(1, 1));
   const auto build = [&](FlatBufferBuilder& builder) {
     return fb::CreateClaimDirect(builder, fields.sender, 2, fields.is_answer, fields.time, 0, 0, 0, 0,

@@ -309,7 +309,8 @@ inline Claim draw_claim(Random& random) {
                               .limit = random.below(override_requests_max + 1),
                               .keep = draw_u64(random),
                               .window_s = static_cast<std::uint32_t>(1 + random.below(override_window_s_max)),
-                              .shape = static_cast<Stake::Shape>(random.below(3))});
+                              .shape = static_cast<Stake::Shape>(random.below(3)),
+                              .rule = rule_tag_of(random.next())});
   }
   return claim;
 }

@@ -359,7 +359,7 @@ TEST_SUITE("wire.round_trip") {
                   .recipient = OriginId{2},
                   .clues = CluePage{.role = CluePage::Role::answer, .from = 3, .to = 4, .digest = 5}};
     for (std::uint32_t i = 0; i < clues_per_page_max; ++i)
-      written.clues->clues.push_back({i, ~std::uint64_t{i}, i + 1});
+      written.clues->clues.push_back({i, ~std::uint64_t{i}, i + 1, rule_tag_of(~std::uint64_t{i})});
     REQUIRE(decoder.open(encoder.encode(written), Port::sync) == Kind::names);
     CHECK(*decoder.names().value() == written);
     written.clues->role = static_cast<CluePage::Role>(3);

@@ -14,6 +14,23 @@ TEST_SUITE("limiter.clue_book") {
     CHECK(book.find(100) != nullptr);
   }
 
+  TEST_CASE("a flood of long clues leaves another rule its reserve, which its old clues do not use up") {
+    ClueBook book(800);
+    std::uint64_t invented = 1'000'000;
+    const auto flood = [&] {
+      for (int i = 0; i < 2000; ++i) book.add({++invented, 1, 9000, RuleTag{7}}, ClueBook::Source::here);
+    };
+    for (std::uint32_t hour = 1; hour <= 5; ++hour) {
+      flood();
+      const std::uint64_t first = std::uint64_t{100} * hour;
+      for (std::uint64_t i = first; i < first + 100; ++i)
+        book.add({i, i, 10 * hour, RuleTag{8}}, ClueBook::Source::here);
+      flood();
+      for (std::uint64_t i = first; i < first + 100; ++i) REQUIRE(book.find(i) != nullptr);
+      book.on_time(std::uint64_t{10} * hour);
+    }
+  }
+
   TEST_CASE("a clue is news only if it lasts longer, and the order does not change the digest") {
     ClueBook book(8);
     ClueBook other(8);
