@@ -20,7 +20,7 @@ namespace {
 constexpr const char* overrides_target = "/v1/overrides";
 constexpr std::size_t warnings_max = 20;
 /// Ten times the maximum of a node. It ends the loop of `all_overrides` if a node answers without end.
-constexpr std::size_t overrides_max = 100'000;
+constexpr std::size_t overrides_max = 200'000;
 
 /// The flags of one command. The callback of the command owns them.
 struct OverrideCall {

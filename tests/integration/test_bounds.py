@@ -397,7 +397,7 @@ class ManyOverrides(ClusterCase):
 
         refused = writes.ask("PUT", [self.override(self.count)])[0]
         self.assertEqual(refused, (400, {"message": "expected space for one more override, found all 10000 in use; delete some, "
-                                                    "or put them into the rules file"}))
+                                                    "put them into the rules file, or raise --max-overrides on all nodes"}))
         self.assertEqual(self.held(nodes[0]), self.count)
         wait_until("the advice overrides_full", lambda: "overrides_full" in advice(nodes[0]))
         self.assertEqual(writes.ask("PUT", [self.override(7)])[0][0], 200)  # one of those that are there may change

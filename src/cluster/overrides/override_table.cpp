@@ -8,9 +8,14 @@ namespace {
 
 constexpr std::uint64_t no_end = ~std::uint64_t{0};
 
+bool is_of_callers(const RuntimeOverride& what) {
+  return !what.principal.empty() || !what.match.empty();
+}
+
 }  // namespace
 
 void OverrideTable::put(Place place, OverrideEntry entry) {
+  if (!rows_.contains(place) && is_of_callers(entry.what)) ++of_callers_count_;
   Row& row = rows_[place];
   std::uint64_t& joined = buckets_[bucket(place)];
   joined ^= row.digest;
@@ -26,7 +31,12 @@ void OverrideTable::put(Place place, OverrideEntry entry) {
 void OverrideTable::erase(Rows::iterator row) {
   buckets_[bucket(row->first)] ^= row->second.digest;
   sorted_.erase(&row->second.entry);
+  if (is_of_callers(row->second.entry.what)) --of_callers_count_;
   rows_.erase(row);
+}
+
+bool OverrideTable::has_room_for(const RuntimeOverride& what) const {
+  return (is_of_callers(what) ? of_callers_count_ : rows_.size() - of_callers_count_) < options_.entries_max;
 }
 
 bool OverrideTable::make_room(const OverrideEntry& entry, bool is_own, WallTime wall) {
@@ -34,10 +44,11 @@ bool OverrideTable::make_room(const OverrideEntry& entry, bool is_own, WallTime 
   // nodes must choose the same of the two.
   const auto age = [](const Rows::value_type& row) { return std::pair(row.second.entry.stamp, row.first); };
   const std::pair own_age{entry.stamp, place_of(entry.what, hash_)};
-  if (rows_.size() < options_.entries_max) return true;
+  if (has_room_for(entry.what)) return true;
   auto oldest_tombstone = rows_.end();
   auto newest = rows_.end();
   for (auto row = rows_.begin(); row != rows_.end(); ++row) {
+    if (is_of_callers(row->second.entry.what) != is_of_callers(entry.what)) continue;
     auto& extreme = row->second.entry.holds_at(wall) ? newest : oldest_tombstone;
     const bool is_tombstone = &extreme == &oldest_tombstone;
     if (extreme == rows_.end() || (is_tombstone ? age(*row) < age(*extreme) : age(*row) > age(*extreme)))
@@ -125,7 +136,7 @@ Result<bool> OverrideTable::join(OverrideEntry entry, WallTime wall) {
 Result<bool> OverrideTable::restore(OverrideEntry entry, WallTime wall) {
   const Result<bool> joined = join(entry, wall);
   const Place place = place_of(entry.what, hash_);
-  if (joined && entry.gone_ms() && !rows_.contains(place) && rows_.size() < options_.entries_max)
+  if (joined && entry.gone_ms() && !rows_.contains(place) && has_room_for(entry.what))
     put(place, std::move(entry));
   return joined;
 }

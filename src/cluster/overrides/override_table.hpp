@@ -4,9 +4,11 @@
 /// are equal, which takes a forgery, the one with the greater digest. So it does not matter in which order,
 /// how often or from which peer entries arrive: tables that have received the same entries are equal.
 ///
-/// The table is bounded. When it is full, the oldest tombstones are removed first; then clients get an error.
-/// The entries that were accepted on two sides of a partition may still be too many for one table. Then those
-/// that were made first stay, the same ones on all nodes, because operators rely on them.
+/// Overrides of callers and those of whole rules are bounded apart, so that `learning on` works however many
+/// callers have limits of their own. When one kind is at its bound, the oldest tombstones are removed first;
+/// then clients get an error. The entries that were accepted on two sides of a partition may still be too
+/// many for one table. Then those that were made first stay, the same ones on all nodes, because operators
+/// rely on them.
 ///
 /// Equality is cheap to check. Every entry has a place, which is a hash of its subject, and the places are
 /// divided into 64 buckets. The digest of a bucket is the exclusive or of its entries' digests; the digest of
@@ -55,7 +57,7 @@ class OverrideTable {
 
   struct Options {
     OriginId self;
-    std::size_t entries_max = runtime_overrides_max;
+    std::size_t entries_max = runtime_overrides_max;  ///< of each of the two kinds
   };
   OverrideTable(Options options, KeyedHash hash) : options_(options), hash_(hash), clock_(options.self) {}
   OverrideTable(const OverrideTable&) = delete;  // `sorted_` has pointers to rows
@@ -122,6 +124,7 @@ class OverrideTable {
 
   void put(Place place, OverrideEntry entry);
   void erase(Rows::iterator row);
+  bool has_room_for(const RuntimeOverride& what) const;
   bool make_room(const OverrideEntry& entry, bool is_own, WallTime wall);
   void stamp_anew(WallTime wall);
 
@@ -131,6 +134,7 @@ class OverrideTable {
   Rows rows_;
   /// Kept sorted, because sorting 10,000 entries on demand takes 18 ms, during which requests wait.
   std::set<const OverrideEntry*, InReadingOrder> sorted_;
+  std::size_t of_callers_count_ = 0;
   Buckets buckets_{};
   OverrideCounts counts_;
   std::uint64_t first_gone_ms_ = ~std::uint64_t{0};  // no entry has to be removed before this time

@@ -108,7 +108,7 @@ void Simulation::check_sizes(NodeIndex node) {
       {"origins", sizes.origins, origins_max},
       {"peers", sizes.peers, peers_max},
       {"addresses", sizes.addresses, candidates_max},
-      {"runtime overrides", sizes.overrides, options_.engine.runtime_overrides_max},
+      {"runtime overrides", sizes.overrides, 2 * options_.engine.runtime_overrides_max},
       {"streams", sizes.gossip.streams, peers_max},
       {"deltas in flight", sizes.gossip.in_flight_most, Gossip::in_flight_packets_max},
       // A component that was forgotten may still have an entry besides that of a live one.

@@ -20,6 +20,8 @@ using std::chrono::hours;
 constexpr std::size_t name_bytes_max = 63;  // of a node, as in a heartbeat
 constexpr std::size_t cluster_bytes_max = 255;
 constexpr std::uint32_t max_counters_max = 100'000'000;
+/// Each change indexes all overrides again, and requests wait for that: 50 ms with so many.
+constexpr std::uint32_t max_overrides_max = 100'000;
 constexpr std::uint32_t egress_limit_mib_max = 100'000;
 
 template <class Number>
@@ -166,6 +168,11 @@ Expected read_envoy_admission(std::string_view text, Settings& settings) {
 Expected read_max_counters(std::string_view text, Settings& settings) {
   if (read_number<std::uint32_t>(text, 1, max_counters_max, settings.max_counters)) return {};
   return fmt::format("a whole number from 1 to {}", max_counters_max);
+}
+
+Expected read_max_overrides(std::string_view text, Settings& settings) {
+  if (read_number<std::uint32_t>(text, 1, max_overrides_max, settings.max_overrides)) return {};
+  return fmt::format("a whole number from 1 to {}", max_overrides_max);
 }
 
 Expected read_egress_limit(std::string_view text, Settings& settings) {
@@ -381,8 +388,12 @@ constexpr std::array specs{
                 "after a stop of all nodes. Secrets are saved only as fingerprints",
                 read_state_names},
     SettingSpec{"max-counters", "", "STARLING_MAX_COUNTERS", "N", "1000000",
-                "Maximum number of live counters; a counter is one principal in one window of one limit",
+                "Counters that all rules share; a counter is one principal in one window of one limit. Each "
+                "rule also has a reserve",
                 read_max_counters},
+    SettingSpec{"max-overrides", "", "STARLING_MAX_OVERRIDES", "N", "10000",
+                "Maximum number of runtime overrides for callers; as many again may be set for whole rules",
+                read_max_overrides},
     SettingSpec{"egress-limit", "", "STARLING_EGRESS_LIMIT", "MIB", "32",
                 "Maximum gossip in MiB per second; above it, counts near their limit go first, then "
                 "acknowledgements, repair and the rest",

@@ -76,6 +76,7 @@ struct Settings {
   std::chrono::milliseconds state_interval{};
   bool state_names = false;
   std::uint32_t max_counters = 0;
+  std::uint32_t max_overrides = 0;
   std::uint32_t egress_mib_per_s = 0;
   HeaderFamilies headers;
   AttributeMap attributes;

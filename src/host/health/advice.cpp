@@ -198,7 +198,8 @@ void Adviser::on_overrides() {
   if (const auto count = recent(Incident::overrides_full); count != 0)
     out_.add("overrides_full",
              "{} override(s) could not be stored {} because the maximum number is reached ({} of {} in use). "
-             "Delete some with `starling override delete`, or move them to the rules file.",
+             "Delete some with `starling override delete`, move them to the rules file, or raise "
+             "--max-overrides on all nodes.",
              count, lately, overrides.used, overrides.max);
   if (overrides.large != 0 && status_.older_peer)
     out_.add("overrides_too_large",

@@ -122,8 +122,8 @@ std::string subject_flaw_text(const RuntimeOverride& what) {
 std::string explain(const Error& error, const RuntimeOverride& what, std::size_t overrides_max) {
   if (error.code == ErrorCode::table_full)
     return fmt::format(
-        "expected space for one more override, found all {} in use; delete some, or put them into the rules "
-        "file",
+        "expected space for one more override, found all {} in use; delete some, put them into the rules "
+        "file, or raise --max-overrides on all nodes",
         overrides_max);
   return explain(static_cast<OverrideFlaw>(error.detail), what);
 }

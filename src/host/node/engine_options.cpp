@@ -26,6 +26,7 @@ EngineOptions engine_options(const Settings& settings, EngineIdentity identity) 
     options.installation = {.id = hash(0, 0, home->name_space) << 32 | hash(0, 0, home->service) >> 32 | 1,
                             .lists_others = home->lists_others};
   }
+  options.runtime_overrides_max = settings.max_overrides;
   options.counters_max = settings.max_counters;
   constexpr std::uint64_t components_per_counter = 4;
   options.components_max = static_cast<std::uint32_t>(

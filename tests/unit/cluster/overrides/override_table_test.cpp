@@ -30,6 +30,24 @@ void join_all(OverrideTable& table, const std::vector<OverrideEntry>& entries) {
 }  // namespace
 
 TEST_SUITE("overrides.override_table") {
+  TEST_CASE("overrides of callers leave room for those of whole rules, here and at a peer") {
+    OverrideTable table = table_of(1, 2);
+    OverrideTable peer = table_of(2, 2);
+    const auto set = [&](RuntimeOverride what) {
+      const auto entry = table.set(entry_of(std::move(what)), noon);
+      return entry && peer.join(**entry, noon);
+    };
+    REQUIRE(set(ignoring("alice")));
+    REQUIRE(set(ignoring("bob")));
+    CHECK_FALSE(set(ignoring("carol")));
+    CHECK(set(learning_of("", true)));
+    CHECK(set(limit_of("api", 5)));
+    CHECK_FALSE(set(limit_of("login", 5)));
+    CHECK(table.digest() == peer.digest());
+    REQUIRE(table.clear(limit_of("api", 5), "", "", noon) != nullptr);
+    CHECK_FALSE(table.set(entry_of(ignoring("carol")), noon));
+  }
+
   TEST_CASE("join: the order, the number of times and the grouping of what comes do not matter") {
     for (std::uint64_t seed = 1; seed <= 300; ++seed) {
       CAPTURE(seed);

@@ -23,7 +23,8 @@ SettingError refused(const Texts& flags, const Texts& variables, const std::vect
   const std::string& message = loaded.error().message;
   CAPTURE(message);
   CHECK(is_harmless(message));
-  CHECK(message.size() < 600);
+  // The names of all settings are no text of the user, and each new setting adds one.
+  CHECK(std::min(message.size(), message.find("; expected one of: bind, ")) < 600);
   return loaded.error();
 }
 
@@ -199,7 +200,7 @@ TEST_SUITE("config.settings_error") {
     CHECK(by_flag("attributes", "path," + std::string(1'000'000, 'x') + "\n").size() < 400);
     CHECK(by_flag("attributes", "principal=X Y").starts_with("--attributes: expected a header's name"));
     CHECK(refused({}, {}, {{.key = std::string(1'000'000, 'k') + "\n", .value = "1", .line = 2, .column = 1}})
-              .message.size() < 600);
+              .message.find("; expected one of: ") < 150);
     CHECK(by_flag("bind", std::string("127.0.0.1\0x", 11)).ends_with("found \"127.0.0.1\\u0000x\""));
   }
 }

@@ -77,6 +77,7 @@ TEST_SUITE("config.settings") {
     CHECK(settings.join_timeout == milliseconds(2000));
     CHECK(settings.drain_timeout == milliseconds(10'000));
     CHECK(settings.max_counters == 1'000'000);
+    CHECK(settings.max_overrides == 10'000);
     CHECK(settings.egress_mib_per_s == 32);
     CHECK(settings.headers == header_families_default);
     CHECK(settings.attributes.empty());
