@@ -42,6 +42,16 @@ std::string keys_line(const Json& keys, const Paint& paint) {
   return out;
 }
 
+std::string counters_line(const Json& counters) {
+  std::string out = fmt::format("{} of {}", text_of(counters, "used"), text_of(counters, "max"));
+  // An older node does not tell these.
+  const std::int64_t percent = number_of(counters, "fill_percent");
+  const std::string rule = text_of(counters, "fullest_rule", "");
+  if (percent > 0) out += fmt::format("; the table is {} % full", percent);
+  if (percent > 0 && !rule.empty()) out += fmt::format(", most of it by rule {}", rule);
+  return out;
+}
+
 std::string tls_line(const Json& tls) {
   const std::int64_t left_ms = number_of(tls, "expires_in_ms");
   return fmt::format("{}, {}; {} failed handshake(s)", text_of(tls, "file"),
@@ -263,7 +273,6 @@ std::string render_status(const Json& document, bool wide, const Paint& paint) {
   const Json& node = member_of(document, "node");
   const Json& neighborhood = member_of(document, "neighborhood");
   const Json& datagrams = member_of(document, "datagrams");
-  const Json& counters = member_of(document, "counters");
   std::string out;
   const auto line = [&](std::string_view label, const std::string& text) {
     out += fmt::format("{:<13} {}\n", label, text);
@@ -290,7 +299,7 @@ std::string render_status(const Json& document, bool wide, const Paint& paint) {
   if (const Json& keys = member_of(document, "keys"); keys.is_object()) line("keys", keys_line(keys, paint));
   if (const Json& tls = member_of(document, "tls"); tls.is_object()) line("tls", tls_line(tls));
   if (const Json& xds = member_of(document, "xds"); xds.is_object()) line("xds", xds_line(xds));
-  line("counters", fmt::format("{} of {}", text_of(counters, "used"), text_of(counters, "max")));
+  line("counters", counters_line(member_of(document, "counters")));
   if (const Json& saved = member_of(document, "saved"); saved.is_object()) {
     const std::int64_t ago_ms = number_of(saved, "last_ms_ago", -1);
     line("saved counts",

@@ -273,21 +273,26 @@ groups:
         annotations:
           summary: Starling node {{ $labels.pod }} ({{ $labels.instance }}) does not enforce all limits because its table of counters is full
           description: >-
-            {{ printf "%.1f" $value }} limits/s are not counted. Each rule's `when_full` setting decides whether such requests pass.
-            Next: `kubectl -n {{ $labels.namespace }} exec {{ $labels.pod }} -c starling -- starling top` shows the busiest callers.
-            Raise `STARLING_MAX_COUNTERS` and the memory limit, or let the rules match fewer distinct callers.
+            {{ printf "%.1f" $value }} limits/s are not counted, and follow `when_full`. The rule that takes the most is
+            `{{ printf "starling_counters_fullest_rule{instance='%s'} or on () vector(0)" $labels.instance | query | first | label "rule" }}`.
+            Next: `kubectl -n {{ $labels.namespace }} exec {{ $labels.pod }} -c starling -- starling status` tells what a larger table takes.
+            If the callers are real, raise `STARLING_MAX_COUNTERS` and the memory limit. If not, limit them by their address too.
           runbook: k8s/README.md#starlinglimitsuncounted
       - alert: StarlingCountersAlmostFull
-        expr: starling_counters{job=~"starling.*"} / starling_counters_max{job=~"starling.*"} > 0.85
+        # Nodes of 0.3.0 and before have only the second metric.
+        expr: >-
+          (starling_counters_fill_ratio{job=~"starling.*"}
+          or starling_counters{job=~"starling.*"} / starling_counters_max{job=~"starling.*"}) > 0.85
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: The table of counters of Starling node {{ $labels.pod }} ({{ $labels.instance }}) is {{ $value | humanizePercentage }} full
           description: >-
-            More than 85% is in use. When the table is full, further callers are not counted. Next: `kubectl -n
-            {{ $labels.namespace }} exec {{ $labels.pod }} -c starling -- starling top` shows the busiest callers. Raise
-            `STARLING_MAX_COUNTERS` and the memory limit on all nodes, shorten the windows of the rules, or let the rules match
-            fewer distinct callers.
+            In a full table, each rule has only its reserve for new callers. The rule that takes the most is
+            `{{ printf "starling_counters_fullest_rule{instance='%s'} or on () vector(0)" $labels.instance | query | first | label "rule" }}`.
+            Next: Shorten its windows, or raise `STARLING_MAX_COUNTERS` and the memory limit on all nodes. Twice the counters take about
+            {{ printf "2 * starling_counters_full_bytes{instance='%s'} or on () vector(NaN)" $labels.instance | query | first | value | humanize1024 }}B
+            on each.
           runbook: k8s/README.md#starlingcountersalmostfull
       - alert: StarlingCountersRefused
         expr: >-

@@ -185,9 +185,9 @@ ROWS = [
               "limits go on with these counts. -1: none are written.", "s",
               (f"max {NODE} (starling_saved_counts_age_seconds{{}})", NODE_LEGEND),
               ("sum(increase(starling_saved_counts_failures_total{}[rate]))", "failed writes")),
-        graph("Table used", "Share of the table of counters that is in use. When it is full, further limits are not counted.",
+        graph("Table used", "The fuller of counters and numbers. In a full table, each rule has only its reserve for new callers.",
               "percentunit",
-              (f"max {NODE} (starling_counters{{}} / starling_counters_max{{}})", NODE_LEGEND), max=1),
+              (f"max {NODE} (starling_counters_fill_ratio{{}} or starling_counters{{}} / starling_counters_max{{}})", NODE_LEGEND), max=1),
         graph("Counters expired and refused", "Expired counters were removed at the end of their window, which is normal. Refused "
               "ones found the table full.", "ops",
               ("sum(rate(starling_counters_expired_total{}[rate]))", "expired"),

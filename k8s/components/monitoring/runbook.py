@@ -22,6 +22,8 @@ def placeholder(template: re.Match[str]) -> str:
     inner = template.group(1).strip()
     if label := re.fullmatch(r"\$labels\.(\w+)", inner):
         return label.group(1).upper()
+    if "| query |" in inner:
+        return "RULE" if inner.endswith('label "rule"') else "N "
     if inner not in VALUES:
         raise SystemExit(f"alerts.yaml: expected a label or one of VALUES in runbook.py, found {template.group()}")
     return VALUES[inner]

@@ -245,7 +245,17 @@ Json status_document(const NodeStatus& status, const std::vector<FrontEndStatus>
   document["reloads"] = {{"ok", status.reloads.ok},
                          {"failed", status.reloads.failed},
                          {"last_ms_ago", or_null(status.reloads.last_ms_ago)}};
-  document["counters"] = {{"used", status.counts.counters_used}, {"max", status.counts.counters_max}};
+  const TableUse& table = status.counts.table;
+  document["counters"] = {{"used", status.counts.counters_used},
+                          {"max", status.counts.counters_max},
+                          {"numbers", table.numbers},
+                          {"numbers_max", table.numbers_max},
+                          {"fill_percent", static_cast<int>(100 * table.fill)},
+                          {"fullest_rule", status.counts.fullest_rule},
+                          {"reserve", table.reserve},
+                          {"full_bytes", table.bytes_when_full()},
+                          {"marks", table.marks},
+                          {"marks_max", table.marks_max}};
   const SavedCounts& saved = status.saved;
   document["saved"] = saved.directory.empty()
                           ? Json(nullptr)

@@ -115,7 +115,8 @@ Json page_document(const PageView& view, std::string_view page) {
                            {"truncated", counts.truncated}, {"failed", status.decisions_failed}};
   document["decisions"]["unmatched"] =
       std::accumulate(status.unmatched_totals.begin(), status.unmatched_totals.end(), std::uint64_t{0});
-  document["counters"] = {{"used", counts.counters_used}, {"max", counts.counters_max}};
+  document["counters"] = {
+      {"used", counts.counters_used}, {"max", counts.counters_max}, {"fill", counts.table.fill}};
   document["overrides"] = {{"used", counts.overrides.used}, {"max", counts.overrides.max}};
   document["datagrams"] = datagrams_of(status);
   document["front_ends"] = front_ends_of(view.front_ends);

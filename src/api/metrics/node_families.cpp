@@ -76,6 +76,29 @@ void add_advice(const NodeCounts& node, FamilyList& out) {
               static_cast<double>(node.stood_still_ms) * 1e-3);
 }
 
+void add_table(const EngineCounts& engine, FamilyList& out) {
+  const TableUse& table = engine.table;
+  out.gauge("starling_counter_numbers",
+            "Numbers in the live counters: one for each node that has counted in one.",
+            static_cast<double>(table.numbers));
+  out.gauge("starling_counter_numbers_max", "Numbers that all rules share: four times --max-counters.",
+            static_cast<double>(table.numbers_max));
+  out.gauge("starling_counters_fill_ratio",
+            "How full the table is, by the fuller of counters and numbers. At 1 only the reserves of rules "
+            "take new callers.",
+            table.fill);
+  out.gauge("starling_counters_fullest_rule", "Counters of the rule that takes the most of the table.");
+  out.add({{"rule", label_text(engine.fullest_rule)}}, table.fullest_counters);
+  out.gauge("starling_counters_full_bytes",
+            "Estimated memory of the table when it is full. It grows with --max-counters.",
+            static_cast<double>(table.bytes_when_full()));
+  out.gauge("starling_call_marks", "Marks of ended calls, one for 16 calls. They take no counters.",
+            static_cast<double>(table.marks));
+  out.counter("starling_call_marks_evicted_total",
+              "Marks that were removed early, because there were too many.",
+              static_cast<double>(table.marks_evicted));
+}
+
 }  // namespace
 
 void add_node(const Snapshot& snapshot, FamilyList& out) {
@@ -83,8 +106,10 @@ void add_node(const Snapshot& snapshot, FamilyList& out) {
   const EngineCounts& engine = node.engine;
   out.gauge("starling_counters", "Live counters. A counter is one principal in one window of one limit.",
             static_cast<double>(engine.counters_used));
-  out.gauge("starling_counters_max", "Maximum number of live counters (--max-counters).",
+  out.gauge("starling_counters_max",
+            "Counters that all rules share (--max-counters). Their reserves come on top.",
             static_cast<double>(engine.counters_max));
+  add_table(engine, out);
   out.counter("starling_counters_expired_total", "Counters that were removed because their window ended.",
               static_cast<double>(engine.counters_expired));
   out.counter("starling_counters_refused_total",

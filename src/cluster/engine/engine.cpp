@@ -383,7 +383,7 @@ void Engine::on_tick(Instant now, WallTime wall, Effects& effects) {
     const std::uint64_t refused = counts_.counters_refused + counters_.refused_count();
     const bool of_counters = std::exchange(counters_refused_reported_, refused) != refused;
     effects.notify(of_counters ? Notice{.kind = Notice::Kind::counter_table_full,
-                                        .detail = static_cast<std::int64_t>(counters_.counters_count())}
+                                        .detail = static_cast<std::int64_t>(counters_.use().counters)}
                                : Notice{.kind = Notice::Kind::peer_table_full, .detail = 1});
   }
   // A node without a neighborhood has nothing to wait for.

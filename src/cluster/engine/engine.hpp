@@ -197,7 +197,7 @@ class Engine {
     overrides_.apply_if_due(now, wall);
     return secrets_.resolve(domain, given, only_rule);
   }
-  const Peer* peer_without_secrets() const { return overrides_.peer_without_secrets(); }
+  const Peer* peer_without(wire::Feature feature) const { return membership_.peer_without(feature); }
 
   /// The whole table, with expired overrides and tombstones; for inspection.
   const OverrideTable& override_table() const { return overrides_.overrides().table; }

@@ -40,9 +40,11 @@ RuntimeOverrides::RuntimeOverrides(const OverrideTable::Options& options, std::s
 Result<OverrideView> RuntimeOverrides::set(const RuntimeOverride& what, std::optional<WallTime> expires_at,
                                            std::string_view set_by, Instant now, WallTime wall,
                                            Effects& effects) {
-  const RuntimeOverride stored = with_first_name(
-      peer_without_secrets() != nullptr && !names_fingerprint(what) ? what : stored_form(what, secrets_),
-      secrets_);
+  const RuntimeOverride stored =
+      with_first_name(membership_.peer_without(wire::Feature::secrets) != nullptr && !names_fingerprint(what)
+                          ? what
+                          : stored_form(what, secrets_),
+                      secrets_);
   OverrideEntry entry{
       .what = stored, .expires_at = expires_at, .set_by = std::string(set_by), .set_on = node_name_};
   auto set = overrides_.table.set(entry, wall);
@@ -78,12 +80,6 @@ const OverrideEntry* RuntimeOverrides::clear_form(const RuntimeOverride& subject
   applied_.stale = applied_.at_once = true;
   overrides_.sync.push(overrides_.table.place(subject), now, effects);
   return cleared;
-}
-
-const Peer* RuntimeOverrides::peer_without_secrets() const {
-  for (const auto& [origin, peer] : membership_.peers())
-    if (peer.live() && !peer.can(wire::Feature::secrets)) return &peer;
-  return nullptr;
 }
 
 Result<void> RuntimeOverrides::on_overrides(const wire::Overrides& message, const Address& from, Instant now,

@@ -29,9 +29,6 @@ class RuntimeOverrides {
   void record_correction(OverrideEntry entry, Instant now, WallTime wall, Effects& effects);
   const Shared& overrides() const { return overrides_; }
   const Shared& corrections() const { return corrections_; }
-  /// A live peer whose version knows no fingerprints, or null. While there is one, runtime overrides are sent
-  /// as they are given, so that they apply there too.
-  const Peer* peer_without_secrets() const;
 
   /// Before a decision. Gives the limiter the overrides, but frequent changes only together.
   void apply_if_due(Instant now, WallTime wall) {

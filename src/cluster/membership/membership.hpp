@@ -150,6 +150,12 @@ class Membership {
 
   Peer* find(OriginId origin);
   const Peer* find(OriginId origin) const;
+  /// A live peer whose version lacks the feature; null if there is none.
+  const Peer* peer_without(wire::Feature feature) const {
+    for (const auto& [origin, peer] : peers_)
+      if (peer.live() && !peer.can(feature)) return &peer;
+    return nullptr;
+  }
   /// The peer after `last`, in a circle, that `can_answer`; null if there is none.
   const Peer* next_to_ask(OriginId last) const;
   const std::map<OriginId, Peer>& peers() const { return peers_; }

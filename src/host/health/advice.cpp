@@ -19,6 +19,7 @@
 #include "health/reach_advice.hpp"
 #include "health/rule_advice.hpp"
 #include "health/setup_advice.hpp"
+#include "health/table_advice.hpp"
 
 namespace starling {
 namespace {
@@ -47,7 +48,7 @@ class Adviser {
   void on_decisions();
   void on_standstill();
   void on_configuration();
-  void on_counters();
+  void on_calls();
   void on_connections();
   void on_datagrams();
   void on_overrides();
@@ -103,25 +104,7 @@ void Adviser::on_standstill() {
           "Add nodes or CPU, or check what else runs on this machine.");
 }
 
-void Adviser::on_counters() {
-  const std::size_t used = status_.counts.counters_used;
-  const std::size_t max = status_.counts.counters_max;
-  const std::string remedy = fmt::format(
-      "Raise --max-counters (now {}) and restart, or let the rules distinguish fewer callers.", max);
-  const bool is_nearly_full = max != 0 && used >= max - max / 10;
-  if (recent(Incident::uncounted) != 0)
-    event(Incident::uncounted, "uncounted", is_nearly_full ? Duration::max() : AdviceList::over_later,
-          "Limits were not enforced {} time(s) {} because the table of counters was full.", remedy);
-  else if (is_nearly_full && used >= max)
-    out_.add(
-        "table_full",
-        "The table of counters is full ({} of {}). For new callers each rule follows its `when_full`. {}",
-        used, max, remedy);
-  else if (is_nearly_full)
-    out_.add(
-        "table_nearly_full",
-        "The table of counters is nearly full ({} of {}). {} When it is full, limits may not be enforced.",
-        used, max, remedy);
+void Adviser::on_calls() {
   event(Incident::calls_unended, "calls_unended", AdviceList::over_later,
         "{} call(s) {} were over only by the `lease` of their rule, because no gateway reported their end. "
         "Until then they counted as running, so callers may have been denied too early.",
@@ -270,7 +253,8 @@ std::vector<Advice> Adviser::all() && {
   advise_on_xds(status_.xds, out_);
   on_configuration();
   advise_on_rules(status_, out_);
-  on_counters();
+  advise_on_table(status_, out_);
+  on_calls();
   advise_on_costs(status_, out_);
   on_connections();
   if (!status_.is_waking) advise_on_peers(status_, out_);

@@ -28,4 +28,5 @@ health_sources = files(
   'setup_advice.cpp',
   'standstill.cpp',
   'status.cpp',
+  'table_advice.cpp',
   'unmatched_requests.cpp')

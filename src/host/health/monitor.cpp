@@ -64,6 +64,7 @@ void Monitor::observe_totals(const EngineCounts& counts, Instant now) {
   };
   const std::pair<Incident, std::uint64_t> totals[] = {
       {Incident::uncounted, counts.uncounted},
+      {Incident::marks_evicted, counts.table.marks_evicted},
       {Incident::truncated, counts.truncated},
       {Incident::wrong_cluster, dropped(ErrorCode::wrong_cluster)},
       {Incident::wrong_protocol, dropped(ErrorCode::wrong_protocol)},
@@ -175,7 +176,9 @@ NodeStatus Monitor::status(const SavedCounts& saved) const {
   status.receive_buffer_bytes =
       std::min(sync_socket_.receive_buffer_bytes(), heartbeat_socket_.receive_buffer_bytes());
   status.software = build_version();
-  if (const Peer* older = engine_->peer_without_secrets()) status.older_peer = older->name;
+  if (const Peer* older = engine_->peer_without(wire::Feature::secrets)) status.older_peer = older->name;
+  if (const Peer* older = engine_->peer_without(wire::Feature::labels))
+    status.peer_without_labels = older->name;
   status.admission.overshoot = overshoot_.latest(now);
   status.unpriced_models = costs_.unpriced_models();
   status.saved = saved;
@@ -318,10 +321,13 @@ void Monitor::notify(const Notice& notice) {
           "ready after --join-timeout without the counts of every peer; the missing ones are added when they "
           "arrive");
     case Notice::Kind::counter_table_full: {
-      const std::uint64_t refused = engine_->counts().counters_refused;
-      const std::uint64_t published_before = std::exchange(counters_refused_reported_, refused);
+      const EngineCounts counts = engine_->counts();
+      const std::uint64_t published_before =
+          std::exchange(counters_refused_reported_, counts.counters_refused);
       return log_->error(
-          {{"count", refused - published_before}, {"counters", notice.detail}},
+          {{"count", counts.counters_refused - published_before},
+           {"counters", notice.detail},
+           {"rule", counts.fullest_rule}},
           "counter table full: some limits are not enforced until windows end; raise --max-counters");
     }
     case Notice::Kind::peer_table_full:

@@ -29,7 +29,7 @@ tl::expected<std::string, std::string> admit_secrets(const Engine& engine, const
   for (const Matcher& matcher : what.match)
     if (fault.empty()) fault = fingerprint_fault(matcher.to_string());
   if (!fault.empty()) return tl::unexpected(std::move(fault));
-  const Peer* older = engine.peer_without_secrets();
+  const Peer* older = engine.peer_without(wire::Feature::secrets);
   if (older == nullptr) return {};
   if (names_fingerprint(what))
     return tl::unexpected(fmt::format(

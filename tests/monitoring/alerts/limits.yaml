@@ -53,6 +53,30 @@ tests:
     promql_expr_test:
       - {expr: *firing, eval_time: 9m, exp_samples: []}
       - {expr: *firing, eval_time: 11m, exp_samples: [{labels: '{alertname="StarlingCountersAlmostFull"}', value: 1}]}
+  - name: StarlingCountersAlmostFull fires when the numbers fill the table, with few counters
+    interval: 1m
+    input_series:
+      - {series: 'up{job="starling", namespace="gw", pod="a", instance="a:9090"}', values: '1+0x120'}
+      - {series: 'starling_ready{job="starling", namespace="gw", pod="a", instance="a:9090"}', values: '1+0x120'}
+      - {series: 'starling_counters{job="starling", namespace="gw", pod="a", instance="a:9090"}', values: '380000+0x20'}
+      - {series: 'starling_counters_max{job="starling", namespace="gw", pod="a", instance="a:9090"}', values: '1000000+0x20'}
+      - {series: 'starling_counters_fill_ratio{job="starling", namespace="gw", pod="a", instance="a:9090"}', values: '0.95+0x20'}
+      - {series: 'starling_counters_fullest_rule{job="starling", namespace="gw", pod="a", instance="a:9090", rule="keys"}', values: '370000+0x20'}
+      - {series: 'starling_counters_full_bytes{job="starling", namespace="gw", pod="a", instance="a:9090"}', values: '104857600+0x20'}
+    alert_rule_test:
+      - eval_time: 11m
+        alertname: StarlingCountersAlmostFull
+        exp_alerts:
+          - exp_labels: {job: starling, namespace: gw, pod: a, instance: 'a:9090', severity: warning}
+            exp_annotations:
+              summary: The table of counters of Starling node a (a:9090) is 95% full
+              description: >-
+                In a full table, each rule has only its reserve for new callers. The rule that takes the most is `keys`.
+                Next: Shorten its windows, or raise `STARLING_MAX_COUNTERS` and the memory limit on all nodes. Twice the counters
+                take about 200MiB on each.
+              runbook: k8s/README.md#starlingcountersalmostfull
+    promql_expr_test:
+      - {expr: *firing, eval_time: 11m, exp_samples: [{labels: '{alertname="StarlingCountersAlmostFull"}', value: 1}]}
   - name: StarlingCountersAlmostFull stays silent at eight tenths, and in a short peak
     interval: 1m
     input_series:

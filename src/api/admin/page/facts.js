@@ -1,11 +1,10 @@
 // Facts about this node: traffic, version, counters and settings.
 
 function putVitals(page, traffic) {
-  const filled = page.counters.max > 0 ? page.counters.used / page.counters.max : 0;
   const { from_self: _ours, ...others } = page.datagrams.dropped; // a node that is in its own list of peers receives its own packets
   const dropped = Object.values(others).reduce((sum, count) => sum + count, 0);
   putPairs(byId("vitals"), [
-    ["Counters", `${whole(page.counters.used)}, ${percent(filled)} of ${whole(page.counters.max)}`],
+    ["Counters", `${whole(page.counters.used)} of ${whole(page.counters.max)}, ${percent(page.counters.fill)} full`],
     ["Gossip out", traffic === null ? "–" : `${perSecond(traffic.sent)}/s, ${bytes(traffic.sent_bytes)}/s`],
     ["Gossip in", traffic === null ? "–" : `${perSecond(traffic.received)}/s`],
     ["Datagrams dropped", whole(dropped)],

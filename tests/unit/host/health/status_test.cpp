@@ -32,7 +32,7 @@ NodeStatus well() {
   status.listeners.heartbeat = Endpoint{Address{}, 4291};
   status.rules = std::make_shared<RuleSet>(RuleSet::built_in());  // windows of 10 s
   status.counts.window_s_smallest = 10;
-  status.counts.counters_max = 1000;
+  status.counts.table = {.counters_max = 1000, .numbers_max = 4000};
   status.peers = {peer("alive")};
   return status;
 }
@@ -187,6 +187,7 @@ TEST_SUITE("health.status") {
     const std::vector<std::pair<Incident, std::string>> codes{
         {Incident::decisions_failed, "decisions_failed"},
         {Incident::uncounted, "uncounted"},
+        {Incident::marks_evicted, "leases_forgotten"},
         {Incident::truncated, "truncated"},
         {Incident::accept_failed, "accept_failed"},
         {Incident::connections_refused, "connections_refused"},
@@ -226,12 +227,23 @@ TEST_SUITE("health.status") {
 
   TEST_CASE("a table that fills up is told before it is full") {
     NodeStatus status = well();
-    status.counts.counters_used = 899;
+    TableUse& table = status.counts.table;
+    table = {.counters = 359'000,
+             .counters_max = 1'000'000,
+             .numbers = 3'590'000,
+             .numbers_max = 4'000'000,
+             .fill = 0.899,
+             .fullest = RuleTag{7},
+             .fullest_counters = 350'000,
+             .reserve = 83'333};
+    status.counts.fullest_rule = "keys";
     CHECK(advice(status).empty());
-    status.counts.counters_used = 900;
+    table.fill = 0.9;
     CHECK(only_code(status) == "table_nearly_full");
-    CHECK(contains(only_advice(status), "(900 of 1000). Raise --max-counters"));
-    status.counts.counters_used = 1000;
+    CHECK(contains(only_advice(status), "is 90 % full (3590000 of 4000000 numbers;"));
+    CHECK(contains(only_advice(status), "350000 counters, is for rule 'keys'"));
+    CHECK(contains(only_advice(status), "2000000 take about 263 MiB on each"));
+    table.fill = 1;
     CHECK(only_code(status) == "table_full");
     happened(status, Incident::uncounted, 1);
     CHECK(only_code(status) == "uncounted");
@@ -244,6 +256,9 @@ TEST_SUITE("health.status") {
     CHECK(only_code(status) == "mixed_versions");
     CHECK(contains(only_advice(status), "1.1 here, n2 1.0. Finish the rolling upgrade"));
     status.peers[0].software = "1.1";
+    status.peer_without_labels = "n2";
+    CHECK(only_code(status) == "reserves_incomplete");
+    status.peer_without_labels.reset();
     CHECK(advice(status).empty());
     status.receive_buffer_bytes = 212992;
     CHECK(only_code(status) == "receive_buffer");
@@ -320,8 +335,9 @@ TEST_SUITE("health.status") {
     happened(status, Incident::uncounted, 3);
     CHECK(contains(
         only_advice(status),
-        "Limits were not enforced 3 time(s) in the last 10 minutes because the table of counters was full. "
-        "Raise --max-counters (now 1000)"));
+        "Limits were not enforced 3 time(s) in the last 10 minutes because the table of counters was full."));
+    CHECK(contains(only_advice(status),
+                   "raise --max-counters on all nodes and restart: 2000 take about 1 MiB"));
   }
 
   TEST_CASE("decisions that failed point to the log") {
