@@ -26,7 +26,12 @@ void CounterReader::prepare(const ClusterState& around) {
   const std::vector<Rule>& rules = limiter_.rules().rules;
   at_once_.clear();
   by_other_keys_.clear();
-  for (const Rule& rule : rules) {
+  by_tag_.clear();
+  for (std::uint32_t index = 0; index < rules.size(); ++index) {
+    const Rule& rule = rules[index];
+    // Two rules with one tag are told apart only by the names of their counters.
+    if (const auto [known, is_new] = by_tag_.try_emplace(limiter_.index().tag(index), &rule); !is_new)
+      known->second = nullptr;
     if (rule.lease_s > 0) call_lengths_.insert({call_window_s(rule.lease_s), cost_window_s});
     looks_back_ = looks_back_ || rule.lease_s > 0 || rule.algorithm == Algorithm::sliding_window;
     if (rule.at_once) at_once_[call_window_s(rule.lease_s)] = *rule.at_once;
@@ -36,6 +41,22 @@ void CounterReader::prepare(const ClusterState& around) {
   for (const RuntimeOverride& runtime : limiter_.runtime_overrides())
     if (const auto rule = limiter_.find_rule(runtime.rule))
       note_override(rules[*rule], runtime.match, runtime.limits);
+}
+
+const Rule* CounterReader::rule_of(const CounterId& id) const {
+  const auto found = by_tag_.find(id.label.rule());
+  return found == by_tag_.end() ? nullptr : found->second;
+}
+
+bool CounterReader::may_be_of(const CounterId& id, std::string_view rule) const {
+  const Rule* own = rule.empty() ? nullptr : rule_of(id);
+  // Rules with a path share their counters, so the label may be that of another one.
+  return own == nullptr || own->name == rule || !own->counted_path.empty();
+}
+
+bool CounterReader::looks_back(const CounterId& id) const {
+  const Rule* own = looks_back_ ? rule_of(id) : nullptr;
+  return own == nullptr ? looks_back_ : own->lease_s > 0 || own->algorithm == Algorithm::sliding_window;
 }
 
 std::optional<Terms> CounterReader::terms_of(std::uint32_t rule, std::string_view principal) const {
@@ -68,7 +89,7 @@ std::optional<CounterReader::Reading> CounterReader::read(const CounterId& id, b
   CounterId now = id;
   if (!is_calendar) now.window.id.value = current;
   // The previous window stands for a caller that has no row in this one, but may have hits slid in or held.
-  if (now != id && (!looks_back_ || counters_.find(now) != no_counter_row)) return std::nullopt;
+  if (now != id && (!looks_back(id) || counters_.find(now) != no_counter_row)) return std::nullopt;
   if (needs_name || looks_back_ || is_calendar || may_be_call_window(id.window.length_s))
     if (const auto name = names_.peek(id.key)) return read_named(now, *name);
   if (const auto entry = is_calendar ? roster_.find(id.key) : std::nullopt) return read_listed(id, *entry);
@@ -158,7 +179,7 @@ std::optional<CounterReader::Reading> CounterReader::read_unnamed(const CounterI
                   .used = usage.booked(id, counters_).sum()};
   if (!has_kind && may_be_call_window(id.window.length_s))
     reading.doubt = doubt_in_call_window(id);
-  else if (reading.used == 0 && looks_back_)
+  else if (reading.used == 0 && looks_back(id))
     reading.doubt = 2 + static_cast<double>(counters_.value(id.previous()));
   return reading;
 }

@@ -5,6 +5,8 @@
 /// caller, and not one of the rows about refunds and calls.
 #pragma once
 
+#include <absl/container/flat_hash_map.h>
+
 #include <map>
 #include <optional>
 #include <set>
@@ -35,9 +37,15 @@ class CounterReader {
   /// Nothing if the counter is no account, or does not count now. Without `needs_name` the name may be
   /// missing.
   std::optional<Reading> read(const CounterId& id, bool needs_name) const;
+  /// False if the label of the counter names another rule. Then its name need not be asked for.
+  bool may_be_of(const CounterId& id, std::string_view rule) const;
   bool has_calls() const { return !call_lengths_.empty() || limiter_.usage().calls().has_former_leases(); }
 
  private:
+  /// Null if the counter has no label, or one of a rule that this node does not have.
+  const Rule* rule_of(const CounterId& id) const;
+  /// True if its caller can use something without a hit in the current window.
+  bool looks_back(const CounterId& id) const;
   std::optional<Reading> read_named(const CounterId& id, CounterName name) const;
   std::optional<Reading> read_listed(const CounterId& id, const Roster::Entry& entry) const;
   std::optional<Reading> read_unnamed(const CounterId& id) const;
@@ -58,7 +66,8 @@ class CounterReader {
   ClusterState around_;
   std::optional<std::uint64_t> changes_count_;  // of the limiter, which the following is about
   std::set<std::uint32_t> call_lengths_;        // they stay, because their counters outlive an edit
-  bool looks_back_ = false;                // a caller can use something without a hit in the current window
+  bool looks_back_ = false;                     // for any rule, also a former one
+  absl::flat_hash_map<RuleTag, const Rule*> by_tag_;
   std::set<std::uint32_t> lengths_;        // of limits whose windows look like those of calls
   std::set<const Rule*> by_other_keys_;    // with overrides for keys that are not in the names of callers
   std::map<std::uint32_t, Hits> at_once_;  // by the length of the window of calls

@@ -68,6 +68,7 @@ void TopScan::look_at(const CounterReader::Reading& reading) {
 void TopScan::read_slice(const CounterTable& counters, const CounterReader& reader, Instant now) {
   counters.for_each_counter(next_row_, slice_rows_max, [&](const CounterId& id, Hits) {
     ++seen_;
+    if (!reader.may_be_of(id, rule_)) return;
     if (const auto reading = reader.read(id, needs_names_)) look_at(*reading);
   });
   next_row_ += slice_rows_max;

@@ -305,6 +305,18 @@ TEST_SUITE("engine.flood") {
     CHECK(top.rows[0].principal == "login=bob");
   }
 
+  TEST_CASE(
+      "`top` of another rule finds a caller that only a peer knows, among the nameless ones of a flood") {
+    Flooded net(keys_and_login(), 2);
+    net.check(1, "login", "bob");
+    for (int i = 0; i < 1000; ++i) net.check(1, "keys", std::to_string(i), 2);
+    net.pass(seconds(9));
+    const auto top = [&] { return net.at(0).top({.rule = "login"}, net.now, net.wall(), net.sides[0]); };
+    top();
+    net.pass(milliseconds(10));
+    CHECK(top().rows.size() == 1);
+  }
+
   TEST_CASE("the bill of another rule stays complete, also that of its previous period") {
     RuleSet rules = keys_and_login();
     const Calendar day{.period = Period::day};
