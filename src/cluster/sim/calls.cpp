@@ -19,6 +19,7 @@ std::optional<Simulation::Begun> Simulation::begin_call(NodeIndex index, std::st
   const CountedDecision decision = nodes_[index].engine->decide(
       Request{.descriptors = std::span(&descriptor, 1), .hits = hits}, now_, wall(index));
   trace(decision.allowed ? 10 : 11);
+  for (const LimitStatus& status : decision.limits) check_has_room(index, status);
   std::optional<Begun> begun;
   if (decision.allowed) begun.emplace().lease = decision.lease;
   for (std::size_t i = 0; begun && i < decision.limits.size(); ++i) {
@@ -26,22 +27,24 @@ std::optional<Simulation::Begun> Simulation::begin_call(NodeIndex index, std::st
     if (!status.unlimited)
       (status.kind() == LimitKind::at_once ? begun->slots : begun->charged).push_back(decision.counters[i]);
     if (status.unlimited || status.kind() == LimitKind::at_once) continue;
-    leave_to_nodes(decision.counters[i], client);
+    leave_to_nodes(decision.counters[i], status.rule, client);
   }
   arm(index);
   return begun;
 }
 
-void Simulation::leave_to_nodes(const CounterId& charged, std::string_view client) {
-  for (const CounterId& id : {charged, refunds_of(charged), refund_mark_in(charged.window)})
-    ledger_.counter(id, "calls", client, hits_max).counted_by_nodes = true;
+void Simulation::leave_to_nodes(const CounterId& charged, std::string_view rule, std::string_view client) {
+  ledger_.counter(charged, rule, client, hits_max).counted_by_nodes = true;
+  if (rule == options_.flooded_rule) return;  // it gives nothing back
+  for (const CounterId& id : {refunds_of(charged), refund_mark_in(charged.window)})
+    ledger_.counter(id, rule, client, hits_max).counted_by_nodes = true;
 }
 
 LeaseEnd Simulation::end_call(NodeIndex index, std::string_view lease, const CallCost& cost,
                               std::span<const CounterId> charged) {
   if (!is_up(index) || is_paused(index)) return LeaseEnd::none;
   for (const CounterId& id : charged)  // a cost counts in the window in which it is told
-    leave_to_nodes({.key = id.key, .window = Window::at(wall(index), id.window.length_s)}, "");
+    leave_to_nodes({.key = id.key, .window = Window::at(wall(index), id.window.length_s)}, "calls", "");
   ++requests_count_;
   const CountedDecision decision =
       nodes_[index].engine->decide(Request{.lease = lease, .costs = std::span(&cost, 1)}, now_, wall(index));
@@ -78,9 +81,10 @@ Hits Simulation::still_held(NodeIndex index, std::string_view key, std::string_v
 }
 
 bool Simulation::counts_all() const {
-  return std::none_of(nodes_.begin(), nodes_.end(), [](const SimulatedNode& node) {
-    return node.engine && node.engine->counts().counters_refused > 0;
-  });
+  return !options_.flooded_rule.empty() ||
+         std::none_of(nodes_.begin(), nodes_.end(), [](const SimulatedNode& node) {
+           return node.engine && node.engine->counts().counters_refused > 0;
+         });
 }
 
 bool Simulation::can_tell(OriginId origin, const Window& window) const {

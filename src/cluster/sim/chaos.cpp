@@ -8,6 +8,7 @@
 #include "sim/calling_clients.hpp"
 #include "sim/delayer.hpp"
 #include "sim/faults.hpp"
+#include "sim/flood.hpp"
 #include "sim/key_changes.hpp"
 #include "sim/metered_callers.hpp"
 #include "sim/outsiders.hpp"
@@ -128,6 +129,7 @@ class Chaos {
   void draw_keys();
   void hire_metered_callers();
   void invite_calling_clients();
+  void threaten_flood();
   void rest_from_calls();
   void start_nodes();
   void let_in(std::unique_ptr<Fault> hostile);
@@ -160,6 +162,7 @@ class Chaos {
   bool is_delayed_ = false;                      // one of them is a `Delayer`
   std::optional<MeteredCallers> metered_;
   std::optional<CallingClients> calling_;
+  std::optional<Flood> flood_;
   Simulation* simulation_ = nullptr;
   Instant began_{};
   WallTime truthful_since_{};
@@ -183,6 +186,7 @@ void Chaos::draw() {
   draw_rules();
   invite_calling_clients();
   draw_tables();
+  threaten_flood();
   draw_keys();
   arena_.nodes = cast_.nodes;
   arena_.length = cast_.faults_length;
@@ -305,6 +309,7 @@ void Chaos::start_nodes() {
   if (!arena_.keys->keys.empty()) tell("packets are sealed");
   if (metered_) tell("some callers check first and report their hits afterwards");
   if (calling_) tell("some clients make calls with leases");
+  if (flood_) tell("invented callers flood the last rule");
   for (const Rule& rule : options_.rules.rules)
     for (const Limit& limit : rule.limits)
       tell(fmt::format("{} for principal {}: {} hits per {} s, {}, {}, when isolated {}, when full {}",
@@ -354,6 +359,14 @@ void Chaos::invite_calling_clients() {
   options_.rules.rules.push_back(calling_->draw_rule(arena_.windows_s));
 }
 
+/// Also derived from the seed. In the other scenes the rules need more than their reserves.
+void Chaos::threaten_flood() {
+  if (report_.seed / scenes_count % 3 != 1 || (cast_.scene != Scene::few && cast_.scene != Scene::sealed))
+    return;
+  flood_.emplace(report_.seed);
+  flood_->prepare(options_, arena_.windows_s);
+}
+
 /// Requires that no call counts any more when all leases are over.
 void Chaos::rest_from_calls() {
   if (!calling_ || broken()) return;
@@ -365,6 +378,7 @@ void Chaos::offer_load(Duration length, double share) {
   const Instant end = simulation_->now() + length;
   if (calling_) calling_->call_until(*simulation_, end, share < 1);
   if (metered_) metered_->call_until(end);
+  if (flood_) flood_->plan(*simulation_, length);
   if (cast_.scene == Scene::few || cast_.scene == Scene::forged || cast_.scene == Scene::sealed) {
     for (NodeIndex node = 0; node < cast_.nodes; ++node)
       for (const std::string& principal : cast_.principals)
@@ -409,7 +423,8 @@ void Chaos::plan_overrides(Duration length) {
 /// Uses few subjects, so that several nodes change the same one.
 void Chaos::change_override() {
   using Kind = RuntimeOverride::Kind;
-  const Rule& rule = options_.rules.rules[random_.below(options_.rules.rules.size() - (calling_ ? 1 : 0))];
+  const std::size_t of_principals = options_.rules.rules.size() - (calling_ ? 1 : 0) - (flood_ ? 1 : 0);
+  const Rule& rule = options_.rules.rules[random_.below(of_principals)];
   const std::string& principal =
       cast_.principals[random_.below(std::min<std::size_t>(cast_.principals.size(), 4))];
   RuntimeOverride what{.kind = static_cast<Kind>(random_.below(4)), .rule = rule.name};

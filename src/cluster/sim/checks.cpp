@@ -190,10 +190,16 @@ void Simulation::check_in_time(NodeIndex node, const CounterId& id, const LimitS
       counter->key.principal, status.limit, status.window_s, static_cast<double>(late.count()) / 1e6));
 }
 
+void Simulation::check_has_room(NodeIndex node, const LimitStatus& status) {
+  if (options_.flooded_rule.empty() || status.rule == options_.flooded_rule) return;
+  if (!status.counted || status.denial == Denial::full)
+    fail_check(fmt::format("reserve: node {}: has no room for a caller of rule {}, which is not flooded",
+                           node, status.rule));
+}
+
 void Simulation::check_report(NodeIndex node, const LimitStatus& status) {
   if (status.counted) return;
-  const EngineSizes sizes = nodes_[node].engine->sizes();
-  if (sizes.counters < options_.engine.counters_max && sizes.components < options_.engine.components_max)
+  if (nodes_[node].engine->has_room())
     fail_check(fmt::format(
         "report: node {}: did not count a reported cost in rule {}, although its tables have space", node,
         status.rule));
@@ -248,6 +254,10 @@ void Simulation::check_delta(const Datagram& datagram, const Result<void>& outco
       if (!may_refuse)
         fail_check(fmt::format("join: node {}: accepted a delta with {} hits of origin {:016x}, but has {}",
                                node, entry.count, delta.origin.value, hits_of(shares_, delta.origin)));
+      if (!options_.flooded_rule.empty() && counter->key.rule != options_.flooded_rule &&
+          WindowRetention{}.accepts(id.window, wall(node)))
+        fail_check(fmt::format("reserve: node {}: refused a count of rule {}, which is not flooded", node,
+                               counter->key.rule));
       counter->observer(self).refused = true;
     }
     if (delta.sender == delta.origin) check_excess(datagram, delta.origin, *counter, entry.count);

@@ -365,6 +365,7 @@ void Simulation::record(NodeIndex index, const Question& question, const Counted
     const LimitStatus& status = decision.limits[i];
     if (status.unlimited) continue;
     if (options_.check_every_step && status.allowed) check_in_time(index, decision.counters[i], status);
+    check_has_room(index, status);
     if (options_.check_every_step && is_report) check_report(index, status);
     const bool counted = status.counted && to_count > 0;
     if (!counted && status.allowed) continue;

@@ -49,6 +49,8 @@ struct SimulationOptions {
   bool keys_are_secret = false;
   bool connected = true;   ///< false: each node is configured as a cluster of one
   Hits cluster_limit = 0;  ///< the limit that the ledger checks; 0: the limit that the node reports
+  /// Not empty: no node may refuse a counter of any rule but this one.
+  std::string flooded_rule;
   /// Called for each datagram at a node's sync port, after the node has processed it.
   std::function<void(NodeIndex from, NodeIndex to)> on_delta;
   /// Called when a `request` that has waited for a strict limit is decided.
@@ -112,7 +114,7 @@ class Simulation {
   Hits own_calls(NodeIndex node, CounterKey slots, std::uint32_t lease_s);
   /// How many calls of the client run according to the node, and what it expects them to cost; the sum.
   Hits still_held(NodeIndex node, std::string_view key, std::string_view client);
-  /// False if a running node has refused a counter for lack of space.
+  /// False if a running node has refused a counter for lack of space, other than of the flooded rule.
   bool counts_all() const;
 
   /// Sends `per_second` requests to the node at random (Poisson) times until `until`, each of 1 to
@@ -319,7 +321,7 @@ class Simulation {
   bool may_have_forgotten(NodeIndex node, const Window& window) const;
   void check(NodeIndex node, Ledger::Counter& counter, bool admitted_now);
   /// No check can predict this counter and its refunds.
-  void leave_to_nodes(const CounterId& charged, std::string_view client);
+  void leave_to_nodes(const CounterId& charged, std::string_view rule, std::string_view client);
   /// True if a running node is this origin and still has its counts of the window.
   bool can_tell(OriginId origin, const Window& window) const;
   /// Takes over what nodes have counted themselves, for a counter that no check can predict.
@@ -338,6 +340,7 @@ class Simulation {
   /// No request passes a limit that was used up long ago, on this node or on another.
   void check_in_time(NodeIndex node, const CounterId& id, const LimitStatus& status);
   /// A report is counted unless the tables are full.
+  void check_has_room(NodeIndex node, const LimitStatus& status);
   void check_report(NodeIndex node, const LimitStatus& status);
   void check_sizes(NodeIndex node);
   /// Records what the node itself has given back by now.
