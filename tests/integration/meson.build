@@ -177,7 +177,7 @@ test('check',
   timeout: 120,
   is_parallel: true)
 
-foreach part : ['Refuses', 'Runs', 'Arithmetic']
+foreach part : ['Refuses', 'Runs', 'Invented', 'Arithmetic']
   test('loadtest ' + part.to_lower(),
     python,
     args: [files('test_loadtest.py'), part],

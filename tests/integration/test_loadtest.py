@@ -19,6 +19,7 @@ tree = pathlib.Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(tree / "scripts/lib"))
 sys.dont_write_bytecode = True
 from loadtest import cluster as loadtest_cluster  # noqa: E402
+from loadtest import invented as loadtest_invented  # noqa: E402
 from loadtest import patterns as loadtest_patterns  # noqa: E402
 from loadtest import report as loadtest_report  # noqa: E402
 
@@ -54,6 +55,7 @@ class Refuses(ClusterCase):
                           ("--local", "2", url), (url, "--limit", "5/1s"), ("--local", "1", "--limit", "5"), ("--local", "1", "--limit", "0/5s"),
                           (url, "--plot", "x.pdf"), (url, "--plot", "no/such/x.png"), (url, "--seconds", "3", "--windows", "3"), (url, "--pattern", "even,churn"),
                           (url, "--admin", url, url), (url, "--pattern", "principals", "--principal", "x"),
+                          (url, "--pattern", "invented"), ("--local", "1", "--pattern", "invented,even"), (url, "--max-counters", "5"),
                           (url, "--generator", "wrk", "--protocol", "grpc")):
             with self.subTest(arguments=arguments):
                 self.refused(2, *arguments)
@@ -81,6 +83,23 @@ class Refuses(ClusterCase):
         first = self.node(1, config=self.rules(limit_text)).wait_ready()
         second = self.node(2, config=self.rules(limit_text.replace("100", "99"), "other.yaml")).wait_ready()
         self.refused(1, self.url(first), self.url(second), names=["expected one limit on all nodes", "99", "100"])
+
+
+class Invented(unittest.TestCase):
+    def test_a_flood_of_one_rule_leaves_the_others_exact(self):
+        result = loadtest("--local", 4, "--pattern", "invented", "--keys", 100_000, "--max-counters", 10_000, "-o", "json")
+        self.assertEqual(result.returncode, 0, result.stderr)
+        report = json.loads(result.stdout)
+        self.assertEqual([rule["after"] for rule in report["rules"]], [[5] * 3, [5] * 3, [10] * 3, [10] * 3])
+        for node in report["nodes"]:
+            self.assertEqual((node["counters"]["fill_percent"], node["counters"]["fullest_rule"]), (100, "keys"))
+
+    def test_a_limit_that_does_not_hold_is_a_fault(self):
+        rule = {"name": "login", "limit": 5, "during": [5, 30], "after": [5]}
+        node = {"url": "http://a", "memory_mib": 900, "counters": {"max": 1_000_000}}
+        faults = loadtest_invented.faults({"rules": [rule], "keys_denied": 1, "nodes": [node]})
+        self.assertEqual(faults[0], "rule login: expected 5 to pass during the flood, found [5, 30]")
+        self.assertEqual(len(faults), 3)
 
 
 class Runs(ClusterCase):

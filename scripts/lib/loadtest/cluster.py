@@ -171,9 +171,9 @@ class CommandRestarts:
 class LocalCluster:
     """Starts nodes on a free network 127.A.B.0/24. They find each other through a name on a real DNS server (dnsmasq)."""
 
-    def __init__(self, binary, count, rules):
+    def __init__(self, binary, count, rules, max_counters=None):
         self._binary = binary
-        self._rules = rules
+        self._settings = {"config": rules} | ({"max_counters": max_counters} if max_counters else {})
         self._processes = {}
         self._folder = tempfile.TemporaryDirectory(prefix="starling-loadtest-")
         self.directory = pathlib.Path(self._folder.name)
@@ -215,7 +215,7 @@ class LocalCluster:
     def _start_node(self, number):
         node, name = self.nodes[number - 1], f"node-{number}"
         settings = {"cluster": "loadtest", "neighborhood_host": f"{peers_name}.", "dns_servers": self._processes["dnsmasq"].server,
-                    "config": self._rules}
+                    **self._settings}
         self._processes[name] = process = launch.node.Node(self._binary, node.host, name, self.directory / f"{name}.log", {}, settings)
         with self._starting(name):  # after Ctrl-C the nodes are still asked for their counts
             node.pid = process.start(start_new_session=True).pid()
