@@ -156,7 +156,8 @@ Result<CounterTable::Joined> CounterTable::join(CounterRow guess, OriginIndex or
     if (row == no_counter_row) {
       if (!options_.retention.accepts(id.window, wall)) return fail(ErrorCode::window_out_of_range);
       // Refunds and ends of a known caller need a number too.
-      if (!room_.fits_counter(id.label) && !(belongs_to_known(id) && room_.fits_number(id.label)))
+      if (may_be_crowded() && !room_.fits_counter(id.label) &&
+          !(belongs_to_known(id) && room_.fits_number(id.label)))
         return refuse();
       row = insert(id, wall);
     } else {

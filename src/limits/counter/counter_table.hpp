@@ -220,7 +220,7 @@ class CounterTable {
   using Forget = std::function<void(CounterRow, OriginIndex, Version)>;
   std::size_t expire(WallTime wall, std::size_t budget, const Forget& forget);
 
-  /// False if neither `give_way` nor `evict_marks` has anything to do.
+  /// False if any counter fits, and neither `give_way` nor `evict_marks` has anything to do.
   bool may_be_crowded() const {
     return counters_count_ >= counters_crowded_ || components_count_ >= components_crowded_;
   }
@@ -321,7 +321,9 @@ class CounterTable {
   void drop_if_empty(std::uint32_t shelf);
   /// Does nothing unless `label` says more than the one that the row has.
   void relabel(std::uint32_t row, RowLabel label);
-  bool fits(const CounterId& id) const { return room_.fits_counter(id.label) || belongs_to_known(id); }
+  bool fits(const CounterId& id) const {
+    return !may_be_crowded() || room_.fits_counter(id.label) || belongs_to_known(id);
+  }
   bool belongs_to_known(const CounterId& id) const;
   RowLabel label_of(std::uint32_t row) const { return shelves_[counters_[row].shelf].label; }
   std::size_t numbers_in(std::uint32_t row) const;

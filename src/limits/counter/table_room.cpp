@@ -49,7 +49,7 @@ bool TableRoom::fits_cluster_row(RowLabel label) const {
   return label.rule() == cluster_rows_tag && numbers_.used_by(cluster_rows_tag) < numbers_.size() / 64 + 256;
 }
 
-bool TableRoom::fits_otherwise(RowLabel label) const {
+bool TableRoom::fits_counter(RowLabel label) const {
   if (is_mark(label)) return marks_ < marks_max_ && fits_number(label);
   return has_rows() &&
          ((counters_.fits(label.rule()) && numbers_.fits(label.rule())) || fits_cluster_row(label));

@@ -45,9 +45,7 @@ class TableRoom {
     return label.kind() == RowKind::lease_mark || label.kind() == RowKind::relayed_refund;
   }
 
-  bool fits_counter(RowLabel label) const {
-    return (!is_mark(label) && !full() && has_rows()) || fits_otherwise(label);
-  }
+  bool fits_counter(RowLabel label) const;
   /// For the refunds of a counter that is there, or for the ends of its calls.
   bool has_rows() const { return counters_.total() < caller_rows_max_; }
   /// For another node's number in a counter that is there.
@@ -74,7 +72,7 @@ class TableRoom {
   bool needs_shared_room(RuleTag rule) const;
   /// True if the next requests or packets, or `more` marks, may use up the room for marks.
   bool has_many_marks(std::size_t more = 0) const;
-  /// Below these totals of all rows, neither `is_crowded` nor `has_many_marks` is true.
+  /// Below these totals of all rows any counter fits, and neither `is_crowded` nor `has_many_marks` is true.
   std::size_t counters_crowded_from() const;
   std::size_t numbers_crowded_from() const;
 
@@ -82,7 +80,6 @@ class TableRoom {
   TableUse use() const;
 
  private:
-  bool fits_otherwise(RowLabel label) const;
   bool fits_cluster_row(RowLabel label) const;
 
   RuleRoom counters_;
