@@ -60,7 +60,13 @@ Result<void> Engine::restore(std::span<const std::byte> saved, Instant now, Wall
       const auto delta = plain_decoder_.delta();
       if (!delta) return tl::unexpected(delta.error());
       make_room(now, wall);
-      return gossip_.restore(**delta, now);
+      if (!counters_.may_be_crowded()) return gossip_.restore(**delta, now);
+      // New rules may have made the reserves smaller since these counts were saved. The largest hold them
+      // all.
+      counters_.set_rules_count(1);
+      const Result<void> restored = gossip_.restore(**delta, now);
+      counters_.set_rules_count(limiter_.rules().rules.size());
+      return restored;
     }
     case wire::Kind::overrides: {
       const auto overrides = plain_decoder_.overrides();

@@ -163,7 +163,8 @@ Uncounted Leases::end(LeaseEnd how, std::span<const CallCost> costs, const Appli
   (stays_valid ? mark.uncounted() : mark)
       .set(lease_mark_window_at(around.wall, lease.lease_s), room, around.wall, counters, usage_.charges());
   if (lease.is_old) mark.set(lease.window(), room, around.wall, counters, usage_.charges());
-  if (has_booked)
+  // The cost of a caller without room is counted too, so a repeat at this node must not add it again.
+  if (has_booked || stays_valid)
     receipts_.keep(mark, std::move(settlement.bookings()), stays_valid,
                    around.now + 2 * std::chrono::seconds(call_window_s(lease.lease_s)));
   return uncounted;

@@ -16,7 +16,7 @@ void Receipts::take_back(Booking booking, Usage& usage, const ClusterState& arou
 }
 
 void Receipts::keep(const LeaseMark& mark, std::vector<Booking> bookings, bool is_partial, Instant until) {
-  bookings_count_ += bookings.size();
+  bookings_count_ += std::max<std::size_t>(bookings.size(), 1);
   by_mark_[mark.key].push_back(
       {.bit = mark.bit, .until = until, .bookings = std::move(bookings), .is_partial = is_partial});
   order_.emplace_back(until, mark.key);
@@ -32,7 +32,7 @@ bool Receipts::has(const LeaseMark& mark) const {
 void Receipts::forget_oldest() {
   const auto found = by_mark_.find(order_.front().second);
   std::vector<Receipt>& receipts = found->second;
-  bookings_count_ -= receipts.front().bookings.size();
+  bookings_count_ -= std::max<std::size_t>(receipts.front().bookings.size(), 1);
   receipts.erase(receipts.begin());
   if (receipts.empty()) by_mark_.erase(found);
   order_.pop_front();

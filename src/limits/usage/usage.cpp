@@ -89,6 +89,7 @@ Uncounted Usage::charge(const Account& account, Hits hits, const ClusterState& a
 Uncounted Usage::book_refund(const Account& account, Hits& hits, const ClusterState& around,
                              CounterTable& counters) {
   const Balance before = balance(account, around, counters);
+  // Without a row, what the balance has is in `overflow_`, and no refund can be booked against that.
   const Hits amount = counters.find(account.counter) == no_counter_row && !account.has_second()
                           ? 0
                           : std::min(hits, before.current);

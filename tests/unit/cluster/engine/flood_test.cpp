@@ -4,6 +4,7 @@
 #include <chrono>
 #include <string>
 
+#include "backup.hpp"
 #include "base/random.hpp"
 #include "net.hpp"
 
@@ -107,6 +108,20 @@ TEST_SUITE("engine.flood") {
     CHECK(net.passed_of("login", "alice") == 5);
   }
 
+  TEST_CASE("saved counts are read whole, although a new rule has made the reserves smaller") {
+    Flooded net(keys_and_login(), 1);
+    net.flood();
+    for (std::size_t i = 0; i < Flooded::reserve; ++i) net.check(0, "login", std::to_string(i));
+    const Backup backup = Backup::of_stopped(net, net.sides[0]);
+    net.rules.rules.push_back(net.rules.rules[1]);
+    net.rules.rules[2].name = net.rules.rules[2].match[0].key = "address";
+    net.start();
+    for (const auto& record : backup.records)
+      CHECK(net.at(1).restore(record, net.now, net.wall()).has_value());
+    CHECK(net.at(1).counts().table.counters == Flooded::size + Flooded::reserve);
+    CHECK(net.check(1, "address", "new").limits[0].counted);
+  }
+
   TEST_CASE("callers that reach all of ten nodes use up the numbers, and known callers stay exact") {
     Flooded net(keys_and_login(), 10);
     REQUIRE(net.check(0, "keys", "alice").allowed);
@@ -159,6 +174,7 @@ TEST_SUITE("engine.flood") {
     const std::string other(net.check(0, "keys", "heavy").lease);
     CHECK_FALSE(net.check(0, "keys", "heavy").allowed);
     CHECK(net.report(0, lease, {.unit = LimitUnit::tokens, .hits = 999}) == Uncounted::full);
+    CHECK(net.report(0, lease, {.unit = LimitUnit::tokens, .hits = 999}) == Uncounted::none);  // a repeat
     CHECK(net.at(0).peek(net.about("keys", "heavy"), net.now, net.wall()).allowed);
     net.report(0, other, {.unit = LimitUnit::tokens, .hits = 1});
     CHECK(net.check(0, "keys", "heavy").limits[0].denial == Denial::limit);
