@@ -31,7 +31,7 @@ constexpr std::array<GapText, 7> gap_texts{{
     {"older_node",
      "the counts came from a node of an older version, which had dropped this period already; later periods "
      "are kept"},
-    {"table_full", "this node's table has no room for counts of other nodes; raise --max-counters"},
+    {"table_full", "this node's table has no room for all counts; raise --max-counters"},
     {"unknown_rule",
      "some counts have no rule and no name, and may belong to another rule or period; if an older version "
      "has counted them, a caller's next counted request names its row; else the names are on the way: "

@@ -328,7 +328,8 @@ void Monitor::notify(const Notice& notice) {
           {{"count", counts.counters_refused - published_before},
            {"counters", notice.detail},
            {"rule", counts.fullest_rule}},
-          "counter table full: some limits are not enforced until windows end; raise --max-counters");
+          "counter table full: new callers pass uncounted or are denied, as `when_full` says; raise "
+          "--max-counters");
     }
     case Notice::Kind::peer_table_full:
       return report(Incident::peer_table_full, static_cast<std::uint64_t>(notice.detail));
@@ -348,7 +349,7 @@ void Monitor::notify(const Notice& notice) {
       return log_->info({{"count", notice.detail}, {"via", origin_text(notice.peer)}},
                         "overrides received from a peer");
     case Notice::Kind::overrides_refused:
-      log_->warn({{"count", notice.detail}}, "overrides from peers were refused: `starling status` says why");
+      log_->warn({{"count", notice.detail}}, "overrides were refused: `starling status` says why");
   }
 }
 

@@ -16,7 +16,8 @@ constexpr double nearly_full_from = 0.9;
 /// "950 of 1000 counters", or the same of the numbers if they are what fills up.
 std::string filled_text(const TableUse& table) {
   if (table.numbers * table.counters_max <= table.counters * table.numbers_max)
-    return fmt::format("{} of {} counters", table.counters, table.counters_max);
+    return fmt::format("{} of {} counters{}", table.counters, table.counters_max,
+                       table.counters > table.counters_max ? ", with the reserves" : "");
   return fmt::format("{} of {} numbers; a counter has one for each node that has counted in it",
                      table.numbers, table.numbers_max);
 }
