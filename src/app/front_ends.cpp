@@ -164,7 +164,7 @@ std::vector<RequestCount> FrontEnds::requests() const {
 
 std::vector<FrontEndStatus> FrontEnds::status() const {
   FrontEndStatus http = http_server_.status();
-  http.forwarded_ignored = check_.forwarded_ignored();
+  check_.sources().describe(http);
   std::vector<FrontEndStatus> all{std::move(http), grpc_server_.status(), admin_server_.status()};
   if (spoe_server_) all.push_back(spoe_server_->status());
   return all;

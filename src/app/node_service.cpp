@@ -25,23 +25,35 @@ void NodeService::watch() {
   constexpr std::array<std::string_view, 7> size_errors{
       "body_too_large",   "buffers_full",      "frame_too_large", "headers_too_large",
       "headers_too_many", "message_too_large", "target_too_long"};
+  // Not `malformed_request`: gateways refuse a request after a 400.
+  constexpr std::array<std::string_view, 6> check_errors{"coding_unsupported", "message_compressed",
+                                                         "message_malformed",  "messages_miscounted",
+                                                         "method_unsupported", "stream_malformed"};
   std::uint64_t refused = 0;
   std::uint64_t accept_failed = 0;
-  std::uint64_t forwarded_ignored = 0;
   std::uint64_t too_large = 0;
+  std::uint64_t failed = 0;
+  Monitor& health = node_.health();
   for (const FrontEndStatus& front_end : views_.front_ends()) {
     refused += front_end.connections_refused;
-    forwarded_ignored += front_end.forwarded_ignored;
     for (const auto& [reason, count] : front_end.errors) {
       if (reason == "accept_failed") accept_failed += count;
-      const bool is_size = std::ranges::find(size_errors, reason) != size_errors.end();
-      if (is_size && front_end.name != "admin") too_large += count;
+      if (front_end.name == "admin") continue;
+      if (std::ranges::find(size_errors, reason) != size_errors.end()) too_large += count;
+      if (std::ranges::find(check_errors, reason) != check_errors.end()) failed += count;
     }
+    if (front_end.name != "http") continue;
+    health.observe(Incident::forwarded_ignored, front_end.forwarded_ignored);
+    health.observe(Incident::forwarded_short, front_end.forwarded_short);
+    health.observe(Incident::forwarded_whole, front_end.forwarded_whole);
+    health.facts().absent_sources = front_end.absent_sources;
   }
-  node_.health().observe(Incident::connections_refused, refused);
-  node_.health().observe(Incident::requests_too_large, too_large);
-  node_.health().observe(Incident::accept_failed, accept_failed);
-  node_.health().observe(Incident::forwarded_ignored, forwarded_ignored);
+  for (const RequestCount& each : views_.requests())
+    if (each.code == "INVALID_ARGUMENT") failed += each.count;
+  health.observe(Incident::connections_refused, refused);
+  health.observe(Incident::requests_too_large, too_large);
+  health.observe(Incident::checks_failed, failed);
+  health.observe(Incident::accept_failed, accept_failed);
 }
 
 tl::expected<OverrideView, std::string> NodeService::set_override(const admin::OverrideChange& change) {

@@ -63,6 +63,13 @@ struct Attribute {
   friend bool operator==(const Attribute&, const Attribute&) = default;
 };
 
+/// A source that many checks were searched for, and that none has had.
+struct AbsentSource {
+  std::string key;
+  std::string source;           ///< as in the setting
+  bool has_substitute = false;  ///< another source has given the key a value
+};
+
 class AttributeMap {
  public:
   AttributeMap() = default;

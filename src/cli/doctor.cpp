@@ -15,6 +15,10 @@
 namespace starling::cli {
 namespace {
 
+const std::initializer_list<std::string_view> about_matching{"unmatched_domain", "unmatched_keys",
+                                                             "untold_keys",      "forwarded_ignored",
+                                                             "forwarded_short",  "source_missing"};
+
 std::string name_and_address(const Json& node) {
   const std::string name = text_of(node, "name", "");
   return name.empty() ? text_of(node, "address") : fmt::format("{} ({})", name, text_of(node, "address"));
@@ -49,6 +53,8 @@ class Doctor {
   void check_names();
   void check_peers();
   void check_gateway();
+  /// What may be a mistake or intended, and so fails no check.
+  void add_notes();
   void check_this_node();
   void check_other_nodes();
 
@@ -156,7 +162,7 @@ void Doctor::check_gateway() {
   add("gateway", "ok",
       fmt::format("asked {} ago with {} (domain {})", render_age(number_of(request, "ms_ago")), keys,
                   text_of(request, "domain")));
-  if (fails("matching", {"unmatched_domain", "unmatched_keys", "untold_keys", "forwarded_ignored"})) return;
+  if (fails("matching", about_matching)) return;
   if (const std::string rules = list_of(request, "rules"); !rules.empty())
     return add("matching", "ok", "that request matched " + rules);
   if (number_of(member_of(status_, "counters"), "used") > 0)
@@ -168,13 +174,19 @@ void Doctor::check_gateway() {
       "no_match");
 }
 
+void Doctor::add_notes() {
+  for (const Json& item : member_of(status_, "advice_items"))
+    if (const std::string code = text_of(item, "code");
+        code == "source_unused" || code == "one_private_address" || code == "rule_never_matched")
+      add("matching", "note", text_of(item, "text"), code);
+}
+
 void Doctor::check_this_node() {
   const std::size_t before = checks_.size();
   for (const Json& item : member_of(status_, "advice_items")) {
     const std::string code = text_of(item, "code");
     // `check_gateway` comes later, because a sick node matters more than a silent gateway.
-    const bool is_later =
-        code.starts_with("unmatched_") || code == "untold_keys" || code == "forwarded_ignored";
+    const bool is_later = std::ranges::find(about_matching, code) != about_matching.end();
     if (text_of(item, "kind") != "note" && !is_later) fails("this node", {code});
   }
   if (!flag_of(status_, "ready"))
@@ -203,6 +215,7 @@ Json Doctor::checks() && {
   check_peers();
   check_this_node();
   check_gateway();
+  add_notes();
   check_other_nodes();
   compare("versions", {"mixed_versions"}, "all " + text_of(member_of(status_, "node"), "version"));
   if (!fails("enforcing", {"built_in_rule", "only_learning", "unlimited_override",
@@ -224,10 +237,14 @@ Json diagnose(const Json& status, const Json& nodes) {
 
 std::string render_diagnosis(const Json& diagnosis, const Paint& paint) {
   std::vector<std::vector<std::string>> rows;
+  std::string notes;
   for (const Json& check : member_of(diagnosis, "checks")) {
     const std::string text = text_of(check, "text");  // its first sentence is the finding
-    rows.push_back({text_of(check, "name"), text_of(check, "result"),
-                    text.substr(0, text_of(check, "result") == "failed" ? text.find(". ") : text.size())});
+    const std::string result = text_of(check, "result");
+    const bool has_remedy = result == "failed" || result == "note";
+    rows.push_back(
+        {text_of(check, "name"), result, text.substr(0, has_remedy ? text.find(". ") : text.size())});
+    if (result == "note") notes += fmt::format("\nNote: {}\n", text);
   }
   const std::string table = render_table(
       {"CHECK", "RESULT", "FOUND BY " + text_of(diagnosis, "node")}, rows, paint,
@@ -235,8 +252,8 @@ std::string render_diagnosis(const Json& diagnosis, const Paint& paint) {
         return column != 1 ? Hue::plain : cell == "ok" ? Hue::good : cell == "failed" ? Hue::bad : Hue::faint;
       });
   const Json& next = member_of(diagnosis, "next");
-  return next.is_null() ? table + "\nAll is well: nothing to do.\n"
-                        : fmt::format("{}\nNext: {}\n", table, text_of(next, "text"));
+  return next.is_null() ? table + notes + "\nAll is well: nothing to do.\n"
+                        : fmt::format("{}{}\nNext: {}\n", table, notes, text_of(next, "text"));
 }
 
 }  // namespace starling::cli

@@ -1,44 +1,99 @@
 #include "check/attribute_sources.hpp"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 
+#include "base/shown_text.hpp"
 #include "check/header_list.hpp"
 
 namespace starling::check {
+namespace {
+
+/// A source that this many checks lack is not just rare.
+constexpr std::uint64_t searches_certain = 100;
+
+/// A browser sends its cookies beside any key, so they are none.
+bool carries_api_key(const AttributeSource& source) {
+  if (source.fact) return source.fact == RequestFact::bearer;
+  return is_credential_header(source.header) && !http::equals_ignoring_case(source.header, "cookie");
+}
+
+std::string_view without_bearer(std::string_view value) {
+  return after_scheme(value, "bearer").value_or(value);
+}
+
+std::string text_of(const AttributeSource& source) {
+  return source.fact ? fmt::format("@{}", name(*source.fact)) : shown(source.header);
+}
+
+}  // namespace
+
+AttributeSources::AttributeSources(AttributeMap map, std::uint8_t trusted_hops)
+    : map_(std::move(map)), client_(trusted_hops, map_.client_prefixes()) {
+  for (std::size_t i = 0; i < map_.attributes().size(); ++i)
+    for (std::size_t j = 0; j < map_.attributes()[i].sources.size(); ++j)
+      states_[i][j].is_api_key = carries_api_key(map_.attributes()[i].sources[j]);
+}
 
 tl::expected<std::span<const Entry>, std::string> AttributeSources::gather(const Question& question,
                                                                            std::span<const Entry> given) {
   if (map_.empty()) return given;
   found_client_.reset();
   std::copy(given.begin(), given.end(), entries_.begin());
-  std::size_t count = given.size();
-  for (const Attribute& attribute : map_.attributes()) {
+  entries_count_ = given.size();
+  for (std::size_t i = 0; i < map_.attributes().size(); ++i) {
+    const Attribute& attribute = map_.attributes()[i];
     const auto is_it = [&](const Entry& entry) { return entry.key == attribute.key; };
     if (std::any_of(given.begin(), given.end(), is_it)) continue;
-    Entry& entry = entries_[count] = {.key = attribute.key, .value = {}};
-    if (auto found = find(attribute, question, entry); !found)
+    Entry& entry = entries_[entries_count_] = {.key = attribute.key, .value = {}};
+    if (auto found = find(attribute, states_[i], question, entry); !found)
       return tl::unexpected(std::move(found.error()));
-    if (!entry.value.empty()) ++count;
+    if (!entry.value.empty()) ++entries_count_;
   }
-  return std::span<const Entry>(entries_).first(count);
+  return gathered();
 }
 
-tl::expected<void, std::string> AttributeSources::find(const Attribute& attribute, const Question& question,
-                                                       Entry& entry) {
-  for (const AttributeSource& source : attribute.sources) {
-    if (source.fact == RequestFact::client_ip) {
-      const ClientAddress::Client& client = client_of(question.request);
-      entry.value = client.address;
-      entry.counted_as = client.counted_as;
-    } else {
-      const auto value = value_of(source, question);
-      if (!value) return tl::unexpected(value.error());
-      entry.value = *value;
-    }
+tl::expected<void, std::string> AttributeSources::find(const Attribute& attribute, SourceStates& states,
+                                                       const Question& question, Entry& entry) {
+  std::size_t first = 0;
+  for (; first < attribute.sources.size(); ++first) {
+    const AttributeSource& source = attribute.sources[first];
+    const auto value = value_of(source, question);
+    if (!value) return tl::unexpected(value.error());
+    ++states[first].searches;
+    if (value->empty()) continue;
+    states[first].has_come = true;
+    entry.value = *value;
     entry.is_secret = source.is_secret;
-    if (!entry.value.empty()) break;
+    if (source.fact == RequestFact::client_ip) entry.counted_as = client_of(question.request).counted_as;
+    break;
+  }
+  for (std::size_t other = first + 1; other < attribute.sources.size() && states[first].is_api_key; ++other) {
+    if (!states[other].is_api_key) continue;
+    const auto value = value_of(attribute.sources[other], question);
+    if (!value) return tl::unexpected(value.error());
+    if (!value->empty() && without_bearer(*value) != without_bearer(entry.value))
+      return tl::unexpected(
+          fmt::format("{}: expected one API key, found different ones in {} and {}; send only one",
+                      attribute.key, text_of(attribute.sources[first]), text_of(attribute.sources[other])));
   }
   return {};
+}
+
+void AttributeSources::describe(FrontEndStatus& status) const {
+  status.forwarded_ignored = client_.forwarded_ignored();
+  status.forwarded_short = client_.forwarded_short();
+  status.forwarded_whole = client_.forwarded_whole();
+  for (std::size_t i = 0; i < map_.attributes().size(); ++i) {
+    const Attribute& attribute = map_.attributes()[i];
+    for (std::size_t j = 0; j < attribute.sources.size(); ++j)
+      if (!states_[i][j].has_come && states_[i][j].searches >= searches_certain)
+        status.absent_sources.push_back(
+            {.key = attribute.key,
+             .source = text_of(attribute.sources[j]),
+             .has_substitute = std::ranges::any_of(states_[i], &SourceState::has_come)});
+  }
 }
 
 OriginalRequest::Found AttributeSources::value_of(const AttributeSource& source, const Question& question) {

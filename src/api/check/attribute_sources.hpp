@@ -10,7 +10,8 @@
 /// callers that leave out the header in one counter.
 ///
 /// Ambiguous values are refused, as in `query.hpp`: a header that is used and has two different values
-/// (`header_list.hpp`), or two headers that give different paths, methods or hosts (`original_request.hpp`).
+/// (`header_list.hpp`), two headers that give different paths, methods or hosts (`original_request.hpp`), or
+/// two sources of a key with different API keys, of which the service may verify either.
 /// A single value has no maximum length, because cutting it could merge two callers into one. Only the total
 /// size of a request's headers is bounded (`server_options.hpp`).
 #pragma once
@@ -26,6 +27,7 @@
 #include "base/attribute_map.hpp"
 #include "check/client_address.hpp"
 #include "check/original_request.hpp"
+#include "frontend/front_end_status.hpp"
 #include "http/query.hpp"
 
 namespace starling::check {
@@ -36,8 +38,7 @@ class AttributeSources {
  public:
   /// Uses only the entries of the query.
   AttributeSources() = default;
-  AttributeSources(AttributeMap map, std::uint8_t trusted_hops)
-      : map_(std::move(map)), client_(trusted_hops, map_.client_prefixes()) {}
+  AttributeSources(AttributeMap map, std::uint8_t trusted_hops);
 
   /// False if `--attributes` is `none`.
   bool any() const { return !map_.empty(); }
@@ -49,13 +50,26 @@ class AttributeSources {
   tl::expected<std::span<const Entry>, std::string> gather(const Question& question,
                                                            std::span<const Entry> given);
 
+  /// The result of the last `gather`, if there are `any` sources.
+  std::span<Entry> gathered() { return std::span(entries_).first(entries_count_); }
+
+  /// Adds what has arrived since the start.
+  void describe(FrontEndStatus& status) const;
   /// Checks since the start that had X-Forwarded-For, but got `client_ip` from the connection because no
   /// proxy is trusted.
   std::uint64_t forwarded_ignored() const { return client_.forwarded_ignored(); }
 
  private:
+  struct SourceState {
+    bool is_api_key = false;
+    bool has_come = false;
+    std::uint64_t searches = 0;
+  };
+  using SourceStates = std::array<SourceState, attribute_sources_max>;
+
   /// Sets the value of `entry`, or leaves it empty if no source has a value.
-  tl::expected<void, std::string> find(const Attribute& attribute, const Question& question, Entry& entry);
+  tl::expected<void, std::string> find(const Attribute& attribute, SourceStates& states,
+                                       const Question& question, Entry& entry);
   OriginalRequest::Found value_of(const AttributeSource& source, const Question& question);
   /// Determined once per request, however many attributes use it.
   const ClientAddress::Client& client_of(const http::RequestView& request);
@@ -65,6 +79,8 @@ class AttributeSources {
   std::optional<ClientAddress::Client> found_client_;  // of the current request
   OriginalRequest original_;
   std::array<Entry, check_entries_max> entries_;
+  std::size_t entries_count_ = 0;
+  std::array<SourceStates, attributes_max> states_{};
 };
 
 }  // namespace starling::check

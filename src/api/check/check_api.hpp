@@ -74,9 +74,7 @@ class CheckApi final : public http::Handler {
   /// Requests that passed because deciding failed, since the start.
   std::uint64_t failures() const { return failures_; }
 
-  /// Checks since the start that had X-Forwarded-For, but got `client_ip` from the connection because no
-  /// proxy is trusted.
-  std::uint64_t forwarded_ignored() const { return sources_.forwarded_ignored(); }
+  const AttributeSources& sources() const { return sources_; }
 
   /// Responses to gateways by status. Checks on the admin port are not counted.
   const StatusCounts& answers() const { return answers_; }

@@ -49,6 +49,7 @@ ClientAddress::Client ClientAddress::of(const http::RequestView& request) {
   constexpr std::string_view header = "x-forwarded-for";
   if (trusted_hops_ > 0) {
     const std::string_view told = from_the_right(request.headers, header, trusted_hops_);
+    ++(told.empty() ? forwarded_short_ : forwarded_whole_);
     if (const auto address = parse_forwarded_address(told)) return client_of(*address);
   } else if (!from_the_right(request.headers, header, 1).empty()) {
     ++forwarded_ignored_;

@@ -49,11 +49,16 @@ class ClientAddress {
 
   /// Requests since the start that had X-Forwarded-For while no proxy is trusted.
   std::uint64_t forwarded_ignored() const { return forwarded_ignored_; }
+  /// Requests since the start that had fewer values than there are proxies, and those with enough.
+  std::uint64_t forwarded_short() const { return forwarded_short_; }
+  std::uint64_t forwarded_whole() const { return forwarded_whole_; }
 
  private:
   std::uint8_t trusted_hops_;
   ClientPrefixes prefixes_;
   std::uint64_t forwarded_ignored_ = 0;
+  std::uint64_t forwarded_short_ = 0;
+  std::uint64_t forwarded_whole_ = 0;
   std::array<char, INET6_ADDRSTRLEN> address_text_{};
   std::array<char, Network::text_bytes_max> network_text_{};
 };

@@ -7,18 +7,9 @@
 
 #include "base/fingerprint.hpp"
 #include "base/shown_text.hpp"
+#include "base/trimmed.hpp"
 
 namespace starling::check {
-namespace {
-
-std::string_view trimmed(std::string_view text) {
-  constexpr auto is_space = [](char c) { return c == ' ' || c == '\t'; };
-  while (!text.empty() && is_space(text.front())) text.remove_prefix(1);
-  while (!text.empty() && is_space(text.back())) text.remove_suffix(1);
-  return text;
-}
-
-}  // namespace
 
 std::string_view from_the_right(std::span<const http::Header> headers, std::string_view name,
                                 std::size_t number) {
@@ -53,15 +44,20 @@ tl::expected<std::string_view, std::string> only_value(std::span<const http::Hea
   return found == nullptr ? std::string_view() : found->value;
 }
 
+std::optional<std::string_view> after_scheme(std::string_view value, std::string_view scheme) {
+  // Servers accept any case and several spaces, so these must not make another caller of one key.
+  if (value.size() > scheme.size() && value[scheme.size()] != ' ' && value[scheme.size()] != '\t')
+    return std::nullopt;
+  if (!http::equals_ignoring_case(value.substr(0, scheme.size()), scheme)) return std::nullopt;
+  return trimmed(value.substr(scheme.size()));
+}
+
 tl::expected<std::string_view, std::string> bearer_token(std::span<const http::Header> headers,
                                                          bool is_hidden) {
   constexpr std::array<std::string_view, 1> names{"authorization"};
   auto value = only_value(headers, names, is_hidden);
   if (!value) return value;
-  // Servers accept any case and several spaces, so these must not make another caller of one key.
-  const std::size_t end = std::min(value->find_first_of(" \t"), value->size());
-  return http::equals_ignoring_case(value->substr(0, end), "bearer") ? trimmed(value->substr(end))
-                                                                     : std::string_view();
+  return after_scheme(*value, "bearer").value_or(std::string_view());
 }
 
 std::string contradiction(const http::Header& one, const http::Header& other) {

@@ -9,6 +9,7 @@
 #pragma once
 
 #include <cstddef>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -28,6 +29,9 @@ std::string_view from_the_right(std::span<const http::Header> headers, std::stri
 tl::expected<std::string_view, std::string> only_value(std::span<const http::Header> headers,
                                                        std::span<const std::string_view> names,
                                                        bool are_hidden = false);
+
+/// The credentials in a value such as "Bearer abc", if it has this scheme.
+std::optional<std::string_view> after_scheme(std::string_view value, std::string_view scheme);
 
 /// The token of `Authorization: Bearer` (RFC 6750); empty with another scheme. Errors as for `only_value`.
 tl::expected<std::string_view, std::string> bearer_token(std::span<const http::Header> headers,

@@ -7,6 +7,8 @@
 #include <utility>
 #include <vector>
 
+#include "base/attribute_map.hpp"
+
 namespace starling {
 
 struct FrontEndStatus {
@@ -19,6 +21,10 @@ struct FrontEndStatus {
   /// Checks that had X-Forwarded-For while `--trusted-hops` is 0 and `client_ip` was determined. If a proxy
   /// sent them, all clients behind it share one counter.
   std::uint64_t forwarded_ignored = 0;
+  /// Checks whose X-Forwarded-For had fewer values than `--trusted-hops`, and those with enough.
+  std::uint64_t forwarded_short = 0;
+  std::uint64_t forwarded_whole = 0;
+  std::vector<AbsentSource> absent_sources = {};
   /// Counts of everything that was refused or abandoned, by reason. All reasons are in the list, also those
   /// with 0.
   std::vector<std::pair<std::string_view, std::uint64_t>> errors;

@@ -62,6 +62,9 @@ struct Session::Callbacks {
     nghttp2_session_callbacks_set_on_begin_frame_callback(made, begin_frame);
     nghttp2_session_callbacks_set_on_begin_headers_callback(made, begin_headers);
     nghttp2_session_callbacks_set_on_header_callback(made, header);
+    // Envoy passes on headers of clients that HTTP/2 forbids, such as one that ends in a space. Without this,
+    // nghttp2 resets the stream, and Envoy lets the request pass.
+    nghttp2_session_callbacks_set_on_invalid_header_callback(made, header);
     nghttp2_session_callbacks_set_on_frame_recv_callback(made, frame);
     nghttp2_session_callbacks_set_on_data_chunk_recv_callback(made, data);
     nghttp2_session_callbacks_set_on_frame_send_callback(made, sent);

@@ -148,6 +148,8 @@ std::optional<HeadError> parse_head(std::string_view head, std::span<Header> hea
 
   Gathered into{.headers = headers};
   llhttp_t parser;
+  // Also for methods that llhttp does not know. Envoy asks with that of its client, and takes a 501 for a
+  // pass.
   if (is_usual(*line) && head.substr(line_bytes).starts_with(line_end)) {
     parser = after_usual_line();
     head.remove_prefix(line_bytes + line_end.size());

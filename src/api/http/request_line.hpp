@@ -27,8 +27,7 @@ bool is_token(std::string_view text);
 /// `line` has no CRLF at its end.
 tl::expected<RequestLine, HeadError> parse_request_line(std::string_view line);
 
-/// True if llhttp would certainly accept the line, so that it need not parse it: llhttp knows the method, and
-/// the path passed all checks that llhttp has.
+/// True if llhttp need not parse the line: the path passed all checks that llhttp has, and any method will do.
 bool is_usual(const RequestLine& line);
 
 }  // namespace starling::http

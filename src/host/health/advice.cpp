@@ -132,6 +132,10 @@ void Adviser::on_connections() {
         "ones came at once.",
         "Lower the gateway's limits for the size of requests, or send the node only the headers that the "
         "rules use.");
+  event(
+      Incident::checks_failed, "checks_failed", AdviceList::over_later,
+      "{} check(s) could not be read {}. Most gateways then let the request pass.",
+      "`starling status -o wide` lists the reasons. Compare the gateway with its file in scripts/gateways.");
 }
 
 void Adviser::on_datagrams() {

@@ -37,6 +37,10 @@ Words words_of(Incident incident) {
       return {LogLevel::warn, seconds(10),
               "requests were refused, because they were too large or too many large ones "
               "came at once"};
+    case Incident::checks_failed:
+      return {LogLevel::warn, seconds(60),
+              "checks could not be read, so gateways may have let their requests pass: `starling status -o "
+              "wide` lists the reasons"};
     case Incident::send_failed:
       return {LogLevel::warn, seconds(10),
               "the kernel refused to send datagrams: check that there is a route to every peer"};

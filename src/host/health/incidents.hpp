@@ -30,6 +30,7 @@ enum class Incident : std::uint8_t {
   accept_failed,         ///< accept(2) failed
   connections_refused,   ///< closed at once: the maximum number of connections was open
   requests_too_large,    ///< refused without a decision: for its size, or for lack of room
+  checks_failed,         ///< answered with an error, after which gateways let the request pass
   send_failed,           ///< the kernel refused a datagram
   send_dropped,          ///< the send queue was full
   clock_skew,            ///< a peer's clock differs by more than a tenth of the smallest window
@@ -51,6 +52,8 @@ enum class Incident : std::uint8_t {
   loop_busy,          ///< a second of which the event loop was busy for more than 90 %
   unmatched,          ///< a request that no rule can match because of its domain or its keys
   forwarded_ignored,  ///< a check had an X-Forwarded-For header, and --trusted-hops is 0
+  forwarded_short,    ///< a check had fewer addresses in X-Forwarded-For than --trusted-hops
+  forwarded_whole,    ///< no problem, but the measure for `forwarded_short`
   calls_unended,      ///< a call was over by its lease, because no gateway reported its end
   costs_unknown,      ///< a call has ended without the cost that a limit has waited for
   costs_known,        ///< no problem, but the measure for `costs_unknown`

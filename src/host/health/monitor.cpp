@@ -6,6 +6,7 @@
 #include <cmath>
 
 #include "health/admission_advice.hpp"
+#include "health/arrival_advice.hpp"
 #include "health/caller_naming.hpp"
 #include "health/incident_texts.hpp"
 #include "health/override_texts.hpp"
@@ -124,6 +125,7 @@ void Monitor::watch(const SavedCounts& saved, Effects& effects) {
                  static_cast<std::uint64_t>(found.stood / std::chrono::milliseconds(1)), now);
   if (found.is_overloaded) incidents_.add(Incident::loop_busy, 1, now);
   refused_.tend(now);
+  addresses_.on_second();
   const NodeStatus current = status(saved);
   differing_rules_.look(current.peers, counts.rules_digest, now);
   if (has_names(settings_.neighbors)) unlisted_.look(current.peers, now);
@@ -172,6 +174,8 @@ NodeStatus Monitor::status(const SavedCounts& saved) const {
   status.unmatched_totals = unmatched_.totals();
   status.rules_differ_for = differing_rules_.lasted(now);
   status.missing_keys = missing_keys_.keys();
+  status.lone_addresses = addresses_.list(engine_->rules(), now);
+  status.never_matched = never_matched(engine_->rule_tallies());
   status.untold_keys_requests = missing_keys_.requests();
   status.receive_buffer_bytes =
       std::min(sync_socket_.receive_buffer_bytes(), heartbeat_socket_.receive_buffer_bytes());
@@ -361,6 +365,7 @@ void Monitor::report(Incident incident, std::uint64_t count, std::string_view de
 
 void Monitor::look_at_rules() {
   compare_keys();
+  addresses_.on_rules();
   edits_.on_rules(engine_->shared_rules());
   facts_.admission = admission_facts(engine_->rules(), settings_.strict_wait);
   facts_.long_rule = rule_with_long_window(engine_->rules());

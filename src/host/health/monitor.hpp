@@ -42,6 +42,8 @@ class Monitor {
       unmatched_.on_request(request, now);
     missing_keys_.on_request(request);
     sample_.on_decision(request, decision, now);
+    if (addresses_.wants_sample()) [[unlikely]]
+      addresses_.sample(request, decision, engine_->rules(), settings_.secret_keys, now);
     if (!decision.allowed) overshoot_.on_denial(decision, *engine_, now);
     if (denial_log_) denial_log_->on_decision(request, decision, engine_->rules(), now, wall);
     if (--decisions_to_sample_ == 0) {
@@ -114,6 +116,7 @@ class Monitor {
   KeyStanding keys_;
   UnmatchedRequests unmatched_;
   MissingKeys missing_keys_;
+  LoneAddresses addresses_;
   DifferingRules differing_rules_;
   UnlistedPeers unlisted_;
   bool has_told_wait_for_dns_ = false;

@@ -6,6 +6,7 @@
 #include <map>
 
 #include "health/advice_texts.hpp"
+#include "health/arrival_advice.hpp"
 
 namespace starling {
 namespace {
@@ -69,15 +70,6 @@ void advise_on_untold(const NodeStatus& status, AdviceList& out) {
   out.note("untold_keys", "{}", text);
 }
 
-void advise_on_forwarded(const NodeStatus& status, AdviceList& out) {
-  if (const std::uint64_t count = status[Incident::forwarded_ignored].recent; count != 0)
-    out.add("forwarded_ignored",
-            "{} check(s) {} had an X-Forwarded-For header, but --trusted-hops is 0. `client_ip` "
-            "is then the address that connects to this node, so all clients behind a proxy share "
-            "one limit. Set --trusted-hops to the number of proxies that add to that header.",
-            count, lately);
-}
-
 void advise_on_differing(const NodeStatus& status, AdviceList& out) {
   if (!status.reload_error.empty()) return;  // that is the cause
   SomeOf others;
@@ -113,7 +105,7 @@ void advise_on_rules(const NodeStatus& status, AdviceList& out) {
   if (!status.xds.server.empty() && status.xds.from.empty()) return;  // missing rules are the cause
   advise_on_unmatched(status.unmatched, out);
   advise_on_untold(status, out);
-  advise_on_forwarded(status, out);
+  advise_on_arrivals(status, out);
   advise_on_differing(status, out);
   // Notes, because an edit that is meant leaves nothing to do.
   for (const std::string& edit : status.edits) out.note("rule_edited", "{}", edit);

@@ -18,6 +18,7 @@
 #include "health/differing_rules.hpp"
 #include "health/incidents.hpp"
 #include "health/link_status.hpp"
+#include "health/lone_addresses.hpp"
 #include "health/missing_keys.hpp"
 #include "health/refused_senders.hpp"
 #include "health/request_sample.hpp"
@@ -91,6 +92,9 @@ struct NodeStatus {
   UnmatchedViews unmatched;                    ///< requests that no rule applied to, recent ones
   UnmatchedTotals unmatched_totals{};          ///< likewise, since the start
   std::vector<MissingKeys::Key> missing_keys;  ///< used by rules, but sent by no request
+  std::vector<AbsentSource> absent_sources;
+  std::vector<LoneAddress> lone_addresses;
+  std::vector<std::string> never_matched;      ///< names of rules
   std::optional<Duration> rules_differ_for;    ///< how long live peers have had other rules; empty: none has
   std::uint64_t untold_keys_requests = 0;      ///< requests without any of `missing_keys`
   int receive_buffer_bytes = UdpSocket::receive_buffer_bytes_wanted;  ///< granted, the smaller of both

@@ -1,0 +1,92 @@
+#include "health/arrival_advice.hpp"
+
+#include <numeric>
+
+#include "base/shown_text.hpp"
+#include "health/advice_texts.hpp"
+
+namespace starling {
+namespace {
+
+constexpr std::uint64_t matches_certain = 100;
+/// Fewer may be an operator's own tries.
+constexpr std::uint64_t short_checks_min = 20;
+constexpr std::uint64_t whole_per_short_max = 10;
+
+void advise_on_forwarded(const NodeStatus& status, AdviceList& out) {
+  if (const std::uint64_t count = status[Incident::forwarded_ignored].recent; count != 0)
+    out.add("forwarded_ignored",
+            "{} check(s) {} had an X-Forwarded-For header, but --trusted-hops is 0. `client_ip` "
+            "is then the address that connects to this node, so all clients behind a proxy share "
+            "one limit. Set --trusted-hops to the number of proxies that add to that header.",
+            count, lately);
+  const Incidents::View& too_few = status[Incident::forwarded_short];
+  if (too_few.recent >= short_checks_min &&
+      too_few.recent * whole_per_short_max >= status[Incident::forwarded_whole].recent)
+    out.event(
+        {.code = "forwarded_short",
+         .quiet_for = too_few.quiet_for,
+         .over_after = AdviceList::over_later,
+         .fact = fmt::format("{} check(s) {} had fewer addresses in X-Forwarded-For than --trusted-hops. "
+                             "`client_ip` is then the gateway's address, so these clients share one limit.",
+                             too_few.recent, lately),
+         .remedy = "Lower --trusted-hops, and turn on the lines for a load balancer in the gateway's file."});
+}
+
+void advise_on_sources(const NodeStatus& status, AdviceList& out) {
+  SomeOf missing;
+  SomeOf unused;
+  for (const AbsentSource& each : status.absent_sources)
+    (each.has_substitute ? unused : missing).add([&] { return fmt::format("{}={}", each.key, each.source); });
+  if (!missing.empty())
+    out.add(
+        "source_missing",
+        "No check has had these sources of --attributes: {}. Rules and overrides with their keys apply to "
+        "nothing. Let the gateway send them to the node, or take them out of --attributes.",
+        missing.text());
+  if (!unused.empty())
+    out.note("source_unused",
+             "No check has had these sources of --attributes: {}. Another source counts instead. If clients "
+             "send them, let the gateway pass them on to the node.",
+             unused.text());
+}
+
+void advise_on_addresses(const NodeStatus& status, AdviceList& out) {
+  SomeOf rules;
+  for (const LoneAddress& each : status.lone_addresses)
+    rules.add(
+        [&] { return each.address.empty() ? each.rule : fmt::format("{} ({})", each.rule, each.address); });
+  if (!rules.empty())
+    out.note("one_private_address",
+             "One private address has nearly all requests of rule {}. If that is a load balancer, all its "
+             "clients share one limit: turn on the lines for a load balancer in the gateway's file.",
+             rules.text());
+}
+
+}  // namespace
+
+std::vector<std::string> never_matched(std::span<const RuleTally> tallies) {
+  std::vector<std::string> names;
+  std::uint64_t matches = 0;
+  for (const RuleTally& tally : tallies) {
+    const std::uint64_t own = std::accumulate(tally.requests.begin(), tally.requests.end(), std::uint64_t{0});
+    matches += own;
+    if (own == 0) names.push_back(shown(tally.rule));
+  }
+  if (matches < matches_certain) names.clear();
+  return names;
+}
+
+void advise_on_arrivals(const NodeStatus& status, AdviceList& out) {
+  advise_on_forwarded(status, out);
+  advise_on_sources(status, out);
+  advise_on_addresses(status, out);
+  // A missing key would be the cause, and has advice of its own.
+  if (!status.never_matched.empty() && status.missing_keys.empty())
+    out.note("rule_never_matched",
+             "No request at this node has matched rule {}, while other rules have had many. If it should "
+             "have, compare its `match` with what the gateway sends.",
+             some_of(status.never_matched));
+}
+
+}  // namespace starling
