@@ -27,7 +27,7 @@ FrontEnds::FrontEnds(Loop& loop, const LoopMeter& loop_meter, EngineDriver& node
       node_(node),
       bounds_(bounds),
       tls_(loop, node, settings_, log),
-      service_(loop, node, loop_meter, std::move(log),
+      service_(loop, node, settings, loop_meter, std::move(log),
                {.front_ends = [this] { return status(); }, .requests = [this] { return requests(); }}),
       check_(service_, settings.headers, {settings.attributes, settings.trusted_hops}),
       rls_(service_, settings.headers),

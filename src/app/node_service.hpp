@@ -11,6 +11,7 @@
 
 #include "admin/admin_service.hpp"
 #include "app/second_tries.hpp"
+#include "check/caller_spelling.hpp"
 #include "frontend/check_service.hpp"
 #include "frontend/request_count.hpp"
 #include "io/loop_meter.hpp"
@@ -28,8 +29,10 @@ class NodeService final : public CheckService, public admin::AdminService {
   };
 
   /// `node` and `loop_meter` must outlive this object.
-  NodeService(Loop& loop, EngineDriver& node, const LoopMeter& loop_meter, Log log, Views views)
+  NodeService(Loop& loop, EngineDriver& node, const Settings& settings, const LoopMeter& loop_meter, Log log,
+              Views views)
       : node_(node),
+        spelling_(settings.secret_keys, settings.address_keys, settings.client_prefixes),
         second_tries_(loop, node),
         loop_meter_(loop_meter),
         log_(std::move(log)),
@@ -72,6 +75,7 @@ class NodeService final : public CheckService, public admin::AdminService {
                                                             std::string_view only_rule) override {
     return node_.resolve(domain, given, only_rule);
   }
+  void respell(std::span<Entry> entries) override { spelling_.apply(entries); }
   bool is_key(LimitUnit unit) override { return node_.is_key(unit); }
   bool is_usage_key(UsageField field) override { return node_.is_key(field); }
   bool hides(const Entry& entry) const override { return node_.hides(entry); }
@@ -107,10 +111,11 @@ class NodeService final : public CheckService, public admin::AdminService {
   }
 
  private:
-  /// Passes the front ends' totals of refused connections and ignored headers to the node, as incidents.
+  /// Passes the front ends' totals of errors and of what checks have lacked to the node.
   void watch();
 
   EngineDriver& node_;
+  check::CallerSpelling spelling_;
   SecondTries second_tries_;
   const LoopMeter& loop_meter_;
   Log log_;

@@ -195,11 +195,12 @@ bool CheckApi::resolve(const http::RequestView& request, http::CheckQuery& query
 bool CheckApi::gather(const http::RequestView& request, std::string_view below, http::CheckQuery& query,
                       http::Response& response) {
   mark(request, query);
-  if (is_from_module(request)) {
-    addresses_.assign_listed(request, std::span(scratch_.entries).first(query.entries.size()));
+  const std::span<Entry> given = std::span(scratch_.entries).first(query.entries.size());
+  addresses_.assign_listed(request, given);
+  if (is_from_module(request) || !sources_.any()) {
+    service_.respell(given);
     return true;
   }
-  if (!sources_.any()) return true;
   const auto entries = sources_.gather({.request = request, .below = below}, query.entries);
   if (!entries) {
     // Only the client can cause this error. With deny_status=403 the gateway is nginx, whose auth_request
@@ -207,6 +208,7 @@ bool CheckApi::gather(const http::RequestView& request, std::string_view below, 
     response.set_message(query.deny_status == 403 ? 403 : 400, entries.error());
     return false;
   }
+  service_.respell(sources_.gathered());
   query.entries = *entries;
   return true;
 }

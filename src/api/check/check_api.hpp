@@ -15,7 +15,8 @@
 /// that applied. A denial allocates no more memory than an allowed request, because under a flood denials are
 /// the usual case.
 ///
-/// The header `Starling-Secret` lists the keys of the query whose values are secrets.
+/// The header `Starling-Secret` lists the keys of the query whose values are secrets, and `Starling-Address`
+/// those that have the address of the client.
 ///
 /// If deciding itself fails, the request passes as in learning mode: an internal error blocks no traffic.
 ///

@@ -1,6 +1,7 @@
 check_lib = static_library('starling_check',
   'accept.cpp',
   'attribute_sources.cpp',
+  'caller_spelling.cpp',
   'check_api.cpp',
   'client_address.cpp',
   'denial_body.cpp',

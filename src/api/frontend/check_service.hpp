@@ -50,6 +50,9 @@ class CheckService {
                                                                     std::string_view /*only_rule*/) {
     return given;
   }
+  /// Call it once for the entries of a gateway's request (`check/caller_spelling.hpp`). The new values are
+  /// valid until the next call.
+  virtual void respell(std::span<Entry> /*entries*/) {}
   /// True if the fingerprint of the value is shown instead of it.
   virtual bool hides(const Entry& entry) const { return entry.is_secret; }
   /// True if a rule has a key with the name of this unit, which is then no amount in a report.

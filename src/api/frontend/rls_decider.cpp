@@ -69,6 +69,7 @@ RlsDecider::Outcome RlsDecider::decide() {
     waiting_ = 0;
     for (const RlsRequest::Repeated& each : request_.repeated())
       each.entry->is_secret = service_.hides({.key = each.first_key, .value = each.entry->value});
+    service_.respell(request_.entries());
     if (request->descriptors.size() > descriptors_per_request_max) [[unlikely]] {
       decide_in_parts(*request);
       return Outcome::answered;

@@ -78,6 +78,7 @@ class RlsRequest {
     std::string_view first_key;
     std::string key;
   };
+  std::span<Entry> entries() { return entries_; }
   const std::deque<Repeated>& repeated() const { return repeated_; }
 
   /// After `read`: the report, if the descriptor of its lease has the entry `usage_name`; else null.

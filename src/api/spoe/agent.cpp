@@ -139,6 +139,7 @@ void Agent::decide() {
         fmt::format("hits: expected a number from 0 to {}, found {}", http::query_hits_max, in_quotes(hits_));
     return;
   }
+  service_.respell(entries_);
   const Decision decision =
       service_.decide_or_wait({.domain = domain_, .descriptors = descriptors_, .hits = *hits}, waiting_);
   if (!is_late()) write(decision);

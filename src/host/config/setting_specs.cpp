@@ -231,17 +231,29 @@ Expected read_state_names(std::string_view text, Settings& settings) {
   return {};
 }
 
-Expected read_secret_keys(std::string_view text, Settings& settings) {
-  if (text.empty() || text == "none") return {};
+/// False if the text is no list of keys.
+template <class Take>
+bool read_keys(std::string_view text, const Take& take) {
+  if (text.empty() || text == "none") return true;
   constexpr std::size_t key_bytes_most = 256;
   for (std::size_t begin = 0; begin <= text.size();) {
     const std::string_view word = text.substr(begin, text.find(',', begin) - begin);
     const std::string_view key = trimmed(word);
-    if (!is_name(key, key_bytes_most)) return "keys with commas between them, such as principal,session";
-    settings.secret_keys.add(key);
+    if (!is_name(key, key_bytes_most)) return false;
+    take(key);
     begin += word.size() + 1;
   }
-  return {};
+  return true;
+}
+
+Expected read_secret_keys(std::string_view text, Settings& settings) {
+  if (read_keys(text, [&](std::string_view key) { settings.secret_keys.add(key); })) return {};
+  return "keys with commas between them, such as principal,session";
+}
+
+Expected read_address_keys(std::string_view text, Settings& settings) {
+  if (read_keys(text, [&](std::string_view key) { settings.address_keys.emplace_back(key); })) return {};
+  return "keys with commas between them, such as remote_address,client_ip";
 }
 
 Expected read_show_secrets(std::string_view text, Settings& settings) {
@@ -409,6 +421,10 @@ constexpr std::array specs{
                 "Number of proxies before this node that add to X-Forwarded-For: @client_ip is the Nth value "
                 "from the right. With 0 it is the address that connects to this node",
                 read_trusted_hops},
+    SettingSpec{"address-keys", "", "STARLING_ADDRESS_KEYS", "KEY,...", "",
+                "Keys under which gateways send the address of the client. An IPv6 network is then one "
+                "client, as with @client_ip",
+                read_address_keys},
     SettingSpec{"client-prefix-v4", "", "STARLING_CLIENT_PREFIX_V4", "BITS", "32",
                 "IPv4 addresses with the same first BITS bits are one client of @client_ip",
                 read_client_prefix<&ClientPrefixes::v4, ClientPrefixes::v4_max>},

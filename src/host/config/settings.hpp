@@ -82,6 +82,7 @@ struct Settings {
   AttributeMap attributes;
   std::uint8_t trusted_hops = 0;   ///< 0: X-Forwarded-For is ignored
   ClientPrefixes client_prefixes;  ///< `attributes` has a copy
+  std::vector<std::string> address_keys;
   LogLevel log_level = LogLevel::info;
   LogFormat log_format = LogFormat::text;
   bool log_denials = false;

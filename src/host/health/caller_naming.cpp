@@ -40,9 +40,13 @@ std::map<std::string_view, std::string_view> values_in(std::string_view naming) 
 }  // namespace
 
 std::string naming_of(const Settings& settings) {
-  return fmt::format("attributes={:x},trusted-hops={},client-prefix-v4={},client-prefix-v6={}",
-                     hash_of_attributes(settings), settings.trusted_hops, settings.client_prefixes.v4,
-                     settings.client_prefixes.v6);
+  std::uint32_t address_keys = 0;
+  for (const std::string& key : settings.address_keys)
+    address_keys += static_cast<std::uint32_t>(KeyedHash(settings.cluster)(0, 0, key));
+  return fmt::format(
+      "attributes={:x},trusted-hops={},client-prefix-v4={},client-prefix-v6={},address-keys={:x}",
+      hash_of_attributes(settings), settings.trusted_hops, settings.client_prefixes.v4,
+      settings.client_prefixes.v6, address_keys);
 }
 
 std::string naming_difference(std::string_view ours, std::string_view theirs) {
@@ -51,8 +55,9 @@ std::string naming_difference(std::string_view ours, std::string_view theirs) {
   for (const auto& [setting, here] : values_in(ours)) {
     const auto found = there.find(setting);
     if (found == there.end() || found->second == here) continue;
-    return setting == "attributes" ? "other --attributes"
-                                   : fmt::format("--{} {} (here: {})", setting, found->second, here);
+    return setting == "attributes" || setting == "address-keys"
+               ? fmt::format("other --{}", setting)
+               : fmt::format("--{} {} (here: {})", setting, found->second, here);
   }
   return {};
 }
