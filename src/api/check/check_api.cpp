@@ -13,7 +13,9 @@
 #include "base/secret_keys.hpp"
 #include "check/explanation.hpp"
 #include "frontend/call_report.hpp"
+#include "frontend/denial_reason.hpp"
 #include "frontend/ranked_limits.hpp"
+#include "frontend/rls_request.hpp"
 
 namespace starling::check {
 namespace {
@@ -260,6 +262,13 @@ void CheckApi::answer(const http::RequestView& request, const http::CheckQuery& 
                       http::Response& response) {
   Undecided undecided;
   const Decision decision = decide(query, asker, nullptr, undecided);
+  // Another worker of nginx may be about to report the end of the caller's last call.
+  if (undecided.waiting == 0 && is_denied_by_running_calls(decision) && is_from_module(request) &&
+      request.find(ask_twice_name) != nullptr) {
+    const Descriptor descriptor{.entries = query.entries};
+    undecided.waiting = service_.decide_again(
+        {.domain = query.domain, .descriptors = std::span(&descriptor, 1), .hits = query.hits});
+  }
   if (undecided.waiting != 0) [[unlikely]]
     return defer(request, query, asker.is_operator, undecided.waiting, response);
   write(query, decision, decision.allowed ? DenialForm::message : choose_denial_form(request.headers),

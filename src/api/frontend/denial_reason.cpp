@@ -45,6 +45,13 @@ std::string_view passing_reason(Denial denial) {
 
 }  // namespace
 
+bool is_denied_by_running_calls(const Decision& decision) {
+  return !decision.allowed && std::ranges::all_of(decision.limits, [](const LimitStatus& limit) {
+    return limit.allowed || !limit.enforced || limit.denial == Denial::in_flight ||
+           limit.kind() == LimitKind::at_once;
+  });
+}
+
 void append_denial_reason(std::string& out, const Decision& decision, const LimitStatus* tightest) {
   if (tightest == nullptr) {
     out += "rate limit exceeded";

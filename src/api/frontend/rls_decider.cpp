@@ -4,17 +4,9 @@
 #include <exception>
 #include <vector>
 
+#include "frontend/denial_reason.hpp"
+
 namespace starling {
-namespace {
-
-bool is_denied_by_running_calls(const Decision& decision) {
-  return !decision.allowed && std::ranges::all_of(decision.limits, [](const LimitStatus& limit) {
-    return limit.allowed || !limit.enforced || limit.denial == Denial::in_flight ||
-           limit.kind() == LimitKind::at_once;
-  });
-}
-
-}  // namespace
 
 RlsDecider::Outcome RlsDecider::fail(std::string_view what) {
   service_.on_failure(what);
