@@ -7,6 +7,7 @@
 #include <limits>
 #include <string_view>
 
+#include "base/amount_text.hpp"
 #include "frontend/http_date.hpp"
 #include "frontend/openai_error.hpp"
 #include "frontend/rls_unit.hpp"
@@ -62,6 +63,17 @@ void add(HeaderSink& headers, const HeaderName& name, std::uint64_t number) {
   headers.add(name, view(fmt::format_int(number)));
 }
 
+/// Without `qu`, clients take a quota for requests. The draft has no names for tokens and money.
+void append_quota_unit(TextBuffer& out, const LimitStatus& limit) {
+  if (limit.kind() == LimitKind::at_once)
+    out += R"(;qu="concurrent-requests")";
+  else if (limit.unit == LimitUnit::bytes)
+    out += R"(;qu="content-bytes")";
+  else if (limit.unit != LimitUnit::requests)
+    out.append(std::string_view(hits_per(limit.unit) > 1 ? ";qu=\"micro-" : ";qu=\""), name(limit.unit),
+               std::string_view("\""));
+}
+
 void add_ietf(std::span<const LimitStatus* const> limits, const PolicyNames& names, HeaderSink& headers) {
   limits = limits.first(std::min(limits.size(), policies_per_answer_max));
   TextBuffer& policies = headers.begin_header(header::policy);
@@ -70,9 +82,11 @@ void add_ietf(std::span<const LimitStatus* const> limits, const PolicyNames& nam
     append_sf_string(policies, names.of(*limit), names.is_quotable(*limit));
     policies += ";q=";
     append_sf_integer(policies, limit->limit);
-    if (!has_window(limit->kind())) continue;
-    policies += ";w=";
-    append_sf_integer(policies, limit->window_s);
+    if (has_window(limit->kind())) {
+      policies += ";w=";
+      append_sf_integer(policies, limit->window_s);
+    }
+    append_quota_unit(policies, *limit);
   }
   headers.end_header();
   TextBuffer& left = headers.begin_header(header::left);
@@ -224,10 +238,12 @@ const RateLimitHeaders::Texts& RateLimitHeaders::texts_of(const LimitStatus& lim
   // The cache index depends on the values in which limits of one rules file differ.
   Texts& texts =
       texts_[(limit.rule_index * 31 + limit.override_index * 7 + limit.limit + limit.window_s) % texts_count];
-  if (texts.window_s == limit.window_s && texts.limit == limit.limit && texts.rule == limit.rule)
+  if (texts.window_s == limit.window_s && texts.limit == limit.limit && texts.unit == limit.unit &&
+      texts.rule == limit.rule)
     return texts;
   texts.rule = limit.rule;
   texts.limit = limit.limit;
+  texts.unit = limit.unit;
   texts.window_s = limit.window_s;
   if (families_.has(HeaderFamily::ietf)) {
     TextBuffer& lines = texts.ietf;
@@ -238,6 +254,7 @@ const RateLimitHeaders::Texts& RateLimitHeaders::texts_of(const LimitStatus& lim
     append_sf_integer(lines, limit.limit);
     lines += ";w=";
     append_sf_integer(lines, limit.window_s);
+    append_quota_unit(lines, limit);
     texts.policy_bytes = lines.size() - header::policy.line_bytes();
     lines.append(line_end, header::left.text(), ": ");
     append_sf_string(lines, names.of(limit), names.is_quotable(limit));

@@ -48,11 +48,12 @@ class RateLimitHeaders {
            WallTime decided_at, HeaderSink& headers);
 
  private:
-  /// The cached text for responses with one limit only. It depends only on the first three members. These are
+  /// The cached text for responses with one limit only. It depends only on the first four members. These are
   /// compared on every use, because rules can be reloaded at any time.
   struct Texts {
     std::string rule;
     std::uint64_t limit = 0;
+    LimitUnit unit = LimitUnit::requests;
     std::uint32_t window_s = 0;  ///< 0: the cache entry is empty
     /// For each chosen family, its HTTP/1 lines up to the first number that changes. For sinks without HTTP/1
     /// lines, the functions below extract the values.
