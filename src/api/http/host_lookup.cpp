@@ -75,6 +75,22 @@ std::optional<sockaddr_storage> numeric(const std::string& host, std::uint16_t p
   return std::nullopt;
 }
 
+/// The search domains of the system, if the root is among them, and then without it. systemd-resolved writes
+/// `search .`, of which c-ares before 1.20 makes a malformed name that ends the search.
+std::optional<std::vector<std::string>> domains_without_root() {
+  ares_channel channel = nullptr;
+  if (ares_init(&channel) != ARES_SUCCESS) return std::nullopt;
+  ares_options saved{};
+  int mask = 0;
+  std::vector<std::string> domains;
+  if (ares_save_options(channel, &saved, &mask) == ARES_SUCCESS && saved.ndomains > 0)
+    domains.assign(saved.domains, saved.domains + saved.ndomains);
+  ares_destroy_options(&saved);
+  ares_destroy(channel);
+  if (std::erase(domains, ".") == 0) return std::nullopt;
+  return domains;
+}
+
 }  // namespace
 
 tl::expected<std::vector<sockaddr_storage>, std::string> find_host(const std::string& host,
@@ -91,7 +107,15 @@ tl::expected<std::vector<sockaddr_storage>, std::string> find_host(const std::st
   options.sock_state_cb = on_socket_state;
   options.sock_state_cb_data = &sockets;
   ares_channel channel = nullptr;
-  constexpr int given = ARES_OPT_TIMEOUTMS | ARES_OPT_LOOKUPS | ARES_OPT_SOCK_STATE_CB;
+  int given = ARES_OPT_TIMEOUTMS | ARES_OPT_LOOKUPS | ARES_OPT_SOCK_STATE_CB;
+  auto domains = domains_without_root();
+  std::vector<char*> searched;
+  if (domains) {
+    for (std::string& domain : *domains) searched.push_back(domain.data());
+    options.domains = searched.data();
+    options.ndomains = static_cast<int>(searched.size());
+    given |= ARES_OPT_DOMAINS;
+  }
   if (const int status = ares_init_options(&channel, &options, given); status != ARES_SUCCESS)
     return tl::unexpected<std::string>(ares_strerror(status));
 
