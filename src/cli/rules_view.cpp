@@ -63,14 +63,22 @@ void add_rule(Rows& rows, const Json& rule, bool wide) {
 
 std::string render_prices(const Json& document, const Paint& paint) {
   Rows rows;
-  for (const Json& price : member_of(document, "prices"))
+  const auto cache_write = [](const Json& price) {
+    return text_of(price, "cache_write", text_of(price, "input"));
+  };
+  const bool has_cache_write = std::ranges::any_of(member_of(document, "prices"), [&](const Json& price) {
+    return cache_write(price) != text_of(price, "input");
+  });
+  std::vector<std::string> heads{"MODEL", "CURRENCY", "INPUT", "CACHED", "OUTPUT", "FROM"};
+  if (has_cache_write) heads.insert(heads.end() - 2, "CACHE WRITE");
+  for (const Json& price : member_of(document, "prices")) {
     rows.push_back({text_of(price, "model"), text_of(price, "currency"), text_of(price, "input"),
                     text_of(price, "cached_input"), text_of(price, "output"), text_of(price, "from")});
+    if (has_cache_write) rows.back().insert(rows.back().end() - 2, cache_write(price));
+  }
   if (rows.empty()) return {};
   const auto plain = [](std::size_t /*column*/, std::string_view /*cell*/) { return Hue::plain; };
-  std::string out =
-      "\nPrices for a million tokens:\n" +
-      render_table({"MODEL", "CURRENCY", "INPUT", "CACHED", "OUTPUT", "FROM"}, rows, paint, plain);
+  std::string out = "\nPrices for a million tokens:\n" + render_table(heads, rows, paint, plain);
   if (const std::int64_t more = number_of(member_of(document, "more"), "prices"); more > 0)
     out += fmt::format("and {} more\n", more);
   return out;

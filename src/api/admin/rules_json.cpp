@@ -189,6 +189,7 @@ void put_prices(Json& document, const PriceList& list) {
                 {"currency", name(currency)},
                 {"input", format_amount(price.input, currency)},
                 {"cached_input", format_amount(price.cached_input, currency)},
+                {"cache_write", format_amount(price.of_cache_write(), currency)},
                 {"output", format_amount(price.output, currency)},
                 {"from", of_model.second.from}};
       });

@@ -53,9 +53,10 @@ std::string read_usage(UsageField field, std::string_view value, TokenUsage& usa
                ? std::string()
                : fmt::format("{}: expected 0 or 1, found {}", key, in_quotes(value));
   }
-  std::optional<Hits>& count = field == UsageField::input    ? usage.input
-                               : field == UsageField::cached ? usage.cached
-                                                             : usage.output;
+  std::optional<Hits>& count = field == UsageField::input         ? usage.input
+                               : field == UsageField::cached      ? usage.cached
+                               : field == UsageField::cache_write ? usage.cache_write
+                                                                  : usage.output;
   if (count) return fmt::format("{}: expected one amount, found a second one, {}", key, in_quotes(value));
   const auto tokens = parse_amount(value, LimitUnit::tokens);
   if (!tokens || *tokens > hits_per_request_max)
@@ -105,6 +106,13 @@ void finish_call_report(CallReport& report) {
           fmt::format("cached_tokens: expected at most the {} of input_tokens, which include them, found {}",
                       input, cached);
     usage.cached.reset();
+  }
+  if (const Hits rest = input - usage.cached.value_or(0); usage.cache_write.value_or(0) > rest) {
+    if (report.problem.empty())
+      report.problem = fmt::format(
+          "cache_write_tokens: expected at most the {} of input_tokens that are not cached_tokens, found {}",
+          rest, usage.cache_write.value_or(0));
+    usage.cache_write.reset();
   }
   const bool has_tokens = std::ranges::any_of(
       report.request().costs, [](const CallCost& cost) { return cost.unit == LimitUnit::tokens; });

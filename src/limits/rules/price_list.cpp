@@ -8,9 +8,11 @@ namespace starling {
 
 const ModelPrices::Listed& ModelPrices::add(const std::string& name, const Listed& listed) {
   const Listed& kept = by_name_.emplace(name, listed).first->second;
+  const Hits cache_write = std::max(highest_.of_cache_write(), kept.price.of_cache_write());
   highest_ = {.input = std::max(highest_.input, kept.price.input),
               .cached_input = std::max(highest_.cached_input, kept.price.cached_input),
               .output = std::max(highest_.output, kept.price.output)};
+  if (cache_write != highest_.input) highest_.cache_write = cache_write;
   return kept;
 }
 

@@ -8,6 +8,7 @@
 #include <cstddef>
 #include <functional>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -23,6 +24,9 @@ struct Price {
   Hits input = 0;
   Hits cached_input = 0;
   Hits output = 0;
+  std::optional<Hits> cache_write = {};  ///< empty: the price of other input
+
+  Hits of_cache_write() const { return cache_write.value_or(input); }
 
   friend bool operator==(const Price&, const Price&) = default;
 };

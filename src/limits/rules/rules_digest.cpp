@@ -151,6 +151,7 @@ std::vector<std::uint64_t> price_digests(const RuleSet& rules, const KeyedHash& 
                             .number(3, listed.price.input)
                             .number(4, listed.price.cached_input)
                             .number(5, listed.price.output)
+                            .number(6, listed.price.cache_write ? *listed.price.cache_write + 1 : 0)
                             .digest());
   return digests;
 }

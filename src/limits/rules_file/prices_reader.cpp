@@ -36,11 +36,13 @@ std::optional<Price> read_price(YamlReader& reader, const YamlEntry& entry, Limi
   };
   std::optional<Hits> input;
   std::optional<Hits> cached;
+  std::optional<Hits> cache_write;
   std::optional<Hits> output;
   const std::size_t errors_before = reader.errors_count();
   reader.read_map(entry.value, what,
                   {{"input", amount("input", input)},
                    {"cached_input", amount("cached_input", cached)},
+                   {"cache_write", amount("cache_write", cache_write)},
                    {"output", amount("output", output)}});
   if (reader.errors_count() != errors_before) return std::nullopt;
   if (!input || !output) {
@@ -54,7 +56,10 @@ std::optional<Price> read_price(YamlReader& reader, const YamlEntry& entry, Limi
         fmt::format("{}: `cached_input` is higher than `input`; it is the price of input that is read "
                     "from a cache, which usually costs less",
                     what));
-  return Price{.input = *input, .cached_input = cached.value_or(*input), .output = *output};
+  return Price{.input = *input,
+               .cached_input = cached.value_or(*input),
+               .output = *output,
+               .cache_write = cache_write};
 }
 
 void read_models(YamlReader& reader, const YamlNode& node, LimitUnit currency,

@@ -10,10 +10,12 @@ Hits money_for(Hits tokens, const TokenUsage& usage, const Price& price) {
   constexpr Wide million = 1'000'000;
   const Hits input = usage.input.value_or(0);
   const Hits cached = std::min(usage.cached.value_or(0), input);
+  const Hits written = std::min(usage.cache_write.value_or(0), input - cached);
   const Hits output = usage.output.value_or(0);
   const Hits others = saturating_sub(tokens, input + output);
-  const Wide sum = Wide{input - cached} * price.input + Wide{cached} * price.cached_input +
-                   Wide{output} * price.output + Wide{others} * std::max(price.input, price.output);
+  const Wide sum = Wide{input - cached - written} * price.input + Wide{cached} * price.cached_input +
+                   Wide{written} * price.of_cache_write() + Wide{output} * price.output +
+                   Wide{others} * std::max(price.input, price.output);
   return static_cast<Hits>(std::min<Wide>((sum + million - 1) / million, hits_per_request_max));
 }
 
