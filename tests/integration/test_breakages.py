@@ -110,7 +110,8 @@ class Settings(BreakageCase):
         self.five_nodes(config=self.rules('rules: [{name: a, match: {principal: "*"}, limits: [{requests: 9, per: 30d}]}]', "long.yaml"))
         self.restart_n3(max_counters=1000)
         new_callers(self.n3, 1500)
-        self.says(self.n3, "uncounted", "Raise --max-counters (now 1000) and restart")
+        self.says(self.n3, "uncounted", "1000 counters, is for rule 'a'. Other rules keep a reserve of 125 counters each. "
+                                        "If these callers are real, raise --max-counters on all nodes and restart: 2000 take about")
         self.says_nothing(self.n1)
         self.restart_n3()
         self.all_is_well()

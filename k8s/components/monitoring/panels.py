@@ -192,6 +192,13 @@ ROWS = [
               "ones found the table full.", "ops",
               ("sum(rate(starling_counters_expired_total{}[rate]))", "expired"),
               ("sum(rate(starling_counters_refused_total{}[rate]))", "refused")),
+        graph("What fills the table", "The counters of the fullest rule, and the numbers of all counters: one for each node that has "
+              "counted in it.", "short", ("max by (rule) (starling_counters_fullest_rule{})", "counters of {{rule}}"),
+              ("max(starling_counters_numbers{})", "numbers"), ("min(starling_counters_numbers_max{})", "maximum"), dashed="maximum"),
+        graph("Memory of a full table", "An estimate for each node. It grows with --max-counters, and with the nodes that count for "
+              "one caller.", "bytes", ("max(starling_counters_full_bytes{})", "memory")),
+        graph("Marks of ended calls", "They keep a lease from counting twice. None should be evicted.", "short",
+              ("max(starling_call_marks{})", "marks"), ("sum(increase(starling_call_marks_evicted_total{}[rate]))", "evicted")),
     ]),
     ("Front ends", [
         graph("Requests by protocol and code", "Answers to gateways. 429 and OVER_LIMIT are denials, not errors.", "reqps",

@@ -78,10 +78,10 @@ void add_advice(const NodeCounts& node, FamilyList& out) {
 
 void add_table(const EngineCounts& engine, FamilyList& out) {
   const TableUse& table = engine.table;
-  out.gauge("starling_counter_numbers",
+  out.gauge("starling_counters_numbers",
             "Numbers in the live counters: one for each node that has counted in one.",
             static_cast<double>(table.numbers));
-  out.gauge("starling_counter_numbers_max", "Numbers that all rules share: four times --max-counters.",
+  out.gauge("starling_counters_numbers_max", "Numbers that all rules share: four times --max-counters.",
             static_cast<double>(table.numbers_max));
   out.gauge("starling_counters_fill_ratio",
             "How full the table is, by the fuller of counters and numbers. At 1 only the reserves of rules "
