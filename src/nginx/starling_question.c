@@ -8,34 +8,10 @@ typedef struct {
   u_char bytes[starling_question_bytes_max];
 } Draft;
 
-static bool contains(ngx_str_t text, const char* lower) {
-  const size_t size = ngx_strlen(lower);
-  return text.len >= size &&
-         ngx_strlcasestrn(text.data, text.data + text.len, (u_char*)lower, size - 1) != NULL;
-}
-
-static bool names_a_credential(ngx_str_t source) {
-  static const char* const words[] = {"authorization", "cookie", "key", "token", "secret", "password"};
-  for (size_t i = 0; i < sizeof words / sizeof *words; ++i)
-    if (contains(source, words[i])) return contains(source, "$");
-  return false;
-}
-
 static bool is_key(ngx_str_t key) {
   for (size_t i = 0; i < key.len; ++i)
     if (!isalnum(key.data[i]) && ngx_strchr("_-.", key.data[i]) == NULL) return false;
   return key.len > 0;
-}
-
-static bool add_source(ngx_conf_t* cf, StarlingParameter* parameter, ngx_str_t text) {
-  // The usual key of limit_req. Rules and operators need the address as text.
-  if (starling_equals(text, "$binary_remote_addr")) text = (ngx_str_t)ngx_string("$remote_addr");
-  StarlingSource* source = ngx_array_push(&parameter->sources);
-  if (source == NULL) return false;
-  source->is_secret = names_a_credential(text);
-  source->is_address = starling_equals(text, "$remote_addr") || starling_equals(text, "$proxy_protocol_addr");
-  ngx_http_compile_complex_value_t compiler = {.cf = cf, .value = &text, .complex_value = &source->value};
-  return ngx_http_compile_complex_value(&compiler) == NGX_OK;
 }
 
 StarlingParameter* starling_parameter_find(const ngx_array_t* parameters, ngx_str_t key) {
@@ -68,7 +44,8 @@ bool starling_parameter_add(ngx_conf_t* cf, ngx_array_t* parameters, ngx_str_t k
   for (size_t begin = 0, end = 0; end <= text.len; ++end) {
     if (end < text.len && text.data[end] != '|') continue;
     if (end == begin) return refuse_parameter(cf, "a variable or a text after = and |", key, text);
-    if (!add_source(cf, parameter, (ngx_str_t){end - begin, text.data + begin})) return false;
+    if (!starling_source_add(cf, &parameter->sources, (ngx_str_t){end - begin, text.data + begin}))
+      return false;
     begin = end + 1;
   }
   return true;
@@ -114,27 +91,26 @@ typedef struct {
   uint32_t addresses;
 } Written;
 
-/// Appends `&key=value` for each parameter that has a value. False: no memory.
-static bool append_parameters(Draft* draft, ngx_http_request_t* r, const ngx_array_t* parameters,
-                              Written* written) {
+/// Appends `&key=value` for each parameter that has a value. Results as for `starling_question_check`.
+static ngx_int_t append_parameters(Draft* draft, ngx_http_request_t* r, const ngx_array_t* parameters,
+                                   bool without_claims, Written* written) {
   const StarlingParameter* all = parameters->elts;
   for (ngx_uint_t i = 0; i < parameters->nelts; ++i) {
-    StarlingSource* source = all[i].sources.elts;
-    for (ngx_uint_t left = all[i].sources.nelts; left > 0; --left, ++source) {
-      ngx_str_t value;
-      if (ngx_http_complex_value(r, &source->value, &value) != NGX_OK) return false;
-      if (value.len == 0) continue;
-      append_text(draft, "&");
-      append(draft, all[i].key.data, all[i].key.len);
-      append_text(draft, "=");
-      append_escaped(draft, value.data, value.len);
-      written->entries |= (uint32_t)all[i].is_entry << i;
-      written->secrets |= (uint32_t)source->is_secret << i;
-      written->addresses |= (uint32_t)source->is_address << i;
-      break;
-    }
+    StarlingValue found = {.text = ngx_string("0")};
+    const ngx_int_t result =
+        r != NULL ? starling_value_find(r, &all[i].sources, without_claims && all[i].is_entry, &found)
+                  : NGX_OK;
+    if (result != NGX_OK) return result;
+    if (found.text.len == 0) continue;
+    append_text(draft, "&");
+    append(draft, all[i].key.data, all[i].key.len);
+    append_text(draft, "=");
+    append_escaped(draft, found.text.data, found.text.len);
+    written->entries |= (uint32_t)all[i].is_entry << i;
+    written->secrets |= (uint32_t)found.is_secret << i;
+    written->addresses |= (uint32_t)found.is_address << i;
   }
-  return true;
+  return NGX_OK;
 }
 
 static void append_keys(Draft* draft, const char* before, const ngx_array_t* parameters, uint32_t chosen) {
@@ -152,7 +128,8 @@ static void append_accept(Draft* draft, ngx_http_request_t* r) {
   enum { accept_bytes_max = 256 };
   if (r->headers_in.accept == NULL) return;
   const ngx_str_t accept = r->headers_in.accept->value;
-  if (accept.len > accept_bytes_max || !(contains(accept, "problem+json") || contains(accept, "text/plain")))
+  if (accept.len > accept_bytes_max ||
+      !(starling_contains(accept, "problem+json") || starling_contains(accept, "text/plain")))
     return;
   for (size_t i = 0; i < accept.len; ++i)
     if (accept.data[i] < ' ' || accept.data[i] >= 0x7F) return;
@@ -170,15 +147,17 @@ static StarlingQuestion* make(StarlingQuestionKind kind, const void* bytes, size
 }
 
 ngx_int_t starling_question_check(ngx_http_request_t* r, const ngx_array_t* parameters,
-                                  StarlingQuestion** question) {
+                                  StarlingCheckOptions options, StarlingQuestion** question) {
   Draft draft;
   Written written = {0};
   begin(&draft, "GET /v1/module/check?");
-  if (!append_parameters(&draft, r, parameters, &written)) return NGX_ERROR;
+  const ngx_int_t result = append_parameters(&draft, r, parameters, options.without_claims, &written);
+  if (result != NGX_OK) return result;
   if (written.entries == 0) return NGX_DECLINED;
   append_text(&draft, END_OF_TARGET);
   append_keys(&draft, "\r\nStarling-Secret: ", parameters, written.secrets & written.entries);
   append_keys(&draft, "\r\nStarling-Address: ", parameters, written.addresses);
+  if (options.asks_twice) append_text(&draft, "\r\nStarling-Ask-Twice: 1");
   append_accept(&draft, r);
   append_text(&draft, "\r\n\r\n");
   if (draft.is_too_long) return NGX_ABORT;
@@ -192,7 +171,7 @@ StarlingQuestion* starling_question_report(StarlingText lease, ngx_http_request_
   Written written = {0};
   begin(&draft, "POST /v1/report?starling-lease=");
   append_escaped(&draft, (const u_char*)lease.data, lease.size);
-  if (costs != NULL && !append_parameters(&draft, r, costs, &written)) return NULL;
+  if (costs != NULL && append_parameters(&draft, r, costs, false, &written) == NGX_ERROR) return NULL;
   append_text(&draft, END_OF_TARGET "\r\n\r\n");
   if (draft.is_too_long) return costs != NULL ? starling_question_report(lease, NULL, NULL) : NULL;
   StarlingQuestion* question = make(starling_report, draft.bytes, draft.size, lease.size);

@@ -11,15 +11,10 @@
 #include <stdbool.h>
 
 #include "starling_answer.h"
+#include "starling_value.h"
 
 /// A node's maximum for a request. It closes the connection after a longer one, which delays other clients.
 enum { starling_question_bytes_max = 16 * 1024, starling_parameters_max = 32 };
-
-typedef struct {
-  ngx_http_complex_value_t value;
-  bool is_secret;
-  bool is_address;  ///< of the client: the node counts an IPv6 network as one caller
-} StarlingSource;
 
 /// `KEY=SOURCE|SOURCE`. The first source that is not empty gives the value.
 typedef struct {
@@ -49,13 +44,19 @@ typedef struct {
 bool starling_parameter_add(ngx_conf_t* cf, ngx_array_t* parameters, ngx_str_t key, ngx_str_t text);
 StarlingParameter* starling_parameter_find(const ngx_array_t* parameters, ngx_str_t key);
 
-/// NGX_OK; NGX_DECLINED: no entry has a value; NGX_ABORT: the values are too long; NGX_ERROR: no memory.
+typedef struct {
+  bool without_claims;  ///< the login has failed: sources that `is_claim` do not count
+  bool asks_twice;      ///< the node decides again after a pause if only running calls deny
+} StarlingCheckOptions;
+
+/// NGX_OK; NGX_DECLINED: there is nothing to check; NGX_ABORT: the values are too long; NGX_BUSY: a key has
+/// two different values; NGX_ERROR: no memory.
 ngx_int_t starling_question_check(ngx_http_request_t* r, const ngx_array_t* parameters,
-                                  StarlingQuestion** question);
+                                  StarlingCheckOptions options, StarlingQuestion** question);
 
 // These return null without memory. `ngx_free` frees a question.
 
-/// Ends a call. `costs` and `r` may be null.
+/// Ends a call. `costs` may be null. Without `r`, each of them is 0.
 StarlingQuestion* starling_question_report(StarlingText lease, ngx_http_request_t* r,
                                            const ngx_array_t* costs);
 StarlingQuestion* starling_question_probe(void);
@@ -63,8 +64,4 @@ StarlingQuestion* starling_question_copy(const StarlingQuestion* check);
 
 static inline StarlingQuestion* starling_question_at(ngx_queue_t* place) {
   return ngx_queue_data(place, StarlingQuestion, queue);
-}
-
-static inline bool starling_equals(ngx_str_t text, const char* word) {
-  return text.len == ngx_strlen(word) && ngx_strncmp(text.data, word, text.len) == 0;
 }

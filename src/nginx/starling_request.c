@@ -1,5 +1,6 @@
 #include "starling_request.h"
 
+#include "starling_login.h"
 #include "starling_module.h"
 
 /// Of several checks the highest counts. From `rejected` on, the request is refused.
@@ -152,18 +153,43 @@ static bool has_error_page(ngx_http_request_t* r, ngx_int_t status) {
   return false;
 }
 
+static bool is_grpc(const ngx_http_request_t* r) {
+  const size_t size = sizeof "application/grpc" - 1;
+  if (r->headers_in.content_type == NULL) return false;
+  const ngx_str_t type = r->headers_in.content_type->value;
+  return type.len >= size && ngx_strncmp(type.data, "application/grpc", size) == 0 &&
+         (type.len == size || type.data[size] == '+' || type.data[size] == ';');
+}
+
+static bool add_header(ngx_http_request_t* r, StarlingText name, StarlingText value) {
+  ngx_table_elt_t* header = ngx_list_push(&r->headers_out.headers);
+  if (header != NULL)
+    *header = (ngx_table_elt_t){.hash = 1, .key = string_of(name), .value = string_of(value)};
+  return header != NULL;
+}
+
+static ngx_int_t respond(ngx_http_request_t* r, ngx_int_t status, StarlingText type, StarlingText text) {
+  r->err_status = 0;     // that of an error page would replace the status
+  r->expect_tested = 1;  // no "100 Continue" for a body that is not wanted
+  ngx_str_t content_type = string_of(type);
+  ngx_http_complex_value_t body = {.value = string_of(text)};
+  ngx_http_finalize_request(r, ngx_http_send_response(r, (ngx_uint_t)status, &content_type, &body));
+  return NGX_DONE;
+}
+
 static ngx_int_t send_refusal(ngx_http_request_t* r, State* state) {
   const ngx_int_t status = state->outcome == rejected  ? NGX_HTTP_TOO_MANY_REQUESTS
                            : state->outcome == invalid ? NGX_HTTP_BAD_REQUEST
                                                        : NGX_HTTP_SERVICE_UNAVAILABLE;
   state->is_refusal_sent = true;
-  if (has_error_page(r, status)) return status;
-  r->err_status = 0;     // that of an error page would replace the status
-  r->expect_tested = 1;  // no "100 Continue" for a body that is not wanted
-  ngx_str_t content_type = string_of(state->content_type);
-  ngx_http_complex_value_t body = {.value = string_of(state->body)};
-  ngx_http_finalize_request(r, ngx_http_send_response(r, (ngx_uint_t)status, &content_type, &body));
-  return NGX_DONE;
+  if (state->outcome == rejected && is_grpc(r)) {
+    // gRPC clients take a 429 for UNAVAILABLE, and retry it. 8 is RESOURCE_EXHAUSTED.
+    if (!add_header(r, text_of("grpc-status"), text_of("8")) ||
+        !add_header(r, text_of("grpc-message"), text_of("rate limit exceeded")))
+      return NGX_HTTP_INTERNAL_SERVER_ERROR;
+    return respond(r, NGX_HTTP_OK, text_of("application/grpc"), text_of(""));
+  }
+  return has_error_page(r, status) ? status : respond(r, status, state->content_type, state->body);
 }
 
 /// What the checks so far mean for a phase. NGX_DECLINED: the request goes on.
@@ -177,8 +203,16 @@ static ngx_int_t follow(ngx_http_request_t* r, State* state) {
   return state->outcome >= rejected ? send_refusal(r, state) : NGX_DECLINED;
 }
 
+/// nginx logs a call after it has answered, so the next check of another worker can overtake the report. A
+/// second try takes 100 ms, which must not use up a short timeout.
+static bool asks_twice(const StarlingLocation* location) {
+  enum { timeout_ms_min = 1000 };
+  const ngx_core_conf_t* core = (ngx_core_conf_t*)ngx_get_conf(ngx_cycle->conf_ctx, ngx_core_module);
+  return core->worker_processes > 1 && location->timeout_ms >= timeout_ms_min;
+}
+
 /// nginx calls it again when an answer has arrived, and after each internal redirect.
-static ngx_int_t run_checks(ngx_http_request_t* r, bool is_before_auth) {
+static ngx_int_t run_checks(ngx_http_request_t* r, bool is_before_auth, bool without_claims) {
   const StarlingLocation* location = ngx_http_get_module_loc_conf(r, ngx_http_starling_module);
   if (location->limits == NULL || r != r->main) return NGX_DECLINED;
   State* state = find_state(r);
@@ -187,11 +221,12 @@ static ngx_int_t run_checks(ngx_http_request_t* r, bool is_before_auth) {
 
   ngx_int_t result = state != NULL ? follow(r, state) : NGX_DECLINED;
   const StarlingLimit* limits = location->limits->elts;
+  const StarlingCheckOptions options = {.without_claims = without_claims, .asks_twice = asks_twice(location)};
   for (ngx_uint_t i = 0; result == NGX_DECLINED && i < location->limits->nelts; ++i) {
     if (limits[i].is_before_auth != is_before_auth || (state != NULL && (state->asked_limits >> i & 1) != 0))
       continue;
     StarlingQuestion* question = NULL;
-    const ngx_int_t made = starling_question_check(r, &limits[i].parameters, &question);
+    const ngx_int_t made = starling_question_check(r, &limits[i].parameters, options, &question);
     if (made == NGX_DECLINED) continue;
     if (state == NULL) state = create_state(r, location);
     if (made == NGX_ERROR || state == NULL) {
@@ -202,6 +237,8 @@ static ngx_int_t run_checks(ngx_http_request_t* r, bool is_before_auth) {
     state->asked_at_ms = ngx_current_msec;
     if (made == NGX_ABORT)
       decide_invalid(state, text_of("together they are longer than 16 KiB"));
+    else if (made == NGX_BUSY)
+      decide_invalid(state, text_of("a header has different values, or two headers have different API keys"));
     else
       starling_client_ask(state->location->client, question, &state->waiter);
     result = follow(r, state);
@@ -210,13 +247,13 @@ static ngx_int_t run_checks(ngx_http_request_t* r, bool is_before_auth) {
 }
 
 static ngx_int_t check_before_auth(ngx_http_request_t* r) {
-  return run_checks(r, true);
+  const ngx_int_t result = run_checks(r, true, false);
+  return result != NGX_DECLINED || starling_login_begin(r) ? result : NGX_HTTP_INTERNAL_SERVER_ERROR;
 }
 
 static ngx_int_t check_after_auth(ngx_http_request_t* r) {
   // The error page of a failed login must not use up the limit of the user that the client has claimed to be.
-  if (r->err_status == NGX_HTTP_UNAUTHORIZED || r->err_status == NGX_HTTP_FORBIDDEN) return NGX_DECLINED;
-  return run_checks(r, false);
+  return run_checks(r, false, starling_login_end(r) == starling_login_failed);
 }
 
 static ngx_int_t report_costs(ngx_http_request_t* r) {
@@ -224,7 +261,7 @@ static ngx_int_t report_costs(ngx_http_request_t* r) {
   if (state == NULL) return NGX_OK;
   const StarlingLocation* last = ngx_http_get_module_loc_conf(r, ngx_http_starling_module);
   const ngx_array_t* costs = last->costs != NULL ? last->costs : state->location->costs;
-  end_calls(state, r, state->outcome < rejected ? costs : NULL);
+  end_calls(state, state->outcome < rejected ? r : NULL, costs);  // a refused call has cost nothing
   return NGX_OK;
 }
 
@@ -246,12 +283,8 @@ static ngx_int_t add_headers(ngx_http_request_t* r) {
   const State* state = r == r->main ? find_state(r) : NULL;
   if (state == NULL) return next_header_filter(r);
   remove_namesakes(r, state);
-  for (size_t i = 0; i < state->headers_count; ++i) {
-    ngx_table_elt_t* header = ngx_list_push(&r->headers_out.headers);
-    if (header == NULL) return NGX_ERROR;
-    *header = (ngx_table_elt_t){
-        .hash = 1, .key = string_of(state->headers[i].name), .value = string_of(state->headers[i].value)};
-  }
+  for (size_t i = 0; i < state->headers_count; ++i)
+    if (!add_header(r, state->headers[i].name, state->headers[i].value)) return NGX_ERROR;
   return next_header_filter(r);
 }
 

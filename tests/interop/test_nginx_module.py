@@ -25,7 +25,7 @@ from gateways.case import first_gateway_host, gateway_port
 from gateways.process import program
 from gateways.sites import files, password
 from gateways.steady import SteadyClients
-from harness import HTTP_PORT, patience
+from harness import HTTP_PORT, patience, request
 
 by_key = "starling_limit principal=$http_x_api_key|$remote_addr;"
 one_call = ('rules: [{name: calls, match: {principal: "*"}, at_once: 1, expected_cost: 1, lease: 10m,'
@@ -125,6 +125,56 @@ class Directives(ModuleCase):
         self.gateway(node)
         self.assertEqual(self.statuses(1, **password) + self.statuses(3, Authorization="Basic YW5uOng="), [200, 401, 401, 429])  # ann:x
         self.assertEqual((node.total(principal="ann"), node.total(principal="127.0.0.1")), (1, 3))
+
+    def test_the_error_page_of_a_refusal_counts_for_the_address_and_for_no_claimed_user(self):
+        (self.directory / "users").write_text(files["users"], encoding="ascii")
+        self.lines = f"""error_page 401 403 = @app; location @app {{ proxy_pass http://backend; }}
+                         location /staff {{ auth_basic staff; auth_basic_user_file {self.directory}/users; proxy_pass http://backend; }}
+                         location /hidden {{ deny all; }}
+                         location /again {{ recursive_error_pages on; deny all; }}
+                         location /missing {{ root {self.directory}; error_page 404 = @app; }}
+                         starling_limit principal=$remote_user|$remote_addr path=$uri;"""
+        node = self.beside(3)
+        self.gateway(node)
+        wrong = {"Authorization": "Basic YW5uOng="}  # ann:x
+        self.assertEqual([self.get(each, **wrong).status for each in ("/staff", "/hidden", "/again", "/hidden")], [200, 200, 200, 429])
+        self.assertEqual([self.get(each, **password).status for each in ("/staff", "/missing")], [200, 200])
+        self.assertEqual((node.total(principal="ann"), node.total(principal="127.0.0.1")), (2, 3))
+
+    def test_a_key_is_one_caller_in_any_spelling_and_two_keys_are_refused(self):
+        self.lines = "starling_limit principal=$http_authorization|$http_x_api_key|$cookie_session|$remote_addr;"
+        self.gateway(self.beside(1))
+        sent = [(None, "Bearer k1"), (None, "bearer \tk1\t"), ("k1", "Bearer k1"), ("k1", "Bearer invented")]
+        self.assertEqual([self.get(key=key, Authorization=value, Cookie="session=a").status for key, value in sent], [200, 429, 429, 400])
+
+    def test_calls_in_a_row_need_one_place_also_with_several_workers(self):
+        self.workers, self.timeout = "worker_processes 2;", "20s"
+        node = self.with_rules(one_call)
+        self.gateway(node)
+        # A report that is late, as that of another worker can be.
+        lease = node.check(principal="alice").headers["Starling-Lease"]
+
+        def passes_after_a_late_report():
+            denied = node.status()["decisions"]["denied"]
+            client = self.begin()
+            wait_until("the first denial", lambda: node.status()["decisions"]["denied"] > denied)
+            request(node.address, HTTP_PORT, f"/v1/report?starling-lease={lease}", "POST")
+            return client.recv(12) == b"HTTP/1.1 200"
+
+        for _ in range(20):  # on a busy machine the report can miss the pause
+            if passes_after_a_late_report():
+                break
+            lease = node.check(principal="alice").headers["Starling-Lease"]
+        else:
+            self.fail("the node has never decided again")
+
+    def test_a_call_that_a_later_line_denies_has_cost_nothing(self):
+        self.lines = by_key + "starling_limit user=$remote_addr; starling_cost tokens=5;"
+        node = self.with_rules(one_call[:-1] + ', {name: none, match: {user: "*"}, limits: [{requests: 0, per: 1m}]}]')
+        self.gateway(node)
+        self.assertEqual(self.statuses(3), [429] * 3)
+        wait_equal("the costs", lambda: [node.metrics().sum("starling_costs_total", result=each) for each in ("known", "unknown")], [3, 0])
+        self.assertEqual(node.total(principal="alice"), 0)
 
     def test_the_real_address_of_a_location_counts_and_an_ipv6_network_is_one_caller(self):
         self.lines = """location /in { set_real_ip_from 127.0.0.0/8; proxy_pass http://backend;
