@@ -15,6 +15,7 @@ foreach theme : [
   'haproxy_spoe',
   'helm',
   'kubernetes',
+  'litellm',
   'llama',
   'models',
   'monitoring',
@@ -36,7 +37,7 @@ foreach theme : [
     env: integration_env,
     depends: starling_exe,
     suite: 'interop',
-    timeout: theme in ['sites', 'models', 'llama'] ? 600 : 240,
+    timeout: theme in ['sites', 'models', 'llama', 'litellm'] ? 600 : 240,
     is_parallel: true)
 endforeach
 

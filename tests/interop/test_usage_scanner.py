@@ -33,8 +33,8 @@ class Scanner(unittest.TestCase):
         """The value of each as text, which must be the same in all interpreters."""
         script = f"""
             local usage = dofile("{gateways}/nginx-lua/starling_usage.lua")
-            local function begun(method, status, headers)
-              local call = usage.new(method, {request_bytes})
+            local function begun(method, status, headers, path)
+              local call = usage.new(method, {request_bytes}, path)
               call:begin(status, function(name) return headers[name] end)
               return call
             end
@@ -131,6 +131,16 @@ class Scanner(unittest.TestCase):
         found = self.evaluate([f"fed(begun({head}), {{ {quoted(chat.body())} }})" for head in expected])
         self.assertEqual(dict(zip(expected, found)), expected)
 
+    def test_a_path_makes_a_call_free_only_if_the_answer_agrees(self):
+        stored = {"id": "chatcmpl-1", "usage": {"prompt_tokens": 5, "completion_tokens": 7}}
+        paid = "input_tokens=5&cached_tokens=0&output_tokens=7"
+        expected = [("/v1/chat/completions/chatcmpl-1?a", stored, "tokens=0"), ("/v1/chat/completions/chatcmpl-2", stored, paid),
+                    ("/v1/chat/completions?/chat/completions/chatcmpl-1", stored, paid), ("/tokenize", {"tokens": [1, 2]}, "tokens=0"),
+                    ("/tokenize", stored, paid), ("/tokenize", {"content": "a"}, "input_tokens=100&cached_tokens=0&output_tokens=1&estimated=1")]
+        found = self.evaluate([f'fed(begun("POST", 200, {{ ["content-type"] = "application/json" }}, "{path}"), {{ {quoted(json.dumps(answer).encode())} }})'
+                               for path, answer, _ in expected])
+        self.assertEqual(found, [report for _, _, report in expected])
+
     def test_x_tokens_without_usage_has_the_price_of_the_model(self):
         head = '"POST", 200, { ["content-type"] = "application/json", ["x-tokens"] = "15" }'
         found = self.evaluate([f"""fed(begun({head}), {{ '{{"model":"m","choices":[]}}' }})"""])
@@ -142,6 +152,7 @@ class Scanner(unittest.TestCase):
             'authorization = {"Bearer"}': "nil", '["x-goog-api-key"] = {"k"}': "k", '["x-api-key"] = {""}': "nil",
             'authorization = {"Basic YTpi"}, ["x-api-key"] = {"k"}': "k", 'authorization = {"Bearer k"}, ["x-api-key"] = {"k"}': "k",
             'authorization = {"Bearer k"}, ["x-api-key"] = {"other"}': "false", '["x-api-key"] = {"k", "other"}': "false",
+            'authorization = {" Bearer\\tk \\t"}, ["api-key"] = {"k\\t", " "}': "k", '["api-key"] = {"k"}, ["x-api-key"] = {"other"}': "false",
         }
         found = self.evaluate([f"usage.key(function(name) return ({{ {headers} }})[name] or {{}} end)" for headers in expected])
         self.assertEqual(dict(zip(expected, found)), expected)

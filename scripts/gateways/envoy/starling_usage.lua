@@ -1,7 +1,7 @@
 -- What a call to a language model has cost, read from its answer while that passes through a gateway. For Lua 5.1 to 5.4 and LuaJIT.
 -- The folders of all gateways have the same file.
 --
---   local call = usage.new(method, request_bytes)
+--   local call = usage.new(method, request_bytes, path)
 --   call:begin(status, header)     -- the answer's head; header(name) returns a value or nil
 --   call:feed(piece)               -- its body, cut anywhere
 --   call:report()                  -- at any time: "input_tokens=12&cached_tokens=0&output_tokens=30&model=x", for /v1/report
@@ -22,18 +22,35 @@ local kept_bytes_max = 200 -- of a key, a number or the name of a model
 local count_max = 1e12
 
 -- The paths. Each table is a JSON value: names lead to the members of an object, [1] says what a string or number is.
+-- A count has its name in [2], and [3] if its values add up. [4] is for other members whose names speak of tokens.
 -- An array stands for each of its elements.
 local text = { "text" } -- written by the model; in an object, all strings are
 local model = { "model" }
 local function count(name) return { "count", name } end
+local function sum(name) return { "count", name, true } end
 
+local unread = count("unread") -- a number of tokens in a usage, with a name that is not known here
+local iterations = { -- Anthropic: the steps of a call. The fields beside them leave some out
+  input_tokens = sum("input"), output_tokens = sum("output"), type = { "step" },
+  cache_read_input_tokens = sum("cache_read"), cache_creation_input_tokens = sum("cache_written"),
+}
+
+-- `prompt` includes the tokens of a cache. `input` includes `cached` and `written`, but not `cache_read` and `cache_written`.
 local function usage_with(output)
-  local details = { cached_tokens = count("cached") }
+  local details = { cached_tokens = count("cached"), cache_write_tokens = count("written"), cache_creation_tokens = count("written") }
   return {
-    prompt_tokens = count("input"), input_tokens = count("input"), total_tokens = count("total"),
+    [4] = unread,
+    prompt_tokens = count("prompt"), input_tokens = count("input"), total_tokens = count("total"),
     completion_tokens = count(output), output_tokens = count(output),
     prompt_tokens_details = details, input_tokens_details = details,
-    cache_read_input_tokens = count("cache_read"), cache_creation_input_tokens = count("cache_written"), -- Anthropic: beside the input
+    -- Anthropic
+    cache_read_input_tokens = count("cache_read"), cache_creation_input_tokens = count("cache_written"), iterations = iterations,
+    -- Gemini's Interactions
+    total_input_tokens = count("prompt"), total_tool_use_tokens = count("tool_input"), total_cached_tokens = count("cached"),
+    total_output_tokens = count(output), total_thought_tokens = count("thoughts"),
+    -- Bedrock's Converse
+    inputTokens = count("input"), outputTokens = count(output), totalTokens = count("total"),
+    cacheReadInputTokens = count("cache_read"), cacheWriteInputTokens = count("cache_written"),
   }
 end
 
@@ -42,13 +59,13 @@ local chat_message = {
 }
 
 local event = {
-  model = model,
+  model = model, id = { "id" },
   usage = usage_with("output"),
   -- OpenAI: chat, completions; responses, whole and streamed. `response` is a string in Ollama, and `delta` an object in Anthropic.
   choices = { text = text, delta = chat_message, message = chat_message },
-  output = { content = { text = text }, arguments = text },
+  output = { content = { text = text }, arguments = text, message = { content = text } }, -- `message` is Bedrock's
   response = { "text", model = model, usage = usage_with("output") },
-  delta = { "text", text = text, thinking = text, partial_json = text },
+  delta = { "text", text = text, thinking = text, partial_json = text, arguments = text },
   -- Anthropic. `message` begins a stream; in Ollama it has the text.
   content = { "text", text = text, thinking = text, input = text },
   message = { model = model, usage = usage_with("output_at_start"), content = text, thinking = text, tool_calls = text },
@@ -59,10 +76,12 @@ local event = {
     promptTokenCount = count("input_so_far"), toolUsePromptTokenCount = count("tool_input"), cachedContentTokenCount = count("cached"),
     candidatesTokenCount = count("output"), thoughtsTokenCount = count("thoughts"),
   },
+  interaction = { model = model, usage = usage_with("output") }, steps = { content = { text = text }, arguments = text },
   -- Ollama
-  thinking = text, prompt_eval_count = count("input"), eval_count = count("output"),
+  thinking = text, prompt_eval_count = count("evaluated"), eval_count = count("output"),
   -- Answers of the endpoints that only count the tokens of a request.
-  input_tokens = count("only_counted"), totalTokens = count("only_counted"),
+  input_tokens = count("only_counted"), totalTokens = count("only_counted"), inputTokens = count("only_counted"),
+  max_model_len = count("only_counted"),
 }
 local unknown = {}
 
@@ -79,7 +98,7 @@ end
 
 local function end_event(call)
   if call.event_has_output then call.text_bytes, call.text_events = 0, 0 end
-  call.event_has_output, call.event_has_text, call.state = false, false, between_events
+  call.has_event, call.event_has_output, call.event_has_text, call.state = true, false, false, between_events
 end
 
 local function keep(call, piece, from, to)
@@ -90,7 +109,7 @@ local function take_string_part(call, piece, from, to)
   if call.kind == "text" then
     call.text_bytes = call.text_bytes + to - from + 1
     if not call.event_has_text then call.event_has_text, call.has_text, call.text_events = true, true, call.text_events + 1 end
-  elseif call.kind == "key" or call.kind == "model" then
+  elseif call.kind == "key" or call.kind == "model" or call.kind == "step" or call.kind == "id" and call.stored_id then
     keep(call, piece, from, to)
   end
 end
@@ -196,11 +215,17 @@ function in_string(call, piece, at)
   end
   call.state = call.other_depth > 0 and in_other_object or in_object
   if kind == "key" then
-    call.value = call.paths[call.depth][call.kept] or unknown
+    local path = call.paths[call.depth]
+    call.value = path[call.kept] or path[4] and find(call.kept, "[Tt]oken") and path[4] or unknown
+    if call.value == iterations then call.has_old_sums = true end -- streams repeat the whole list
   elseif kind == "model" and call.kept ~= "" and #call.kept <= kept_bytes_max then
     call.model = call.kept
   elseif kind == "finish" then
     call.finished = true
+  elseif kind == "step" and call.kept ~= "message" and call.kept ~= "compaction" then
+    call.has_other_model = true -- of an advisor or a fallback, with prices of its own
+  elseif kind == "id" and call.kept == call.stored_id then
+    call.is_free = true
   end
   return stop + 1
 end
@@ -216,7 +241,11 @@ function in_number(call, piece, at)
   keep(call, piece, at, stop and stop - 1 or #piece)
   if not stop then return nil end
   local name, number = call.value[2], #call.kept <= kept_bytes_max and tonumber(call.kept)
-  if number and number >= 0 and number <= count_max then
+  local is_valid = number and number >= 0 and number <= count_max
+  if is_valid and call.value[3] then
+    if call.has_old_sums then call.sums, call.has_old_sums = {}, false end
+    call.sums[name] = math.min((call.sums[name] or 0) + floor(number), count_max)
+  elseif is_valid and (number > 0 or call.value ~= unread) then
     call.counts[name] = floor(number) -- streams repeat their counts, and the last one holds
     if number > 0 and (name == "output" or name == "total") then call.event_has_output = true end
   end
@@ -227,12 +256,15 @@ end
 local Call = {}
 Call.__index = Call
 
--- `request_bytes` may be set later, as a field.
-function usage.new(method, request_bytes)
+-- `request_bytes` may be set later, as a field. `path` may have a query.
+function usage.new(method, request_bytes, path)
+  path = (path or ""):match("^[^?]*")
   return setmetatable({
     -- Only a POST makes a model work. A GET of a stored answer has its usage a second time.
     is_free = method ~= "POST", request_bytes = request_bytes or 0,
-    depth = 0, other_depth = 0, paths = {}, arrays = {}, counts = {},
+    -- So has the POST that edits one. The client chooses the path, so the answer must confirm it, here by its id.
+    stored_id = #path <= kept_bytes_max and path:match("/chat/completions/([^/]+)$"), tokenizes = sub(path, -9) == "/tokenize",
+    depth = 0, other_depth = 0, paths = {}, arrays = {}, counts = {}, sums = {},
     text_bytes = 0, text_events = 0, -- since the last count of the output
   }, Call)
 end
@@ -255,45 +287,59 @@ function Call:feed(piece)
   while at and at <= last do at = self.state(self, piece, at) end
 end
 
--- Returns input, cached and output tokens, and whether a part of them is an estimate.
+-- Returns the input tokens with those of a cache, those that were read from it, and those that were written to it.
+local function input_of(counts)
+  local read, written = counts.cache_read or 0, counts.cache_written or 0
+  local input = counts.prompt or counts.input_so_far or counts.evaluated
+    or (counts.input or 0) + ((counts.cached or counts.written) and 0 or read + written)
+  return input + (counts.tool_input or 0), max(counts.cached or 0, read), max(counts.written or 0, written)
+end
+
+-- Returns input, cached and output tokens, whether a part of them is an estimate, and the tokens written to a cache.
 function Call:tokens()
   local counts = self.counts
-  local input = (counts.input or counts.input_so_far or 0) + (counts.tool_input or 0) + (counts.cache_read or 0)
-    + (counts.cache_written or 0)
-  local output = (counts.output or counts.output_at_start or 0) + (counts.thoughts or 0)
-  if input == 0 and counts.total then input = max(counts.total - output, 0) end
-  output = max(output, (counts.total or 0) - input) -- some servers have the reasoning only in the total
+  local input, cached, written = input_of(counts)
+  if input_of(self.sums) > input then input, cached, written = input_of(self.sums) end
+  local output = max((counts.output or counts.output_at_start or 0) + (counts.thoughts or 0), self.sums.output or 0)
   local is_estimate = counts.output_at_start and not counts.output or counts.input_so_far and self.has_text and not self.finished
+  -- A usage that is not understood. With a total, no token is missing.
+  is_estimate = is_estimate or self.has_other_model
+    or not counts.total and (counts.unread or (counts.prompt or counts.input) and not counts.output)
+  if input == 0 and counts.total then input, is_estimate = max(counts.total - output, 0), true end
+  output = max(output, (counts.total or 0) - input) -- some servers have the reasoning only in the total
   if input == 0 then input, is_estimate = max(ceil(self.request_bytes / bytes_per_token), 1), true end
   if self.text_events > 0 and not self.event_has_output then
     local by_event = self.text_bytes <= single_token_bytes_max * self.text_events
     output, is_estimate = output + (by_event and self.text_events or ceil(self.text_bytes / bytes_per_token)), true
   end
-  return input, math.min(counts.cached or counts.cache_read or 0, input), output, is_estimate or false
+  cached = math.min(cached, input)
+  return input, cached, output, is_estimate and true or false, math.min(written, input - cached)
 end
 
 local function percent_encoded(character) return string.format("%%%02X", byte(character)) end
 
 function Call:report()
   local told = self.told_tokens and "tokens=" .. self.told_tokens
-  if self.is_free or self.counts.only_counted and not self.has_text then return told or "tokens=0" end
-  local input, cached, output, is_estimate = self:tokens()
+  local only_counts = self.counts.only_counted or self.tokenizes and self.has_event and not next(self.counts)
+  if self.is_free or only_counts and not self.has_text then return told or "tokens=0" end
+  local input, cached, output, is_estimate, written = self:tokens()
   if self.model ~= self.encoded_model then
     -- In a line of a log, a report begins at the last "starling-lease".
     self.encoded_model = self.model
     self.model_part = "&model=" .. unescaped(self.model):gsub("[^%w._-]", percent_encoded):gsub("starling%-", "starling%%2D")
   end
   if told and is_estimate then return told .. (self.model_part or "") end
-  return string.format("%sinput_tokens=%d&cached_tokens=%d&output_tokens=%d%s%s", told and told .. "&" or "", input, cached, output,
-    self.model_part or "", is_estimate and "&estimated=1" or "")
+  return string.format("%sinput_tokens=%d&cached_tokens=%d&output_tokens=%d%s%s%s", told and told .. "&" or "", input, cached, output,
+    written > 0 and string.format("&cache_write_tokens=%d", written) or "", self.model_part or "", is_estimate and "&estimated=1" or "")
 end
 
 -- The caller's API key, as the SDKs send it; nil if there is none. values(name) returns the list of a request header's values.
 -- Returns false if there are different keys: the server might verify one while a budget is charged for the other.
 function usage.key(values)
   local key
-  for _, name in ipairs({ "authorization", "x-api-key", "x-goog-api-key" }) do
+  for _, name in ipairs({ "authorization", "x-api-key", "x-goog-api-key", "api-key" }) do
     for _, value in ipairs(values(name)) do
+      value = value:match("^.*%S", find(value, "%S") or #value + 1) or "" -- servers drop the white space around a value
       if name == "authorization" then -- some servers also take a key without a scheme
         value = value:match("^[Bb][Ee][Aa][Rr][Ee][Rr]%s+(.*)") or not find(value, "%s") and value:lower() ~= "bearer" and value or ""
       end

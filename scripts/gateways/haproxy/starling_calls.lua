@@ -30,7 +30,7 @@ function Filter:http_headers(txn, message)
   if not message:is_resp() then
     self.lease = txn:get_var("txn.starling_lease")
     if not self.lease then return end
-    self.call = usage.new(txn.f:method())
+    self.call = usage.new(txn.f:method(), 0, txn.f:path())
     filter.register_data_filter(self, message.channel)
   elseif self.call then
     local headers = message:get_headers()
