@@ -2,6 +2,7 @@
 """nginx, HAProxy and Envoy count what a stand-in for the vendors' APIs answers. test_llama.py has a real server and real SDKs."""
 
 import contextlib
+import functools
 import gzip
 import http.client
 import http.server
@@ -12,7 +13,7 @@ import unittest
 
 from app_server import AppServer
 from envoy_proxy import EnvoyCase, gateway_port
-from gateways import gateways
+from gateways import gateways, spellings
 from gateways.for_models import ByEnvoy, ByHaProxy, ByNginx
 from harness import main, patience, request, wait_equal, wait_until
 from model_answers import Answer, answers, chunk, events, request_bytes, whole
@@ -22,6 +23,7 @@ served = {
     "large": whole({"data": [{"embedding": [-0.0123456789] * 3000}] * 70, "usage": {"prompt_tokens": 70}}, "input_tokens=70"),
     "many-events": events([chunk(" word")] * 5000, "input_tokens=100&output_tokens=5000"),
     "one-word": events([chunk(" word")], "input_tokens=100&output_tokens=1"),
+    "v1/chat/completions/chatcmpl-1": whole({"id": "chatcmpl-1", "usage": {"prompt_tokens": 70, "completion_tokens": 5}}, "tokens=0"),
     "nothing": Answer("application/json", [], ""),
 }
 body = b" " * request_bytes
@@ -36,6 +38,7 @@ class StandIn(AppServer):
 
     def __init__(self, address):
         self.waiting_count, self._ended = 0, threading.Event()
+        self.arrived = []  # the headers of each request
         server = self
 
         class Handler(http.server.BaseHTTPRequestHandler):
@@ -43,6 +46,7 @@ class StandIn(AppServer):
             disable_nagle_algorithm = True
 
             def do_POST(self):
+                server.arrived.append(self.headers.items())
                 self.rfile.read(int(self.headers.get("Content-Length", 0)))
                 while self.headers["Transfer-Encoding"] and len(self.rfile.read(int(self.rfile.readline(), 16) + 2)) > 2:
                     pass
@@ -55,7 +59,7 @@ class StandIn(AppServer):
                         self.answer(served[name], how)
                         self.rfile.read(1)  # as with llama-server after a stream, another request finds the connection closed
 
-            do_GET = do_POST
+            do_GET = do_PROPFIND = do_FOO = do_post = do_POST
 
             def answer(self, answer, how):
                 pieces = answer.pieces
@@ -146,12 +150,20 @@ class Models:
     def test_each_header_names_the_same_caller_as_a_secret(self):
         self.start(rules())
         key = "sk-1"
-        for headers in ({"Authorization": f"bearer {key}"}, {"X-Api-Key": key}, {"X-Goog-Api-Key": key}):
+        for headers in ({"Authorization": f"bearer {key}"}, {"X-Api-Key": key}, {"X-Goog-Api-Key": key}, {"Api-Key": key}):
             self.assertEqual(request(self.address, gateway_port, "/chat", "POST", body, headers).status, 200)
         self.assertEqual(self.call("/chat", key, **{"X-Api-Key": "invented"}).status, 400)
-        self.wait_used(key, "tokens", 450)
+        self.wait_used(key, "tokens", 600)
         wait_until("the caller's fingerprint", lambda: self.fingerprint(key).encode() in self.nodes[0].get("/v1/top").body)
         self.assertNotIn(key.encode(), self.nodes[0].get("/v1/top").body)
+
+    def test_no_spelling_of_a_spent_key_gets_through(self):
+        self.start(rules("{tokens: 150, per: year}"))
+        self.assertEqual(self.call("/chat").status, 200)
+        self.wait_used("alice", "tokens", 150)
+        senders = [functools.partial(spellings.send_by_http_1, self.address, gateway_port),
+                   functools.partial(spellings.send_by_http_2, self.address, self.http_2_port)]
+        spellings.assert_none_gets_through(self, "alice", spellings.model_headers, senders, self.server.arrived, self.nodes)
 
     def test_a_key_that_is_not_utf8_has_a_budget(self):
         self.start(rules("{tokens: 150, per: year}"))
@@ -179,6 +191,13 @@ class Models:
 
 
 class Nginx(Models, ByNginx, EnvoyCase):
+    def test_a_call_ends_also_on_an_error_page(self):
+        self.site_lines = "error_page 502 /sorry; location = /sorry { return 200 sorry; }"
+        self.start(rules(at_once=1))
+        self.assertEqual([self.call("/chat?reset").body for _ in range(3)], [b"sorry"] * 3)
+        self.assertEqual(self.call("/chat").status, 200)
+        self.wait_used("alice", "tokens", 150)
+
     def test_a_report_waits_for_a_node_that_restarts(self):
         self.start(rules())
         client = self.begin("/chat?before", "alice")
@@ -190,6 +209,12 @@ class Nginx(Models, ByNginx, EnvoyCase):
 
 
 class HaProxy(Models, ByHaProxy, EnvoyCase):
+    def test_the_log_options_of_the_site_lose_no_cost(self):
+        self.site_lines = "option dontlog-normal\noption logasap"
+        self.start(rules())
+        self.assertEqual(self.call("/chat-stream").status, 200)
+        self.wait_used("alice", "tokens", 150)
+
     def test_the_node_can_read_the_lines_of_requests_without_a_lease(self):
         self.start(rules("{tokens: 150, per: year}"))  # which also connects without a request
         wait_until("a denial", lambda: self.call("/chat").status == 429)

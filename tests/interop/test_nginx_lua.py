@@ -42,9 +42,17 @@ class NginxLua(Contract, Scripted, GatewayCase):
             substitutes[unix_address] = f'"{node_address}", port = 8080'
         if variant == "closed":
             substitutes[fail_open] = "fail_open = false,"
+        if variant == "error_page":
+            substitutes.update({"error_page = false": "error_page = true", "    location / {": "error_page 429 /page; location / {"})
         copied("nginx-lua/site.conf", scratch / "site.conf", substitutes)
         return Process([nginx, "-p", scratch, "-e", "stderr", "-c", nginx_conf(scratch, modules, 100 if variant == "cramped" else 4096)],
                        self.directory / f"{scratch.name}.log")
+
+    def test_a_denial_can_have_the_error_page_of_the_site(self):
+        self.gateway(self.beside(0), variant="error_page")
+        with self.client() as client:
+            denied = client.get("/", "alice")
+        self.assertEqual((denied.status, denied.json()["target"], denied.headers["X-RateLimit-Remaining"]), (429, "/page", "0"))
 
 
 if __name__ == "__main__":

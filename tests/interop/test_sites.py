@@ -31,6 +31,8 @@ def include(*names):
 
 @unittest.skipUnless(nginx_module.can_build(), nginx_module.missing)
 class NginxModule(NginxWay, GatewayCase):
+    file = "nginx-module/site.conf"
+
     @property
     def modules(self):
         return [nginx_module.built()]
@@ -42,6 +44,8 @@ class NginxModule(NginxWay, GatewayCase):
 class NginxModuleEverywhere(NginxModule):
     """Also error pages and the location of a login inherit the limit."""
 
+    test_clients_behind_a_balancer_have_their_own_limits = None  # it counts no addresses
+
     def lines(self, site, node, scratch):
         return {"http": f"starling_node {node.address}; starling_limit principal=$http_x_api_key {'before_auth' * self.before_login};"}
 
@@ -52,20 +56,29 @@ class NginxModuleBeforeLogin(NginxModuleEverywhere):
 
 @unittest.skipUnless(program("nginx"), "no nginx; scripts/interop --install brings one")
 class NginxLimit(NginxWay, GatewayCase):
+    file = "nginx/site.conf"
     node_settings = by_headers
     fails_closed_on = ("satisfy_any",)
-    not_for = ("auth_request", "error_page", "intercept_errors", "add_header", "add_header_in_http")
+    keeps_site_headers = False
+    key_line = ""  # it would hide the proxy_set_header lines that other sites inherit
+    not_for = ("auth_request", "error_page", "intercept_errors", "add_header", "add_header_in_http", "cors", "login_page",
+               "login_page_with_401", "error_page_as_200", "page_for_5xx")
+
+    def _start_plain_site(self, rules, **settings):
+        self.key_line = re.search("proxy_set_header X-Api-Key .*?;", shipped(self.file))[0]
+        return super()._start_plain_site(rules, **settings)
 
     def lines(self, site, node, scratch):
         return {"http": f"upstream starling {{ server {node.address}:8080; keepalive 64; }}",
-                "server": include("check", "fail-open"), "location": include("limit")}
+                "server": include("check", "fail-open"), "location": include("limit") + self.key_line}
 
 
 class NginxAsk(NginxLimit):
-    not_for = ("auth_request",)
+    keeps_site_headers = True
+    not_for = ("auth_request", "login_page", "login_page_with_401")
 
     def lines(self, site, node, scratch):
-        lines = {**super().lines(site, node, scratch), "location": include("ask")}
+        lines = {**super().lines(site, node, scratch), "location": include("ask") + self.key_line}
         for directive, name in (("add_header", "headers"), ("error_page", "denial")):
             for block in [block for block in lines if directive in getattr(site, block)] or ["location"]:
                 lines[block] += include(name)
@@ -74,12 +87,14 @@ class NginxAsk(NginxLimit):
 
 @unittest.skipUnless(lua_modules[1].exists(), "no Lua for nginx; scripts/interop --install brings it")
 class NginxLua(NginxWay, GatewayCase):
+    file = "nginx-lua/site.conf"
     modules = lua_modules
     fails_closed_on = ("satisfy_any",)
 
     def lines(self, site, node, scratch):
         location = between(shipped("nginx-lua/site.conf"), "location / {", "proxy_pass")
         return {"http": f'lua_package_path "{gateways}/nginx-lua/?.lua;;";',
+                "server": re.search("log_by_lua_block .*", shipped(self.file))[0],
                 "location": replaced(location, '"unix:/run/starling/http.sock"', f'"{node.address}", port = 8080')}
 
 
@@ -114,6 +129,7 @@ class HaProxySpoe(HaProxyWay, GatewayCase):
 @unittest.skipUnless(program("caddy"), "no Caddy; scripts/interop --install brings one")
 class Caddy(Way, GatewayCase):
     kind = "caddy"
+    balancer_settings = (("trusted_hops", "2"),)
     node_settings = by_headers
 
     def start_site(self, site, node, listen, scratch):
@@ -121,6 +137,7 @@ class Caddy(Way, GatewayCase):
             text = replaced(shipped("caddy/Caddyfile"), NODE, f"{node.address}:8080")
         else:
             text = f"{{\n admin off\n auto_https off\n}}\nhttp://:8000 {{\n bind 127.0.0.1\n reverse_proxy {BACKEND}\n}}\n"
+        text = replaced(text, "auto_https off", "auto_https off\n servers {\n protocols h1 h2c\n }")
         text = replaced(text, "bind 127.0.0.1", f"bind {listen}\n{site.before}").replace(BACKEND, "BACKEND")
         config = self.write(scratch / "Caddyfile", text.removesuffix("}\n") + site.after + "\n}\n")
         return Process([program("caddy"), "run", "--adapter", "caddyfile", "--config", config], scratch.with_suffix(".log"),
@@ -131,7 +148,8 @@ class Caddy(Way, GatewayCase):
 class EnvoyRateLimit(Way, GatewayCase):
     kind = "envoy"
     file = "envoy/ratelimit.yaml"
-    node_settings = MappingProxyType({"headers": "ietf"})
+    node_settings = MappingProxyType({"headers": "ietf", "address_keys": "remote_address"})
+    address_key = "remote_address"
 
     def start_site(self, site, node, listen, scratch):
         text, indent = shipped(self.file), "\n" + " " * 16
@@ -140,6 +158,7 @@ class EnvoyRateLimit(Way, GatewayCase):
             text = text[:text.index("    - name: starling\n")]
         text = text.replace("domain: gateway", "domain: default")
         text = replaced(text, "http_filters:", f"{site.manager}{indent}http_filters:" + (site.filter and f"{indent}  - {site.filter}"))
+        text = replaced(text, "route_config:", f"route_config:{indent}  {site.routes}")
         hosts = {"8000": listen, "9901": listen, "9000": self.subnet.host(backend_host)}
         text = re.sub(r"127\.0\.0\.1(?=, port_value: (\d+))", lambda found: hosts.get(found[1]) or node.address, text)
         return Process([envoy_binary(), "-c", self.write(scratch / "envoy.yaml", text), "--concurrency", "1", "--disable-hot-restart",
@@ -148,7 +167,9 @@ class EnvoyRateLimit(Way, GatewayCase):
 
 class EnvoyExtAuthz(EnvoyRateLimit):
     file = "envoy/ext_authz.yaml"
-    node_settings = MappingProxyType({"attributes": "principal=X-Api-Key"})
+    node_settings = MappingProxyType({"attributes": "principal=X-Api-Key,client_ip=X-Client-Address", "address_keys": "client_ip"})
+    address_key = "client_ip"
+    grpc_code = "UNAVAILABLE"  # as its file says
 
 
 if __name__ == "__main__":

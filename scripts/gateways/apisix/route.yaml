@@ -3,6 +3,9 @@
 # Tested: for `forward-auth`, the node's answers to requests in the format of this plugin; for `serverless-pre-function`, the Lua
 # file in Debian's nginx (../nginx-lua). Not tested: APISIX itself.
 #
+# Behind a load balancer, set in conf/config.yaml, or clients without a key share one limit:
+#     nginx_config: {http: {real_ip_from: [10.0.0.0/8], real_ip_header: X-Forwarded-For}}
+#
 # WARNING: a route's plugin replaces the plugin of the same name of its service. If `forward-auth` is your login, use a route
 # with Lua. Only that logs each request that passes unchecked, and refuses requests while APISIX has no connection left.
 
@@ -32,7 +35,7 @@ routes:
             return function()
               local starling = require("starling")
               -- starling.lua marks the value of X-Api-Key as a secret.
-              starling.limit({ principal = starling.first(ngx.var.http_x_api_key, ngx.var.remote_addr) })
+              starling.limit({ principal = starling.first(starling.header("x-api-key"), ngx.var.remote_addr) })
             end
     upstream: {type: roundrobin, nodes: {"127.0.0.1:9000": 1}}
 

@@ -1,5 +1,6 @@
 # Contour asks Starling by gRPC. Deploy k8s/base in the namespace below (for its Service starling), and run the nodes with
-# rules.yaml and `--headers ietf --secret-keys principal`.
+# rules.yaml and `--headers ietf --secret-keys principal --address-keys remote_address`. Envoy counts the first X-Api-Key: let the
+# service refuse a second one.
 #
 # Tested: Contour generates the same Envoy configuration as ratelimit.yaml (rate limit filter, HTTP/2 without TLS, descriptors),
 # which is tested with a real Envoy. NOT tested: this file in a cluster. Its fields follow Contour's own examples/ratelimit.
@@ -31,6 +32,9 @@ data:
       domain: gateway
       failOpen: true                 # requests pass while no node answers
       enableXRateLimitHeaders: true
+      enableResourceExhaustedCode: true    # for gRPC clients
+    # Behind load balancers, remove `#balancer` and write their number. Otherwise all clients have one address.
+    #balancer network: {num-trusted-hops: 1}
 ---
 # For each HTTPProxy: which parts of a request are sent to Starling.
 apiVersion: projectcontour.io/v1

@@ -1,7 +1,8 @@
 # Envoy asks Starling by HTTP: its ext_authz filter calls /v1/check. Use this only if the rate limit filter is not available, or if
 # Starling must be asked by HTTP. Otherwise prefer ratelimit.yaml (gRPC): it costs less and gives Envoy more information.
+# With this file, a denied client of a gRPC service gets UNAVAILABLE instead of RESOURCE_EXHAUSTED.
 #
-#     starling node --config ext_authz_rules.yaml --attributes principal=X-Api-Key,client_ip=X-Client-Address,path=@path
+#     starling node --config ext_authz_rules.yaml --attributes principal=X-Api-Key,client_ip=X-Client-Address,path=@path --address-keys client_ip
 #     envoy -c ext_authz.yaml
 #
 # Envoy listens on 127.0.0.1:8000, the node runs on the same machine, and the service to protect is 127.0.0.1:9000.
@@ -20,7 +21,10 @@ static_resources:
               typed_config:
                 "@type": type.googleapis.com/envoy.extensions.filters.network.http_connection_manager.v3.HttpConnectionManager
                 stat_prefix: gateway
-                use_remote_address: true    # behind another proxy, add xff_num_trusted_hops: 1
+                use_remote_address: true
+                # Behind load balancers that write X-Forwarded-For, remove `#balancer` and write their number. Otherwise all
+                # clients have one address.
+                #balancer xff_num_trusted_hops: 1
                 normalize_path: true        # otherwise /login and /x/../login are two paths
                 # Logs requests that pass because no node has answered.
                 access_log:
@@ -33,6 +37,16 @@ static_resources:
                         text_format_source:
                           inline_string: "%START_TIME% starling: passed unchecked: %DOWNSTREAM_REMOTE_ADDRESS% %REQ(X-REQUEST-ID)%\n"
                 http_filters:
+                  # Leaves one line of a repeated X-Api-Key. Otherwise the app could verify another one than is counted.
+                  - name: one-key
+                    typed_config:
+                      "@type": type.googleapis.com/envoy.extensions.filters.http.header_mutation.v3.HeaderMutation
+                      mutations:
+                        request_mutations:
+                          - append:
+                              header: {key: x-api-key, value: "%REQ(x-api-key)%"}
+                              append_action: OVERWRITE_IF_EXISTS
+                              keep_empty_value: true
                   - name: envoy.filters.http.ext_authz
                     typed_config:
                       "@type": type.googleapis.com/envoy.extensions.filters.http.ext_authz.v3.ExtAuthz

@@ -1,5 +1,6 @@
 # Istio's ingress gateway asks Starling by gRPC. Deploy k8s/base (for its Service starling), and run the nodes with rules.yaml and
-# `--headers ietf --secret-keys principal`.
+# `--headers ietf --secret-keys principal --address-keys remote_address`. Behind load balancers, set gatewayTopology.numTrustedProxies
+# to their number, or all clients have one address. Envoy counts the first X-Api-Key: let the service refuse a second one.
 #
 # Tested: the filter and the rate_limits below are those of ratelimit.yaml, which is tested with a real Envoy. NOT tested: this file
 # in an Istio cluster. The two patches follow Istio's own task "Enabling Rate Limits using Envoy".
@@ -31,6 +32,7 @@ spec:
             domain: gateway
             timeout: 1s              # if it is short, a flood passes unchecked
             failure_mode_deny: false
+            rate_limited_as_resource_exhausted: true
             enable_x_ratelimit_headers: DRAFT_VERSION_03
             rate_limit_service:
               transport_api_version: V3

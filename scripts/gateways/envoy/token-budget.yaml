@@ -23,6 +23,9 @@ static_resources:
                 "@type": type.googleapis.com/envoy.extensions.filters.network.http_connection_manager.v3.HttpConnectionManager
                 stat_prefix: gateway
                 use_remote_address: true
+                # Behind load balancers that write X-Forwarded-For, remove `#balancer` and write their number. Otherwise all
+                # clients have one address.
+                #balancer xff_num_trusted_hops: 1
                 stream_idle_timeout: 600s                # a model may think for long before its first byte
                 # Logs requests that reach the app without a limit: no node has answered, or no rule applies.
                 access_log:
@@ -71,6 +74,7 @@ static_resources:
                             headers:replace("accept-encoding", "identity") -- compressed answers cannot be read
                             local call = usage.new(headers:get(":method"))
                             note(request, "method", headers:get(":method"))
+                            note(request, "path", (headers:get(":path") or ""):match("^[!-~]*"))
                             note(request, "usage", call:report()) -- always up to date, because a client can leave at any time
                             for piece in request:bodyChunks() do
                               call.request_bytes = call.request_bytes + piece:length()
@@ -81,7 +85,7 @@ static_resources:
 
                           function envoy_on_response(response)
                             local noted, headers = response:streamInfo():dynamicMetadata():get("starling") or {}, response:headers()
-                            local call = usage.new(noted.method, noted.request_bytes)
+                            local call = usage.new(noted.method, noted.request_bytes, noted.path)
                             local is_read = call:begin(tonumber(headers:get(":status")), function(name) return headers:get(name) end)
                             note(response, "usage", call:report())
                             if not is_read then return end
@@ -97,6 +101,7 @@ static_resources:
                       timeout: 3s                        # for the check and for the report; a failed report is lost
                       failure_mode_deny: false           # true: while no node answers, calls get a 500
                       enable_x_ratelimit_headers: DRAFT_VERSION_03      # X-RateLimit-Remaining: what the tightest limit has left
+                      rate_limited_as_resource_exhausted: true          # for gRPC clients, which would retry UNAVAILABLE
                       rate_limit_service:
                         transport_api_version: V3
                         grpc_service:

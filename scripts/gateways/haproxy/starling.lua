@@ -185,7 +185,8 @@ local function question(txn, principal)
   local secret = txn:get_var("txn.starling_secret")
     or principal == txn.f:req_fhdr("x-api-key") or principal == txn.f:req_fhdr("authorization")
   return "GET /v1/check?principal=" .. escaped(principal) .. " HTTP/1.1\r\nHost: starling\r\n"
-    .. (secret and "Starling-Secret: principal\r\n" or "") .. "\r\n"
+    .. (secret and "Starling-Secret: principal\r\n" or "")
+    .. (principal == txn.f:src() and "Starling-Address: principal\r\n" or "") .. "\r\n" -- an IPv6 network is one client
 end
 
 local function verdict_of(status)

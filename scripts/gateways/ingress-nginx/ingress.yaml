@@ -1,6 +1,8 @@
 # ingress-nginx asks Starling about every request of this Ingress. Start the node with
 #     starling node --attributes principal=@client_ip --trusted-hops 1
 # or, in a pod, the variables STARLING_ATTRIBUTES and STARLING_TRUSTED_HOPS. Without them no rule applies to any request.
+# Behind a load balancer, set use-forwarded-headers: "true" and proxy-real-ip-cidr in the controller's ConfigMap, or all clients share
+# one limit.
 #
 # WARNING: an Ingress has one auth-url. This one SWITCHES OFF a login by auth-url or by the controller's global-auth-url. With the
 # annotation `satisfy: any`, being below the limit would count as a password. Do not set auth-cache-key: it lifts the limit.

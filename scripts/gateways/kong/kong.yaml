@@ -7,6 +7,10 @@
 # For language models, enable the lines with `#models` (remove `--#models` or `#models`), and start the node also with
 #     --config call-rules.yaml --headers openai
 #
+# Behind a load balancer, set in kong.conf, or clients without a consumer share one limit:
+#     trusted_ips = 10.0.0.0/8
+#     real_ip_header = X-Forwarded-For
+#
 # post-function runs after all other plugins, so the authenticated consumer is known. (pre-function runs before authentication.)
 # Requests that an earlier plugin answers, such as proxy-cache, are not counted. A request that passes unchecked is in the error log.
 # Kong runs only one post-function for a request. If you have one, also a global one, add this code to it.

@@ -7,7 +7,7 @@
 --   APISIX, plugin serverless-pre-function              route.yaml
 --
 --   local starling = require("starling")
---   starling.limit({ principal = starling.first(ngx.var.http_x_api_key, ngx.var.remote_addr) })
+--   starling.limit({ principal = starling.first(starling.header("x-api-key"), ngx.var.remote_addr) })
 --
 -- `limit` returns if the request may pass; otherwise it answers the client. `ask` only returns the decision, for gateways that
 -- answer through a function of their own. The rules match the given entries. Their values are escaped, so that a client cannot add
@@ -28,6 +28,7 @@ local defaults = {
   secret = nil,           -- entries that the node must not show, as { "principal" }; nil: those equal to the request's API key
   fail_open = true,       -- while no node answers: true passes requests uncounted, false refuses them with 503
   usage = false,          -- true: the cost is read from the answer, which the server is asked not to compress
+  error_page = false,     -- true: `limit` leaves the body of a 429 to nginx, and so to the site's error_page
   connections_max = 64,   -- idle connections that each worker keeps open
   idle_ms = 60000,
 }
@@ -50,6 +51,7 @@ local nodes = {} -- what this worker knows of each address; see `node_at`
 -- The checks that running requests have passed. An internal redirect gives a request a new ngx.ctx, but the old one lives until the
 -- request ends, and so keeps the entry here alive.
 local passed = setmetatable({}, { __mode = "v" })
+local refused = setmetatable({}, { __mode = "v" }) -- likewise, of requests that get an error page
 local calls = setmetatable({}, { __mode = "v" }) -- likewise, of requests with leases: { leases, usage }
 
 local function request_id() return ngx.var.connection .. " " .. ngx.var.connection_requests end
@@ -66,22 +68,32 @@ local function concerns_client(name)
     or name:find("^ratelimit") ~= nil or name:find("^x%-ratelimit%-") ~= nil
 end
 
+-- Servers drop the white space around the value of a header, but nginx keeps some of it.
+local function trimmed(value)
+  if type(value) ~= "string" then return value end
+  return value:match("^.*[^ \t]", value:find("[^ \t]") or #value + 1) or ""
+end
+
 local function keys_with_credentials(entries)
-  local keys, api_key, authorization = {}, ngx.var.http_x_api_key, ngx.var.http_authorization
+  local keys, api_key, authorization = {}, trimmed(ngx.var.http_x_api_key), trimmed(ngx.var.http_authorization)
   for key, value in pairs(entries) do
+    value = trimmed(value)
     if value == api_key or value == authorization or value == ngx.ctx.starling_key then keys[#keys + 1] = key end
   end
   return keys
 end
 
 local function question(entries, secret)
-  local pairs_of_query = {}
+  local pairs_of_query, addresses, client = {}, {}, ngx.var.remote_addr
   for key, value in pairs(entries) do
     pairs_of_query[#pairs_of_query + 1] = ngx.escape_uri(key) .. "=" .. ngx.escape_uri(tostring(value))
+    if value == client then addresses[#addresses + 1] = key end -- the node counts an IPv6 network as one client
   end
   table.sort(pairs_of_query) -- equal entries make equal questions
+  table.sort(addresses)
   return "GET /v1/check?" .. table.concat(pairs_of_query, "&") .. " HTTP/1.1\r\nHost: starling\r\n"
-    .. (#secret > 0 and "Starling-Secret: " .. table.concat(secret, ",") .. "\r\n" or "") .. "\r\n"
+    .. (#secret > 0 and "Starling-Secret: " .. table.concat(secret, ",") .. "\r\n" or "")
+    .. (#addresses > 0 and "Starling-Address: " .. table.concat(addresses, ",") .. "\r\n" or "") .. "\r\n"
 end
 
 -- Reads one answer. Returns nil and the reason if it is not valid.
@@ -210,7 +222,7 @@ local function remember_lease(lease, options)
   calls[id], ngx.ctx.starling_call = call, call
   call.leases[#call.leases + 1] = lease
   if options.usage and not call.usage then
-    call.usage = require("starling_usage").new(ngx.req.get_method())
+    call.usage = require("starling_usage").new(ngx.req.get_method(), 0, ngx.var.request_uri)
     ngx.req.set_header("Accept-Encoding", "identity")
   end
 end
@@ -220,15 +232,27 @@ local function with_defaults(options)
   return setmetatable(options, { __index = defaults })
 end
 
--- Returns the first value that is neither nil nor empty.
+-- Returns the first value that is neither nil nor empty, without the white space around it.
 function starling.first(...)
   for index = 1, select("#", ...) do
-    local value = select(index, ...)
+    local value = trimmed((select(index, ...)))
     if value and value ~= "" then return value end
   end
 end
 
--- Returns the API key in Authorization: Bearer, X-Api-Key or X-Goog-Api-Key, or nil. Refuses a request with different ones.
+-- Returns the value of a request header, or nil. Refuses a request with different ones, because the service may read either.
+function starling.header(name)
+  local lines, found = ngx.req.get_headers(0)[name], nil
+  for _, line in ipairs(type(lines) == "table" and lines or { lines }) do
+    local value = trimmed(line)
+    if value ~= "" and found and value ~= found then return ngx.exit(ngx.HTTP_BAD_REQUEST) end
+    if value ~= "" then found = value end
+  end
+  if name:lower():find("key", 1, true) then ngx.ctx.starling_key = found end
+  return found
+end
+
+-- Returns the API key in Authorization: Bearer, X-Api-Key, X-Goog-Api-Key or Api-Key, or nil. Refuses a request with different ones.
 function starling.key()
   local headers = ngx.req.get_headers(0) -- all of them, or a second key could hide behind the first hundred
   local key = require("starling_usage").key(function(name)
@@ -288,11 +312,20 @@ end
 
 -- For the access phase of nginx, OpenResty and APISIX.
 function starling.limit(entries, options)
+  if ngx.req.is_internal() and refused[request_id()] then return end -- this is the error page
   local verdict = starling.ask(entries, options)
   for name, value in pairs(verdict.headers) do
     ngx.header[name] = value
   end
   if verdict.allowed then return end
+  if verdict.status == 429 and ((ngx.var.content_type or "") .. ";"):find("^application/grpc[+;]") then
+    -- gRPC clients take a 429 for UNAVAILABLE, and retry it. 8 is RESOURCE_EXHAUSTED.
+    ngx.header["Content-Type"], ngx.header["grpc-status"], ngx.header["grpc-message"] = "application/grpc", "8", "rate limit exceeded"
+    verdict.status, verdict.body = 200, ""
+  elseif verdict.status == 429 and options and options.error_page then
+    refused[request_id()], ngx.ctx.starling_refused, ngx.header["Content-Type"] = verdict, verdict, nil
+    return ngx.exit(verdict.status)
+  end
   ngx.status = verdict.status
   ngx.header["Content-Length"] = #verdict.body
   ngx.print(verdict.body)

@@ -7,7 +7,7 @@
 # ForwardAuth keeps only two idle connections, so under load most checks open a new one. No setting changes that.
 #
 # A denied client gets the node's answer unchanged, with status 429, headers and body. Allowed requests get no rate limit headers:
-# Traefik sends authResponseHeaders only to the service.
+# Traefik sends authResponseHeaders only to the service. A denied client of a gRPC service gets UNAVAILABLE.
 #
 # While no node answers, Traefik refuses requests with 500; it cannot pass them. If a node hangs, Traefik waits 30 s, and no setting
 # shortens that. If this is too long, put nginx, HAProxy or Caddy in front of the service instead.

@@ -28,6 +28,7 @@ class _Handler(http.server.BaseHTTPRequestHandler):
         body = self._body()
         with self.server.lock:
             self.server.requests_count += 1
+            self.server.arrived.append(self.headers.items())
         {"/socket": self._socket, "/stream": self._stream, "/crash": self._crash}.get(self.path, lambda: self._tell(body))()
 
     def _socket(self):
@@ -56,7 +57,7 @@ class _Handler(http.server.BaseHTTPRequestHandler):
         if self.command != "HEAD":
             self.wfile.write(told)
 
-    do_GET = do_HEAD = do_POST = do_PUT = do_DELETE = do_OPTIONS = _answer
+    do_GET = do_HEAD = do_POST = do_PUT = do_DELETE = do_OPTIONS = do_PROPFIND = do_FOO = do_post = _answer
 
     def log_message(self, *_):
         pass
@@ -76,6 +77,7 @@ class Backend:
         self._server = _Server((address, port), _Handler)
         self._server.lock = threading.Lock()
         self._server.requests_count = self._server.crashes_count = 0
+        self.arrived = self._server.arrived = []  # the headers of each request
         self._server.stream_ends = threading.Semaphore(0)
         threading.Thread(target=self._server.serve_forever, kwargs={"poll_interval": 0.05}, daemon=True).start()
 

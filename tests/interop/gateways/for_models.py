@@ -25,6 +25,8 @@ lua_modules = [pathlib.Path("/usr/lib/nginx/modules") / name for name in ("ndk_h
 class _Gateway:
     file = None
     domain = "default"
+    http_2_port = gateway_port  # without TLS
+    site_lines = ""  # what a site has beside the lines of the file
 
     def start(self, rules, **settings):
         flags = shlex.split(re.search(r"starling node --config \S+ (.*)", (gateways / self.file).read_text(encoding="utf-8"))[1])
@@ -60,9 +62,11 @@ class _Gateway:
 @unittest.skipUnless(program("nginx") and lua_modules[1].exists(), "no nginx with Lua; scripts/interop --install brings one")
 class ByNginx(_Gateway):
     file = "nginx-lua/calls.conf"
+    http_2_port = 8002
 
     def start_gateway(self):
-        folder = self.copy({"/etc/nginx/starling/": f"{self.directory}/gateway/",
+        folder = self.copy({"\nserver {": f"\nserver {{ listen {self.address}:{self.http_2_port} http2; {self.site_lines}",
+                            "/etc/nginx/starling/": f"{self.directory}/gateway/",
                             'address = "127.0.0.1"': f'timeout_ms = 10000, address = "{self.nodes[0].address}"'}).parent
         self.run_gateway([program("nginx"), "-p", folder, "-e", "stderr", "-c", nginx_conf(folder, lua_modules)])
 
@@ -73,7 +77,8 @@ class ByHaProxy(_Gateway):
 
     def start_gateway(self):
         node = self.nodes[0].address
-        config = self.copy({"/etc/haproxy/": f"{self.directory}/gateway/", NODE: f"{node}:8080", "127.0.0.1:4292": f"{node}:4292"})
+        config = self.copy({"\ndefaults\n": f"\ndefaults\n{self.site_lines}\n",
+                            "/etc/haproxy/": f"{self.directory}/gateway/", NODE: f"{node}:8080", "127.0.0.1:4292": f"{node}:4292"})
         copied("haproxy/starling.lua", config.parent / "starling.lua", {"timeout_s = 1 ": "timeout_s = 10 "})
         self.run_gateway([program("haproxy"), "-db", "-n", "500", "-f", config])
 

@@ -9,6 +9,7 @@ import dataclasses
 
 files = {"index.html": "home", "app.html": "app", "sorry.html": "sorry", "users": "ann:{PLAIN}hiccup\n"}
 password = {"Authorization": "Basic " + base64.b64encode(b"ann:hiccup").decode()}
+site_headers = ("x-frame-options", "access-control-allow-origin", "strict-transport-security")
 password_by_bcrypt = "$2b$04$vWmjpw7T7NfLyLyOUSCN6OvnezsFcL2kJYZzzdcm2t0bntNQ6zk6K"
 
 
@@ -46,6 +47,7 @@ class Caddy:
 class Envoy:
     filter: str = ""
     manager: str = ""
+    routes: str = ""
 
 
 @dataclasses.dataclass
@@ -65,6 +67,8 @@ def wanting(*statuses):
 proxy = Nginx.location
 basic = "auth_basic staff; auth_basic_user_file WWW/users;"
 frame = "add_header X-Frame-Options DENY always;"
+cors = "add_header Access-Control-Allow-Origin https://app.example always; add_header Strict-Transport-Security max-age=60 always;"
+login_page = "location @login { auth_basic off; proxy_pass http://BACKEND; }"
 sorry = "location = /sorry.html { root WWW; allow all; }"
 users = "userlist staff\n user ann insecure-password hiccup"
 handshake = {"Connection": "Upgrade", "Upgrade": "websocket", "Sec-WebSocket-Version": "13",
@@ -114,6 +118,17 @@ sites = [
          Caddy("header X-Frame-Options DENY")),
     Site("add_header_in_http", [Visit(200, headers=password), Visit(401, logged_in=False)], Nginx(frame, basic)),
     Site("own_add_header", [Visit(200)], Nginx(location=proxy + frame)),
+    Site("cors", [Visit(200), *wanting(404)], Nginx(server=cors),
+         HaProxy(frontend="http-after-response set-header Access-Control-Allow-Origin https://app.example"),
+         Caddy("header Access-Control-Allow-Origin https://app.example"),
+         Envoy(routes="response_headers_to_add: [{header: {key: access-control-allow-origin, value: 'https://app.example'}}]")),
+    Site("cors_in_the_location", [Visit(200, "/a.html?b", body=b"form")], Nginx(location=proxy + cors + "rewrite ^/(.*) /v2/$1 break;")),
+    Site("login_page", [Visit(200, headers=password), Visit(200, logged_in=False)], Nginx(server=basic + "error_page 401 = @login;" + login_page)),
+    Site("login_page_with_401", [Visit(200, headers=password), Visit(401, logged_in=False)],
+         Nginx(server=basic + "error_page 401 @login;" + login_page)),
+    Site("error_page_as_200", [Visit(200, from_office=True), Visit(200, logged_in=False)],
+         Nginx(server="error_page 403 = /sorry.html; allow OFFICE; deny all;" + sorry)),
+    Site("page_for_5xx", [Visit(200), Visit(502, "/crash", body=b"order")], Nginx(server="error_page 500 502 503 504 /sorry.html;" + sorry)),
     Site("websocket", [Visit(101, "/socket", handshake)],
          Nginx(server="proxy_http_version 1.1; proxy_set_header Upgrade $http_upgrade; proxy_set_header Connection upgrade;"),
          HaProxy(), Caddy(), Envoy(manager="upgrade_configs: [{upgrade_type: websocket}]")),

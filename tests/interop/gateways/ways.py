@@ -6,19 +6,32 @@ site. That test starts the site once without Starling and three times with it, e
 
 import contextlib
 import dataclasses
+import functools
 import http.client
 import json
 import re
 import socket
+import subprocess
 
 from harness import patience, wait_until
 
+from . import spellings
 from .case import backend_host, backend_port, first_gateway_host, gateway_port
+from .client import Client
+from .copied import gateways
 from .nginx_conf import nginx_conf
 from .process import Process, program
-from .sites import files, sites
+from .sites import files, site_headers, sites
 
 limit, nodes_count, key = 12, 3, "alice"
+balancer_host = 120
+grpc_client = """
+import grpc, sys
+try:
+    grpc.insecure_channel(sys.argv[1]).unary_unary("/shop.Shop/Buy")(b"", timeout=60, metadata=[("x-api-key", "alice")])
+except grpc.RpcError as error:
+    print(error.code().name)
+"""
 # These differ between any two requests, or two gateways.
 _volatile = re.compile("date|age|x-request-id|x-envoy-upstream-service-time")
 
@@ -36,6 +49,12 @@ class Way:
     before_login = False    # failed logins count too
     fails_closed_on = ()    # sites on which it may refuse more than the site does
     not_for = ()            # sites that the manual excludes
+    keeps_site_headers = True   # on a denial
+    grpc_code = "RESOURCE_EXHAUSTED"
+    http_2_port = gateway_port  # without TLS
+    address_key = "principal"   # under which the node gets the client's address
+    balancer_settings = ()      # of the nodes, as the gateway's file says
+    is_behind_balancer = False
 
     def __init_subclass__(cls):
         super().__init_subclass__()
@@ -51,6 +70,8 @@ class Way:
         return self.cluster(nodes_count, config=self.one_rule(limit), max_counters="10000", **self.node_settings)
 
     def write(self, path, text):
+        if self.is_behind_balancer:
+            text = text.replace("#balancer ", "").replace("10.0.0.0/8", "OFFICE")
         places = {"BACKEND": f"{self.subnet.host(backend_host)}:{backend_port}", "OFFICE": self.client_address(1),
                   "SCRATCH": path.parent, "WWW": self.directory / "www"}
         path.write_text(re.sub("|".join(places), lambda found: str(places[found[0]]), text), encoding="utf-8")
@@ -69,16 +90,64 @@ class Way:
                 continue
             self.assertEqual(found, expected)
             counted += visit.logged_in or self.before_login
-            if visit.status == 200:
+            if visit.status == 200 and visit.logged_in:
                 self.assertEqual(found.remaining, str(limit - counted))
             self.wait_totals(nodes, counted, principal=key)
+        own = [each for each in self._visit(plain, site.visits[0]).headers if each[0] in site_headers]
         served = self.backend().requests_count()
         for listen in limited:
             denied = self._visit(listen, site.visits[0])
             self.assertEqual((denied.status, denied.remaining), (429, "0"), denied)
             self.assertNotIn("html", dict(denied.headers).get("content-type", ""))
+            self.assertEqual([name for name, _ in denied.headers].count("retry-after"), 1)
+            if self.keeps_site_headers:
+                self.assertEqual([each for each in denied.headers if each[0] in site_headers], own)
         self.assertEqual(self.backend().requests_count(), served)
         self.assertLessEqual(self.backend().crashes_count(), 2, "a request has been sent to the service twice")
+
+    def test_no_spelling_of_a_spent_key_gets_through(self):
+        node, listen = self._start_plain_site(self.one_rule(1))
+        self.assertEqual([self._visit(listen, sites[0].visits[0]).status for _ in range(2)], [200, 429])
+        senders = [functools.partial(spellings.send_by_http_1, listen, gateway_port),
+                   functools.partial(spellings.send_by_http_2, listen, self.http_2_port)]
+        spellings.assert_none_gets_through(self, key, spellings.one_header, senders, self.backend().arrived, [node])
+
+    def test_a_denied_client_of_a_grpc_service_is_told_why(self):
+        if subprocess.run(["/usr/bin/python3", "-c", "import grpc"], capture_output=True, check=False).returncode != 0:
+            self.skipTest("no grpcio; scripts/interop --install brings it")
+        _, listen = self._start_plain_site(self.one_rule(0))
+        said = subprocess.run(["/usr/bin/python3", "-c", grpc_client, f"{listen}:{self.http_2_port}"], env={}, capture_output=True, text=True, check=True)
+        self.assertEqual(said.stdout.strip(), self.grpc_code)
+
+    def test_clients_behind_a_balancer_have_their_own_limits(self):
+        if not program("haproxy"):
+            self.skipTest("no HAProxy as the balancer; scripts/interop --install brings one")
+        self.is_behind_balancer = True
+        rules = self.rules(f'rules: [{{name: each, match: {{{self.address_key}: "*"}}, limits: [{{requests: 1, per: 366d}}]}}]')
+        _, listen = self._start_plain_site(rules, **dict(self.balancer_settings))
+        balancer = self.subnet.host(balancer_host)
+        config = self.write(self.directory / "balancer.cfg", f"""
+            listen balancer
+                mode http
+                option forwardfor
+                http-reuse always
+                bind {balancer}:{gateway_port}
+                server one {listen}:{gateway_port} source OFFICE
+            """.rstrip(" "))
+        self.addCleanup(Process([program("haproxy"), "-db", "-n", "50", "-f", config], self.directory / "balancer.log").close)
+        wait_until("the balancer to listen", lambda: Client(balancer, gateway_port).close() or True)
+
+        def status(address, source, forwarded):
+            with Client(address, gateway_port, self.client_address(source)) as client:
+                return client.get(X_Forwarded_For=forwarded).status
+
+        self.assertEqual([status(balancer, source, f"203.0.113.{claim}") for claim, source in enumerate((2, 3, 2, 3))], [200, 200, 429, 429])
+        # The loopback has only one IPv6 address, so these come as the balancer would send them.
+        self.assertEqual([status(listen, 1, each) for each in ("2001:db8::1", "2001:db8::2", "2001:db8:1::1")], [200, 429, 200])
+
+    def _start_plain_site(self, rules, **settings):
+        node = self.node(1, config=rules, max_counters="10000", **{**self.node_settings, **settings}).wait_ready()
+        return node, self._start_sites(sites[0], [node])[0]
 
     def _start_sites(self, site, nodes):
         self.backend()
@@ -130,11 +199,15 @@ class NginxWay(Way):
 
     kind = "nginx"
     modules = ()
+    file = None  # that has the lines for a balancer
+    http_2_port = 8002
 
     def start_site(self, site, node, listen, scratch):
         ours = self.lines(site, node, scratch) if node else {}
         http, server, location = (f"{ours.get(block, '')}\n{text}" for block, text in dataclasses.asdict(site).items())
-        self.write(scratch / "site.conf", f"{http}\nserver {{ listen {listen}:{gateway_port};\n{server}\nlocation / {{ {location} }} }}")
+        balancer = "".join(re.findall("#balancer .*\n", (gateways / self.file).read_text(encoding="utf-8")))
+        self.write(scratch / "site.conf", f"{http}\nserver {{ listen {listen}:{gateway_port}; listen {listen}:{self.http_2_port} http2;\n"
+                                          f"{balancer}{server}\nlocation / {{ {location} }} }}")
         return Process([program("nginx"), "-p", scratch, "-e", "stderr", "-c", nginx_conf(scratch, self.modules if node else ())],
                        scratch.with_suffix(".log"))
 
