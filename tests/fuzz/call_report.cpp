@@ -19,7 +19,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t byte
   for (const CallCost& cost : report.request().costs) REQUIRE_THAT(cost.hits <= hits_per_request_max);
   const TokenUsage& usage = report.usage;
   REQUIRE_THAT(usage.model.size() <= model_bytes_max + 1);
-  REQUIRE_THAT(usage.cached.value_or(0) <= usage.input.value_or(0));
+  REQUIRE_THAT(usage.cached.value_or(0) + usage.cache_write.value_or(0) <= usage.input.value_or(0));
   REQUIRE_THAT(std::max(usage.input, usage.output).value_or(0) <= hits_per_request_max);
   PriceList prices;
   prices.by_currency[LimitUnit::usd].add(

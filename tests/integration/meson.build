@@ -17,6 +17,7 @@ foreach theme : [
   'leave',
   'drain',
   'logs',
+  'arrivals',
   'attributes',
   'bad_input',
   'config_validate',

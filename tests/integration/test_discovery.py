@@ -2,8 +2,9 @@
 """Nodes find each other through a DNS name, as behind a headless Service, or through a literal list."""
 
 import signal
+import subprocess
 
-from harness import ClusterCase, main, wait_equal, wait_until
+from harness import ClusterCase, DnsServer, binary, free_of_settings, main, wait_equal, wait_until, why_not
 
 service = "starling-peers.test.svc.cluster.local"
 
@@ -16,6 +17,17 @@ class Discovery(ClusterCase):
     def addresses_of(self, node):
         """The neighborhood's addresses as the node knows them, without ports."""
         return sorted(str(address).split(":")[0] for address in node.status()["neighborhood"]["addresses"])
+
+    def test_a_command_finds_a_host_without_a_dot_if_the_root_is_the_search_domain(self):
+        if why_not():
+            self.skipTest(why_not())
+        dns = DnsServer(self.subnet.host(9), self.directory, port=53)
+        self.addCleanup(dns.close)
+        dns.set("gw1", [self.node(1).wait_ready().address])
+        conf = self.rules(f"nameserver {self.subnet.host(9)}\nsearch .\n", "resolv.conf")  # as systemd-resolved writes it
+        said = subprocess.run(["unshare", "--mount", "sh", "-c", 'mount --bind "$0" /etc/resolv.conf && exec "$@"', conf,
+                               binary(), "status", "--server", "gw1"], env=free_of_settings(), capture_output=True, text=True, check=False)
+        self.assertEqual(said.returncode, 0, said.stderr)
 
     def test_a_name_that_does_not_exist_yet_is_normal(self):
         nodes = [self.by_name(number, join_timeout="2s") for number in (1, 2, 3)]

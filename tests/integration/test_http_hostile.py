@@ -82,7 +82,7 @@ class BadRequests(HostileCase):
             (414, "target_too_long", b"GET /v1/check?principal=" + b"a" * 2_200_000 + b" HTTP/1.1\r\n\r\n"),
             (431, "headers_too_large", head + b"Cookie: " + b"c" * 2_200_000 + b"\r\n\r\n"),
             (431, "headers_too_many", head + many + b"\r\n"),
-            (501, "method_unsupported", b"BREW /v1/check?principal=mallory HTTP/1.1\r\nHost: x\r\n\r\n"),
+            (501, "method_unsupported", b"BREW /v1/check?principal=mallory HTTP/1.0\r\nHost: x\r\n\r\n"),
             (501, "method_unsupported", b"CONNECT x:1 HTTP/1.1\r\nHost: x:1\r\n\r\n"),
             (505, "version_unsupported", b"GET / HTTP/3.0\r\n\r\n"),
         )

@@ -82,6 +82,10 @@ TEST_SUITE("frontend.call_report") {
     CHECK(report.problem ==
           "cached_tokens: expected at most the 5 of input_tokens, which include them, found 6");
     CHECK_FALSE(report.usage.cached);
+    CHECK(find_call_report("starling-lease=A&input_tokens=5&cached_tokens=3&cache_write_tokens=2")
+              .usage.cache_write == 2);
+    CHECK(find_call_report("starling-lease=A&input_tokens=5&cached_tokens=3&cache_write_tokens=3").problem ==
+          "cache_write_tokens: expected at most the 2 of input_tokens that are not cached_tokens, found 3");
     CHECK(report.costs[0].hits == 5);
   }
 

@@ -206,7 +206,7 @@ TEST_SUITE("http.connection") {
         Case{long_header, 431, headers_too_large},
         Case{long_header + "\r\n\r\n", 431, headers_too_large},
         Case{many + "\r\n", 431, headers_too_many},
-        Case{"BREW / HTTP/1.1\r\nHost: x\r\n\r\n", 501, method_unsupported},
+        Case{"BREW / HTTP/1.0\r\nHost: x\r\n\r\n", 501, method_unsupported},
         Case{"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n", 505, version_unsupported},
         Case{"GET / HTTP/1.2\r\n", 505, version_unsupported},
     };

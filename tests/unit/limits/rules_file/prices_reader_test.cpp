@@ -67,7 +67,8 @@ TEST_SUITE("rules_file.prices_reader") {
     const std::uint64_t usual = digest(priced("a: {input: 2, cached_input: 1, output: 3}"));
     for (const std::string_view other :
          {"b: {input: 2, cached_input: 1, output: 3}", "a: {input: 4, cached_input: 1, output: 3}",
-          "a: {input: 2, output: 3}", "a: {input: 2, cached_input: 1, output: 4}"})
+          "a: {input: 2, cached_input: 1, cache_write: 0, output: 3}", "a: {input: 2, output: 3}",
+          "a: {input: 2, cached_input: 1, output: 4}"})
       CHECK(digest(priced(other)) != usual);
     CHECK(digest("prices: {eur: {a: {input: 2, cached_input: 1, output: 3}}}") != usual);
     CHECK(digest(priced("{a: &p {input: 1, output: 1}, b: *p}")) ==

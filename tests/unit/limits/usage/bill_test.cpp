@@ -47,6 +47,18 @@ TEST_SUITE("usage.bill") {
     CHECK(money_for(3, {.input = 3, .cached = 2}, model_x) == 3);
   }
 
+  TEST_CASE("a write to the cache costs as much as other input, unless it has a price") {
+    const TokenUsage usage{.input = 1200, .cached = 1000, .output = 300, .cache_write = 100};
+    CHECK(money_for(1500, usage, model_x) == 3750);
+    Price dearer = model_x;
+    dearer.cache_write = 3'500'000;
+    CHECK(money_for(1500, usage, dearer) == 3850);
+    ModelPrices prices;
+    prices.add("a", {.price = dearer, .from = ""});
+    prices.add("b", {.price = {.input = 3'000'000}, .from = ""});
+    CHECK(prices.highest().of_cache_write() == 3'500'000);
+  }
+
   TEST_CASE("tokens of no known kind cost the higher price") {
     CHECK(money_for(100, {}, model_x) == 1000);
     CHECK(money_for(110, {.input = 100}, model_x) == 350);
