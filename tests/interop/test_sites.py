@@ -59,7 +59,7 @@ class NginxLimit(NginxWay, GatewayCase):
     file = "nginx/site.conf"
     node_settings = by_headers
     fails_closed_on = ("satisfy_any",)
-    keeps_site_headers = False
+    loses_headers_on = ("own_add_header", "cors_in_the_location")
     key_line = ""  # it would hide the proxy_set_header lines that other sites inherit
     not_for = ("auth_request", "error_page", "intercept_errors", "add_header", "add_header_in_http", "cors", "login_page",
                "login_page_with_401", "error_page_as_200", "page_for_5xx")
@@ -74,7 +74,6 @@ class NginxLimit(NginxWay, GatewayCase):
 
 
 class NginxAsk(NginxLimit):
-    keeps_site_headers = True
     not_for = ("auth_request", "login_page", "login_page_with_401")
 
     def lines(self, site, node, scratch):

@@ -152,6 +152,7 @@ class Scanner(unittest.TestCase):
             'authorization = {"Bearer"}': "nil", '["x-goog-api-key"] = {"k"}': "k", '["x-api-key"] = {""}': "nil",
             'authorization = {"Basic YTpi"}, ["x-api-key"] = {"k"}': "k", 'authorization = {"Bearer k"}, ["x-api-key"] = {"k"}': "k",
             'authorization = {"Bearer k"}, ["x-api-key"] = {"other"}': "false", '["x-api-key"] = {"k", "other"}': "false",
+            'authorization = {"Bearer other,Bearer k"}': "false",
             'authorization = {" Bearer\\tk \\t"}, ["api-key"] = {"k\\t", " "}': "k", '["api-key"] = {"k"}, ["x-api-key"] = {"other"}': "false",
         }
         found = self.evaluate([f"usage.key(function(name) return ({{ {headers} }})[name] or {{}} end)" for headers in expected])

@@ -343,7 +343,8 @@ function usage.key(values)
       if name == "authorization" then -- some servers also take a key without a scheme
         value = value:match("^[Bb][Ee][Aa][Rr][Ee][Rr]%s+(.*)") or not find(value, "%s") and value:lower() ~= "bearer" and value or ""
       end
-      if value ~= "" and key and value ~= key then return false end
+      -- Envoy joins two lines of Authorization with a comma.
+      if value ~= "" and key and value ~= key or find(value:lower(), ",%s*bearer%s") then return false end
       if value ~= "" then key = value end
     end
   end

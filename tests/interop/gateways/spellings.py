@@ -68,7 +68,7 @@ def drawn(key, kinds, count):
 
 def has_key(headers, key):
     """True if a service could find the key in these pairs of name and value."""
-    return any(value.split()[-1:] == [key] and "," not in value for _, value in headers)
+    return any(value.split()[-1:] == [key] and ("," not in value or name.lower() == "authorization") for name, value in headers)
 
 
 def send_by_http_1(address, port, spelling):

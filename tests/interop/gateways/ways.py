@@ -49,7 +49,7 @@ class Way:
     before_login = False    # failed logins count too
     fails_closed_on = ()    # sites on which it may refuse more than the site does
     not_for = ()            # sites that the manual excludes
-    keeps_site_headers = True   # on a denial
+    loses_headers_on = ()       # sites whose own headers a denial lacks, as the manual says
     grpc_code = "RESOURCE_EXHAUSTED"
     http_2_port = gateway_port  # without TLS
     address_key = "principal"   # under which the node gets the client's address
@@ -100,7 +100,7 @@ class Way:
             self.assertEqual((denied.status, denied.remaining), (429, "0"), denied)
             self.assertNotIn("html", dict(denied.headers).get("content-type", ""))
             self.assertEqual([name for name, _ in denied.headers].count("retry-after"), 1)
-            if self.keeps_site_headers:
+            if site.name not in self.loses_headers_on:
                 self.assertEqual([each for each in denied.headers if each[0] in site_headers], own)
         self.assertEqual(self.backend().requests_count(), served)
         self.assertLessEqual(self.backend().crashes_count(), 2, "a request has been sent to the service twice")
