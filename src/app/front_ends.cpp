@@ -165,6 +165,7 @@ std::vector<RequestCount> FrontEnds::requests() const {
 std::vector<FrontEndStatus> FrontEnds::status() const {
   FrontEndStatus http = http_server_.status();
   check_.sources().describe(http);
+  http.bad_queries = check_.bad_queries();
   std::vector<FrontEndStatus> all{std::move(http), grpc_server_.status(), admin_server_.status()};
   if (spoe_server_) all.push_back(spoe_server_->status());
   return all;

@@ -25,7 +25,7 @@ void NodeService::watch() {
   constexpr std::array<std::string_view, 7> size_errors{
       "body_too_large",   "buffers_full",      "frame_too_large", "headers_too_large",
       "headers_too_many", "message_too_large", "target_too_long"};
-  // Not `malformed_request`: gateways refuse a request after a 400.
+  // Not `malformed_request`: any client can cause it with an odd byte, and its request is then refused.
   constexpr std::array<std::string_view, 6> check_errors{"coding_unsupported", "message_compressed",
                                                          "message_malformed",  "messages_miscounted",
                                                          "method_unsupported", "stream_malformed"};
@@ -36,6 +36,7 @@ void NodeService::watch() {
   Monitor& health = node_.health();
   for (const FrontEndStatus& front_end : views_.front_ends()) {
     refused += front_end.connections_refused;
+    failed += front_end.bad_queries;
     for (const auto& [reason, count] : front_end.errors) {
       if (reason == "accept_failed") accept_failed += count;
       if (front_end.name == "admin") continue;

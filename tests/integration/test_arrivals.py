@@ -80,7 +80,7 @@ class Arrivals(ClusterCase):
             self.ask(f"inside=10.1.2.3&outside=203.0.113.9&many=10.0.0.{number % 3}")
         result, text, status = self.doctor("one_private_address")
         self.assertEqual((result, text.partition(". ")[0], status), ("note", "One private address has nearly all requests of rule by-inside (10.1.2.3)", 0))
-        self.assertIn("matched rule by-never, while", self.doctor("rule_never_matched")[1])
+        self.assertIn("while others have had many: by-never. ", self.doctor("rule_never_matched")[1])
         shown = self.starling("doctor", "--server", self.one.address).stdout
         self.assertRegex(shown, r"Note: One private address.*load balancer[^$]*All is well")
 
@@ -91,6 +91,8 @@ class Arrivals(ClusterCase):
             link.sendall(b"CONNECT a:1 HTTP/1.1\r\nHost: a\r\n\r\n")
             self.assertEqual(link.recv(12), b"HTTP/1.1 501")
         self.assertEqual(self.doctor("checks_failed")[::2], ("failed", 3))
+        self.assertEqual(self.ask("user=a&hits=x").status, 400)
+        wait_until("both in the advice", lambda: self.doctor("checks_failed")[1].startswith("2 check(s)"))
 
     def test_the_policy_names_each_unit(self):
         limits = ("at_once: 3", *(f"limits: [{{{unit}: 9, per: 1h}}]" for unit in ("requests", "bytes", "tokens", "usd")))

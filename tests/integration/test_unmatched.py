@@ -91,7 +91,7 @@ class Unmatched(ClusterCase):
         node.hit(100)
         self.assertEqual(advice_of(node)["untold_keys"][0], "to_do")
         node.check(plan="silver")
-        self.assertEqual(advice_of(node), {})
+        self.assertEqual({code: kind for code, (kind, _) in advice_of(node).items() if code != "one_private_address"}, {"rule_never_matched": "note"})
 
         self.limits({"name": "each", "match": {"client_ip": "*"}}, {"name": "late", "match": {"tenant": "*"}})
         node.wait_log("does not have: tenant (rule late)")

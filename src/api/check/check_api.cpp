@@ -77,6 +77,7 @@ void CheckApi::check(const http::RequestView& request, const Asker& asker, http:
   const std::string_view below = is_from_module(request) ? "" : request.path.substr(check_path.size());
   auto query = http::parse_check_query(below.empty() ? request.query : std::string_view(), scratch_);
   if (!query) {
+    if (!asker.is_operator) ++bad_queries_;
     response.set_message(400, query.error());
     return;
   }

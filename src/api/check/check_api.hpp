@@ -75,6 +75,8 @@ class CheckApi final : public http::Handler {
   /// Requests that passed because deciding failed, since the start.
   std::uint64_t failures() const { return failures_; }
 
+  /// Checks of gateways whose query could not be read, since the start.
+  std::uint64_t bad_queries() const { return bad_queries_; }
   const AttributeSources& sources() const { return sources_; }
 
   /// Responses to gateways by status. Checks on the admin port are not counted.
@@ -126,6 +128,7 @@ class CheckApi final : public http::Handler {
   GivenAddresses addresses_{sources_.client_prefixes()};
   PolicyNames names_;
   std::uint64_t failures_ = 0;
+  std::uint64_t bad_queries_ = 0;
   StatusCounts answers_;
   http::Response late_;
 };

@@ -25,6 +25,7 @@ struct FrontEndStatus {
   std::uint64_t forwarded_short = 0;
   std::uint64_t forwarded_whole = 0;
   std::vector<AbsentSource> absent_sources = {};
+  std::uint64_t bad_queries = 0;  ///< of checks
   /// Counts of everything that was refused or abandoned, by reason. All reasons are in the list, also those
   /// with 0.
   std::vector<std::pair<std::string_view, std::uint64_t>> errors;

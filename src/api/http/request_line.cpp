@@ -81,7 +81,7 @@ tl::expected<RequestLine, HeadError> parse_request_line(std::string_view line) {
 }
 
 bool is_usual(const RequestLine& line) {
-  return !line.http_1_0 && line.target.starts_with('/');
+  return !line.http_1_0 && line.target.starts_with('/') && line.method != "CONNECT";
 }
 
 }  // namespace starling::http

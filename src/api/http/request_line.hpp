@@ -27,7 +27,8 @@ bool is_token(std::string_view text);
 /// `line` has no CRLF at its end.
 tl::expected<RequestLine, HeadError> parse_request_line(std::string_view line);
 
-/// True if llhttp need not parse the line: the path passed all checks that llhttp has, and any method will do.
+/// True if llhttp need not parse the line: the path passed all checks that llhttp has, and any method but
+/// CONNECT will do.
 bool is_usual(const RequestLine& line);
 
 }  // namespace starling::http

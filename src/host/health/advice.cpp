@@ -132,10 +132,11 @@ void Adviser::on_connections() {
         "ones came at once.",
         "Lower the gateway's limits for the size of requests, or send the node only the headers that the "
         "rules use.");
-  event(
-      Incident::checks_failed, "checks_failed", AdviceList::over_later,
-      "{} check(s) could not be read {}. Most gateways then let the request pass.",
-      "`starling status -o wide` lists the reasons. Compare the gateway with its file in scripts/gateways.");
+  event(Incident::checks_failed, "checks_failed", AdviceList::over_later,
+        "{} check(s) could not be read {}. Gateways then pass the request unchecked, or refuse it.",
+        "The node's answers say why, and `starling status -o wide` counts errors of the protocol. Compare "
+        "the gateway "
+        "with its file in scripts/gateways.");
 }
 
 void Adviser::on_datagrams() {

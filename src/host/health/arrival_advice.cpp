@@ -30,7 +30,9 @@ void advise_on_forwarded(const NodeStatus& status, AdviceList& out) {
          .fact = fmt::format("{} check(s) {} had fewer addresses in X-Forwarded-For than --trusted-hops. "
                              "`client_ip` is then the gateway's address, so these clients share one limit.",
                              too_few.recent, lately),
-         .remedy = "Lower --trusted-hops, and turn on the lines for a load balancer in the gateway's file."});
+         .remedy = "Let the gateway send that header, and set --trusted-hops as its file says. Behind a load "
+                   "balancer, also "
+                   "turn on the lines for that in the file."});
 }
 
 void advise_on_sources(const NodeStatus& status, AdviceList& out) {
@@ -42,7 +44,7 @@ void advise_on_sources(const NodeStatus& status, AdviceList& out) {
     out.add(
         "source_missing",
         "No check has had these sources of --attributes: {}. Rules and overrides with their keys apply to "
-        "nothing. Let the gateway send them to the node, or take them out of --attributes.",
+        "nothing. Let the gateway pass them on to the node, and send a request that has them.",
         missing.text());
   if (!unused.empty())
     out.note("source_unused",
@@ -57,10 +59,11 @@ void advise_on_addresses(const NodeStatus& status, AdviceList& out) {
     rules.add(
         [&] { return each.address.empty() ? each.rule : fmt::format("{} ({})", each.rule, each.address); });
   if (!rules.empty())
-    out.note("one_private_address",
-             "One private address has nearly all requests of rule {}. If that is a load balancer, all its "
-             "clients share one limit: turn on the lines for a load balancer in the gateway's file.",
-             rules.text());
+    out.note(
+        "one_private_address",
+        "One private address has nearly all requests of rule {}. If that is a load balancer, all its "
+        "clients share one limit: turn on the lines for it in the gateway's file, and check --trusted-hops.",
+        rules.text());
 }
 
 }  // namespace
@@ -84,7 +87,7 @@ void advise_on_arrivals(const NodeStatus& status, AdviceList& out) {
   // A missing key would be the cause, and has advice of its own.
   if (!status.never_matched.empty() && status.missing_keys.empty())
     out.note("rule_never_matched",
-             "No request at this node has matched rule {}, while other rules have had many. If it should "
+             "No request at this node has matched these rules, while others have had many: {}. If one should "
              "have, compare its `match` with what the gateway sends.",
              some_of(status.never_matched));
 }

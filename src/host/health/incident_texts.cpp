@@ -39,8 +39,7 @@ Words words_of(Incident incident) {
               "came at once"};
     case Incident::checks_failed:
       return {LogLevel::warn, seconds(60),
-              "checks could not be read, so gateways may have let their requests pass: `starling status -o "
-              "wide` lists the reasons"};
+              "checks could not be read, so their requests have passed unchecked or were refused"};
     case Incident::send_failed:
       return {LogLevel::warn, seconds(10),
               "the kernel refused to send datagrams: check that there is a route to every peer"};

@@ -30,7 +30,7 @@ enum class Incident : std::uint8_t {
   accept_failed,         ///< accept(2) failed
   connections_refused,   ///< closed at once: the maximum number of connections was open
   requests_too_large,    ///< refused without a decision: for its size, or for lack of room
-  checks_failed,         ///< answered with an error, after which gateways let the request pass
+  checks_failed,         ///< could not be read, so its request passed unchecked or was refused
   send_failed,           ///< the kernel refused a datagram
   send_dropped,          ///< the send queue was full
   clock_skew,            ///< a peer's clock differs by more than a tenth of the smallest window

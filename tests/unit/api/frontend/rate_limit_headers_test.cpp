@@ -314,7 +314,8 @@ TEST_SUITE("frontend.rate_limit_headers") {
   TEST_CASE("IETF: a limit of calls at the same time has no window") {
     const std::vector<LimitStatus> limits{limit("llm", 10, 0, 4, 1'000), limit("llm", 500, 60, 499, 9'000)};
     const auto told = tell(ietf, {.limits = limits, .tightest = &limits[1]});
-    CHECK(told.at("RateLimit-Policy") == "\"llm-60s\";q=500;w=60, \"llm-at-once\";q=10");
+    CHECK(told.at("RateLimit-Policy") ==
+          "\"llm-60s\";q=500;w=60, \"llm-at-once\";q=10;qu=\"concurrent-requests\"");
   }
 
   TEST_CASE("families that share no header can be combined, and `none` adds no headers") {

@@ -79,7 +79,7 @@ TEST_SUITE("http.header_cache") {
     }
     for (const std::string_view line :
          {"GET / HTTP/1.0", "GET /  HTTP/1.1", "GET /a\tb HTTP/1.1", "GET /a\x01 HTTP/1.1",
-          "GET /a#b HTTP/1.1", "GET http://x/ HTTP/1.1", "BREW / HTTP/1.1", "CONNECT / HTTP/1.1",
+          "GET /a#b HTTP/1.1", "GET http://x/ HTTP/1.1", "B(R) / HTTP/1.1", "CONNECT / HTTP/1.1",
           "GET / HTTP/1.1 ", "GET /\n HTTP/1.1", ""}) {
       CAPTURE(line);
       CHECK_FALSE(knows(known, head_of(line)));
