@@ -26,3 +26,6 @@ patches:
       - op: add
         path: /spec/template/spec/containers/0/env/-
         value: {name: STARLING_SECRET_KEYS, value: principal}  # the API key
+      - op: add
+        path: /spec/template/spec/containers/0/env/-
+        value: {name: STARLING_ADDRESS_KEYS, value: remote_address}  # an IPv6 network is one client

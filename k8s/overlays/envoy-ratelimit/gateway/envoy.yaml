@@ -15,9 +15,10 @@ static_resources:
               typed_config:
                 "@type": type.googleapis.com/envoy.extensions.filters.network.http_connection_manager.v3.HttpConnectionManager
                 stat_prefix: gateway
-                # Use the address of the connection as the client's address. Behind load balancers that write X-Forwarded-For,
-                # add xff_num_trusted_hops with their number. Otherwise all clients share one limit.
                 use_remote_address: true
+                # Behind load balancers that write X-Forwarded-For, remove `#balancer` and write their number. Otherwise all
+                # clients have one address.
+                #balancer xff_num_trusted_hops: 1
                 # Without these two, /x/../login and //login reach the app as /login, but through a route with other limits.
                 normalize_path: true
                 merge_slashes: true
@@ -36,6 +37,16 @@ static_resources:
                         text_format_source:
                           inline_string: "%START_TIME% starling: passed unchecked: %DOWNSTREAM_REMOTE_ADDRESS% %REQ(X-REQUEST-ID)%\n"
                 http_filters:
+                  # Leaves one line of a repeated X-Api-Key. Otherwise the app could verify another one than is counted.
+                  - name: one-key
+                    typed_config:
+                      "@type": type.googleapis.com/envoy.extensions.filters.http.header_mutation.v3.HeaderMutation
+                      mutations:
+                        request_mutations:
+                          - append:
+                              header: {key: x-api-key, value: "%REQ(x-api-key)%"}
+                              append_action: OVERWRITE_IF_EXISTS
+                              keep_empty_value: true
                   - name: envoy.filters.http.ratelimit
                     typed_config:
                       "@type": type.googleapis.com/envoy.extensions.filters.http.ratelimit.v3.RateLimit
@@ -50,6 +61,7 @@ static_resources:
                       # the node's own headers, so start the node with `--headers ietf` (or none). With x-ratelimit, these three
                       # would appear twice.
                       enable_x_ratelimit_headers: DRAFT_VERSION_03
+                      rate_limited_as_resource_exhausted: true          # for gRPC clients, which would retry UNAVAILABLE
                       rate_limit_service:
                         transport_api_version: V3
                         grpc_service:
