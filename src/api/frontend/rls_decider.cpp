@@ -4,9 +4,22 @@
 #include <exception>
 #include <vector>
 
+#include "base/trimmed.hpp"
 #include "frontend/denial_reason.hpp"
 
 namespace starling {
+namespace {
+
+/// Envoy sends the values of headers as they came, and services drop the white space around them. Rules still
+/// match the value itself, because one may name that white space.
+void count_without_white_space(std::span<Entry> entries) {
+  for (Entry& entry : entries)
+    if (const std::string_view bare = trimmed(entry.value);
+        bare.size() != entry.value.size() && entry.counted_as.empty())
+      entry.counted_as = bare;
+}
+
+}  // namespace
 
 RlsDecider::Outcome RlsDecider::fail(std::string_view what) {
   service_.on_failure(what);
@@ -62,6 +75,7 @@ RlsDecider::Outcome RlsDecider::decide() {
     for (const RlsRequest::Repeated& each : request_.repeated())
       each.entry->is_secret = service_.hides({.key = each.first_key, .value = each.entry->value});
     service_.respell(request_.entries());
+    count_without_white_space(request_.entries());
     if (request->descriptors.size() > descriptors_per_request_max) [[unlikely]] {
       decide_in_parts(*request);
       return Outcome::answered;

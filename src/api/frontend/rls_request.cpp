@@ -5,7 +5,6 @@
 #include <algorithm>
 
 #include "base/repeated_key.hpp"
-#include "base/trimmed.hpp"
 #include "frontend/rls_unit.hpp"
 
 namespace starling {
@@ -47,8 +46,7 @@ void RlsRequest::begin_descriptor() {
 void RlsRequest::add_entry(std::string_view key, std::string_view value) {
   has_too_many_entries_ = entries_.size() == rls_entries_max;
   if (is_too_large()) return;
-  // Envoy sends the values of headers as they came, and services drop the white space around them.
-  entries_.push_back({.key = key, .value = trimmed(value)});
+  entries_.push_back({.key = key, .value = value});
   ++descriptor().entries_count;
 }
 
