@@ -4,7 +4,16 @@
 import signal
 import subprocess
 
-from harness import ClusterCase, DnsServer, binary, free_of_settings, main, wait_equal, wait_until, why_not
+from harness import (
+    ClusterCase,
+    DnsServer,
+    binary,
+    free_of_settings,
+    main,
+    wait_equal,
+    wait_until,
+    why_not,
+)
 
 service = "starling-peers.test.svc.cluster.local"
 

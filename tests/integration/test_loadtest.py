@@ -19,7 +19,7 @@ tree = pathlib.Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(tree / "scripts/lib"))
 sys.dont_write_bytecode = True
 from loadtest import cluster as loadtest_cluster  # noqa: E402
-from loadtest import invented as loadtest_invented  # noqa: E402
+from loadtest import invented as loadtest_invented
 from loadtest import patterns as loadtest_patterns  # noqa: E402
 from loadtest import report as loadtest_report  # noqa: E402
 

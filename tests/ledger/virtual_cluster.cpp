@@ -51,7 +51,8 @@ void VirtualCluster::start(std::size_t index) {
   options.seed = options.origin.value;
   options.has_neighborhood = true;
   options.sync_interval = milliseconds(100);
-  options.late_per_beat_min = small_table_counters * 2;  // the judge waits four flushes, also after a flood
+  options.late_per_beat_min =
+      std::size_t{small_table_counters} * 2;  // the judge waits four flushes, also after a flood
   options.counters_max = small_table_counters * (index + 1 == nodes_count ? 1 : 16);
   options.components_max = 8 * options.counters_max;
   Node& started = node(index);

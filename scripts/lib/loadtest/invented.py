@@ -13,7 +13,6 @@ from collections.abc import Iterator, Sequence
 from typing import Any
 
 from launch.web import Session
-
 from loadtest.cluster import LoadtestError, Node, ask_json, wait_until
 
 NAME = "invented"
