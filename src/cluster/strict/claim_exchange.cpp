@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "rules/limit_window.hpp"
+#include "limiter/limiter.hpp"
 
 namespace starling {
 namespace {
