@@ -17,6 +17,8 @@
   - ignore-error="true": if the node does not answer, the response is null and the request passes, with a trace.
   - The ID of a subscription is a name, not its key. If you count a key (context.Subscription.Key), add after set-method:
         <set-header name="Starling-Secret" exists-action="override"><value>principal</value></set-header>
+  - Without a subscription it counts the address. Set STARLING_ADDRESS_KEYS=principal, so that an IPv6 network is one client. Behind
+    a load balancer, replace context.Request.IpAddress by the last value of X-Forwarded-For, or these clients share one limit.
   - The outbound part reports the cost of each call that has a lease: its bytes, and the tokens in the answer's `usage`. Remove what
     you have no rule for. For a call that does not count, it gives the request back. Its first `when` is the increment-condition.
   - EscapeDataString: without it, a client could add parameters to the check through its key.
