@@ -54,10 +54,10 @@ spec:
             - {name: admin, containerPort: 9090}
             - {name: rate-limit-dc, containerPort: 4290, protocol: UDP}
             - {name: dc-heartbeat, containerPort: 4291, protocol: UDP}
-          startupProbe:  # must allow more than --unlisted-timeout plus --join-timeout (2 s)
+          startupProbe:  # allows for --unlisted-timeout, and then for ten million counters to arrive
             httpGet: {path: /readyz, port: admin}
             periodSeconds: 1
-            failureThreshold: 90
+            failureThreshold: 600
           readinessProbe:
             httpGet: {path: /readyz, port: admin}
             periodSeconds: 2

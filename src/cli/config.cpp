@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <array>
 #include <cerrno>
 #include <cstdio>
@@ -11,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/shown_text.hpp"
 #include "cli/asking.hpp"
 #include "cli/output.hpp"
 #include "config/config_source.hpp"
@@ -32,7 +34,33 @@ struct Verdict {
   std::size_t rules_count = 0;
   std::vector<std::string> errors;
   std::vector<std::string> warnings;
+  std::vector<std::string> notes;
 };
+
+/// Such a limit is usually meant exactly, as for logins, and parallel requests at several nodes exceed it
+/// most.
+bool is_small(const Limit& limit) {
+  return limit.requests > 0 && limit.requests <= 20 && limit.window_s >= 60;
+}
+
+/// One line for all rules, because a file may have thousands. Empty if no rule needs it.
+std::string strict_note(const RuleSet& rules) {
+  const Rule* first = nullptr;
+  std::size_t count = 0;
+  for (const Rule& rule : rules.rules) {
+    // The files of envoyproxy/ratelimit cannot say `admission`.
+    if (rule.admission == Admission::strict || rule.unit != LimitUnit::requests || rule.expected_cost > 0 ||
+        !rule.counted_path.empty() || std::ranges::none_of(rule.limits, is_small))
+      continue;
+    if (count++ == 0) first = &rule;
+  }
+  if (first == nullptr) return {};
+  return fmt::format(
+      "{}: note: rule {} {} a small limit. Requests that reach several nodes at once can exceed it. To keep "
+      "it "
+      "exactly, add `admission: strict` and `when_full: deny`, and let the gateway wait 1 s for an answer",
+      first->from, in_quotes(first->name), count == 1 ? "has" : fmt::format("and {} more have", count - 1));
+}
 
 /// Stops reading once the text is longer than `config_bytes_max`; `understand_config` then reports that.
 tl::expected<ConfigTexts, ConfigProblems> read_standard_input() {
@@ -64,20 +92,20 @@ Verdict judge(const std::string& path) {
   verdict.errors = setting_faults(config->settings);
   for (const ConfigError& warning : config->warnings)
     verdict.warnings.push_back(warning.to_string("warning: "));
+  if (std::string note = strict_note(config->rules); !note.empty() && verdict.errors.empty())
+    verdict.notes.push_back(std::move(note));
   return verdict;
 }
 
 Json to_json(const Verdict& verdict) {
-  return {{"path", verdict.path},
-          {"ok", verdict.errors.empty()},
-          {"rules", verdict.rules_count},
-          {"errors", verdict.errors},
-          {"warnings", verdict.warnings}};
+  return {{"path", verdict.path},     {"ok", verdict.errors.empty()}, {"rules", verdict.rules_count},
+          {"errors", verdict.errors}, {"warnings", verdict.warnings}, {"notes", verdict.notes}};
 }
 
 void tell(const Verdict& verdict) {
   for (const std::string& line : verdict.errors) fmt::print(stderr, "{}\n", line);
   for (const std::string& line : verdict.warnings) fmt::print(stderr, "{}\n", line);
+  for (const std::string& line : verdict.notes) fmt::print(stderr, "{}\n", line);
   if (!verdict.errors.empty()) return;
   fmt::print("{}: ok, {} rule{}{}\n", verdict.path, verdict.rules_count, verdict.rules_count == 1 ? "" : "s",
              verdict.has_rules ? "" : ", the built-in one, because there is no `rules` key");
@@ -118,10 +146,10 @@ CLI::App* add_config(CLI::App& app, int& exit_code) {
       ->type_name("text|json")
       ->check(expecting_one_of(validate_formats));
   validate->footer(
-      "Each path is checked on its own, as a node does that starts with it. Errors and warnings go to "
-      "stderr,\n"
-      "one per line, with FILE:LINE:COLUMN.\n"
-      "Exit codes: 0 no errors (there may be warnings), 1 errors, 2 wrong usage.");
+      "Each path is checked on its own, as a node does that starts with it. Errors, warnings and notes go "
+      "to\n"
+      "stderr, one per line, with their place in the file.\n"
+      "Exit codes: 0 no errors (there may be warnings and notes), 1 errors, 2 wrong usage.");
   validate->callback([options, &exit_code] { exit_code = run(*options); });
   return config;
 }

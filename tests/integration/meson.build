@@ -92,6 +92,7 @@ foreach name, part : {
   'bounds callers with limits': 'CallersWithLimits',
   'bounds addresses': 'ForgedAddresses',
   'bounds kills': 'CrashOnly',
+  'bounds rolling restart': 'RollingRestart',
   'bounds rules': 'ManyRules',
   'bounds overrides': 'ManyOverrides',
 }

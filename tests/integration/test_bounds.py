@@ -343,6 +343,45 @@ class CallersWithLimits(ClusterCase):
         figure("longest turn of the loop, s, at most", longest_turn_at_most(node))
 
 
+class RollingRestart(ClusterCase):
+    """Only readiness says when the next node may stop."""
+
+    def test_no_count_is_lost(self):
+        count = 100_000 * scale
+        settings = {"config": self.one_rule(5, "1d"), "max_counters": count, "neighborhood_host": self.neighborhood(3)}
+        if scale == 1:
+            settings["egress_limit"] = 1  # so that this table too takes longer than the join timeout
+        wait_until("a day with time left", lambda: time.time() % 86400 < 86400 - 60 - 10 * scale, 100 + 10 * scale)
+        nodes = [self.node(number, **settings) for number in (1, 2, 3)]
+        self.wait_together(nodes)
+        flood = Flood(nodes[0])
+        self.addCleanup(flood.close)
+        self.assertEqual(flood.ask(range(count))[0], count)
+        for node in nodes:
+            wait_equal("the counters", lambda node=node: node.metrics().value("starling_counters"), count, 60)
+        if scale == 1:
+            self.assertIn("egress_limited", nodes[0].get("/metrics").text)
+            self.assertGreater(nodes[0].metrics().value("starling_gossip_egress_limited_seconds_total"), 1)
+            nodes[0].wait_log("more to send than --egress-limit allows")
+        reasons = set()
+        for index in range(3):
+            self.assertEqual(nodes[index].terminate(), 0)
+            began = time.monotonic()
+            node = nodes[index] = self.node(index + 1, **settings).wait_live()
+
+            def is_ready(node=node):
+                answer = node.get("/readyz").json()
+                reasons.add(re.sub(r"\d+", "N", answer["reason"]))
+                return answer["ready"]
+
+            wait_until("the new node to be ready", is_ready, 600)
+            self.assertEqual(node.metrics().value("starling_counters"), count)
+            figure("ready after s", round(time.monotonic() - began, 1))
+        self.assertIn("joining: receiving the counts of the peers; N of about N counters are here, from N counts received", reasons)
+        for number in range(0, count, count // 100):
+            self.assertEqual(nodes[0].total(principal=f"caller-{number}"), 1)
+
+
 class ManyRules(ClusterCase):
     def big(self, count):
         return "rules:\n" + "".join(f'  - name: rule-{number}\n    match: {{key-{number}: "*"}}\n'

@@ -7,7 +7,7 @@ import subprocess
 
 from harness import ClusterCase, binary, main, patience
 
-good = 'rules:\n  - {name: each, match: {principal: "*"}, limits: [{requests: 5, per: 1month}]}\n'
+good = 'rules:\n  - {name: each, match: {principal: "*"}, limits: [{requests: 500, per: 1month}]}\n'
 
 
 class ConfigValidate(ClusterCase):
@@ -48,6 +48,17 @@ class ConfigValidate(ClusterCase):
         self.assertEqual(result.returncode, 0)
         self.assertEqual(result.stderr, f"{path}:1:8: warning: rules: an empty list: every request passes\n")
         self.assertEqual(result.stdout, f"{path}: ok, 0 rules\n")
+
+    def test_a_small_limit_gets_a_note_on_strict_admission(self):
+        small = good.replace("500", "5")
+        path = self.rules(small)
+        result = self.validate(path)
+        self.assertEqual((result.returncode, result.stdout), (0, f"{path}: ok, 1 rule\n"))
+        self.assertRegex(result.stderr, r'^\S*rules.yaml:2: note: rule "each" has a small limit.*`admission: strict`.*\n$')
+        (told,) = json.loads(self.validate("-o", "json", path).stdout)
+        self.assertEqual((told["warnings"], told["notes"]), ([], [result.stderr.strip()]))
+        for quiet in (small.replace("name: each", "name: each, admission: strict"), small.replace("1month", "1s")):
+            self.assertEqual(self.validate(self.rules(quiet)).stderr, "")
 
     def test_json(self):
         result = self.validate("-o", "json", self.rules(good), str(self.directory / "none"))

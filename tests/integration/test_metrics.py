@@ -56,7 +56,7 @@ rules:
         kinds = {dict(labels)["kind"] for labels in page.values("starling_gossip_packets_total")}
         self.assertEqual(len(kinds), 12)
         self.assertEqual(len(page.values("starling_gossip_packets_total")), 2 * len(kinds))
-        self.assertEqual(len(page.values("starling_gossip_egress_bytes_total")), 8)
+        self.assertEqual(len(page.values("starling_gossip_egress_bytes_total")), 10)
         self.assertEqual(page.sum("starling_gossip_dropped_total"), 0)
         self.assertEqual(page.value("starling_ready"), 1)
         self.assertGreater(page.value("starling_log_lines_total", level="info"), 0)

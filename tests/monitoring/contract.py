@@ -42,6 +42,7 @@ METRICS = {
     "starling_gossip_packets_total": {"direction": {"sent", "received"}, "kind": GOSSIP_KINDS},
     "starling_gossip_bytes_total": {"direction": {"sent", "received"}, "kind": GOSSIP_KINDS},
     "starling_gossip_egress_bytes_total": {"purpose": None},
+    "starling_gossip_egress_limited_seconds_total": {},
     "starling_gossip_entries_total": {"direction": {"sent", "received"}},
     "starling_gossip_dropped_total": {"reason": {
         "too_short", "too_long", "bad_magic", "wrong_protocol", "wrong_cluster", "unknown_kind", "wrong_port", "malformed",

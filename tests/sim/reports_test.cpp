@@ -10,7 +10,7 @@ namespace {
 
 constexpr std::array<Algorithm, 2> algorithms{Algorithm::fixed_window, Algorithm::sliding_window};
 
-SimulationOptions budget(Algorithm algorithm, std::size_t nodes, std::vector<Limit> limits) {
+SimulationOptions with_budget(Algorithm algorithm, std::size_t nodes, std::vector<Limit> limits) {
   SimulationOptions options = small_cluster(1, nodes, 1, 1);
   options.rules.rules[0].limits = std::move(limits);
   options.rules.rules[0].algorithm = algorithm;
@@ -30,7 +30,7 @@ std::uint64_t sent(Simulation& simulation, Purpose purpose) {
 TEST_SUITE("sim.reports") {
   TEST_CASE("a report counts once on all nodes and in all limits, also in those that are over") {
     for (const Algorithm algorithm : algorithms) {
-      Simulation simulation(budget(algorithm, 4, {{100, 60}, {100'000, 3600}}));
+      Simulation simulation(with_budget(algorithm, 4, {{100, 60}, {100'000, 3600}}));
       settle(simulation);
       CHECK_FALSE(simulation.report(0, "alice", 500).value());  // five minutes' worth
       simulation.run_until(simulation.now() + seconds(1));
@@ -48,7 +48,7 @@ TEST_SUITE("sim.reports") {
     for (const Algorithm algorithm : algorithms) {
       for (const Hits cost : {60, 100, 5000}) {
         CAPTURE(cost);
-        const SimulationOptions options = budget(algorithm, 5, {{100, 60}});
+        const SimulationOptions options = with_budget(algorithm, 5, {{100, 60}});
         Simulation simulation(options);
         settle(simulation);
         CHECK(simulation.report(3, "alice", 40).value());
@@ -64,7 +64,7 @@ TEST_SUITE("sim.reports") {
   }
 
   TEST_CASE("a report is told at once also while only the window before leaves no room") {
-    Simulation simulation(budget(Algorithm::sliding_window, 3, {{100, 10}}));
+    Simulation simulation(with_budget(Algorithm::sliding_window, 3, {{100, 10}}));
     settle(simulation);
     simulation.report(0, "alice", 100);
     const Window window = Window::at(simulation.wall(0), 10);
@@ -77,7 +77,7 @@ TEST_SUITE("sim.reports") {
   TEST_CASE("what is reported beyond the limit is told with the beat, however much there is") {
     for (const Algorithm algorithm : algorithms) {
       constexpr std::uint64_t nodes = 5, links = nodes * (nodes - 1), beats = 20;
-      const SimulationOptions options = budget(algorithm, nodes, {{100, 60}, {300, 3600}});
+      const SimulationOptions options = with_budget(algorithm, nodes, {{100, 60}, {300, 3600}});
       Simulation simulation(options);
       settle(simulation);
       simulation.report(0, "alice", 1000);
@@ -98,7 +98,7 @@ TEST_SUITE("sim.reports") {
   }
 
   TEST_CASE("a node that is killed takes with it only what it had not told yet") {
-    Simulation simulation(budget(Algorithm::fixed_window, 3, {{10'000, 3600}}));
+    Simulation simulation(with_budget(Algorithm::fixed_window, 3, {{10'000, 3600}}));
     settle(simulation);
     simulation.report(0, "alice", 12'000);
     simulation.run_until(simulation.now() + milliseconds(5));
@@ -112,7 +112,7 @@ TEST_SUITE("sim.reports") {
 
   TEST_CASE("callers who look first spend their budget, and beyond it only what was under way") {
     for (const Algorithm algorithm : algorithms) {
-      Simulation simulation(budget(algorithm, 4, {{10'000, 10}}));
+      Simulation simulation(with_budget(algorithm, 4, {{10'000, 10}}));
       settle(simulation);
       simulation.demand_timely_denials();
       MeteredCallers callers(simulation, {.principals = {"alice"},

@@ -86,7 +86,7 @@ ports:
 startupProbe:
   httpGet: {path: /readyz, port: admin{{ $scheme }}}
   periodSeconds: 1
-  failureThreshold: 90
+  failureThreshold: 600
 readinessProbe:
   httpGet: {path: /readyz, port: admin{{ $scheme }}}
   periodSeconds: 2

@@ -154,6 +154,9 @@ ROWS = [
               ('-sum by (kind) (rate(starling_gossip_bytes_total{direction="received"}[rate]))', "{{kind}} received")),
         graph("Egress by purpose", "Bytes sent to peers, by purpose. --egress-limit applies to each node.", "Bps",
               ("sum by (purpose) (rate(starling_gossip_egress_bytes_total{}[rate]))", "{{purpose}}"), stack=True),
+        graph("Held back by the egress limit", "Share of the time in which packets had to wait. Near 100 %, counts reach the peers "
+              "late: raise --egress-limit.", "percentunit",
+              ("max(rate(starling_gossip_egress_limited_seconds_total{}[rate]))", "worst node")),
         graph("Counter entries", "Counters sent and received in gossip packets. Divide by the packets to see how many share one.",
               "ops",
               ("sum by (direction) (rate(starling_gossip_entries_total{}[rate]))", "{{direction}}")),

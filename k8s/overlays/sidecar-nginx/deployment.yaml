@@ -60,7 +60,7 @@ spec:
           startupProbe:
             httpGet: {path: /readyz, port: admin}
             periodSeconds: 1
-            failureThreshold: 90
+            failureThreshold: 600
           readinessProbe:
             httpGet: {path: /readyz, port: admin}
             periodSeconds: 2

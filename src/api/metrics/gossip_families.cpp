@@ -55,6 +55,9 @@ void add_gossip(const Snapshot& snapshot, FamilyList& out) {
   out.counter("starling_gossip_egress_bytes_total", "Bytes sent to other nodes, by purpose.");
   for (std::size_t i = 0; i < engine.sent.size(); ++i)
     out.add({{"purpose", name(static_cast<Purpose>(i))}}, engine.sent[i].bytes);
+  out.counter("starling_gossip_egress_limited_seconds_total",
+              "Time in which --egress-limit held packets back.",
+              std::chrono::duration<double>(engine.egress_limited_for).count());
   out.counter("starling_gossip_entries_total", "Counter entries in deltas, repeated ones included.");
   out.add({{"direction", "sent"}}, engine.gossip.entries_sent);
   out.add({{"direction", "received"}}, engine.gossip.entries_received);

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "gossip/transfer_window.hpp"
+
 namespace starling {
 
 wire::RosterPage RosterExchange::page_from(Roster::Position from, Rows rows) {
@@ -45,7 +47,7 @@ bool RosterExchange::ask_if_behind(OriginId origin, const Reading& reading, Inst
 
 void RosterExchange::on_heartbeat(const Peer& peer, std::uint64_t told, Instant now, Effects& effects) {
   if (told == 0) return;
-  readings_[peer.origin].end = told - 1;
+  readings_.try_emplace(peer.origin, Reading{.first_end = told - 1}).first->second.end = told - 1;
   if (readings_.size() > membership_.peers().size())
     std::erase_if(readings_, [&](const auto& item) { return membership_.find(item.first) == nullptr; });
   if (now < next_question_) return;
@@ -73,11 +75,12 @@ void RosterExchange::answer(const Peer& peer, const wire::RosterPage& question, 
   using Role = wire::RosterPage::Role;
   if (question.digest == roster_.digest())
     return send(peer, {.role = Role::last_part, .from = question.from, .to = roster_.end()}, now, effects);
+  const std::size_t pages_max = TransferWindow::most_for(peer, pages_per_answer_min);
   Roster::Position from = question.from;
   for (std::size_t count = 1;; ++count) {
     wire::RosterPage page = page_from(from, Rows::all);
     from = page.to;
-    page.role = count == pages_per_answer_max || from == roster_.end() ? Role::last_part : Role::part;
+    page.role = count == pages_max || from == roster_.end() ? Role::last_part : Role::part;
     send(peer, page, now, effects);
     if (page.role == Role::last_part) return;
   }
@@ -97,7 +100,10 @@ Result<void> RosterExchange::on_page(const wire::Names& message, const wire::Ros
   const auto found = readings_.find(peer->origin);
   if (page.role == Role::push || found == readings_.end()) return {};
   Reading& reading = found->second;
-  if (page.from <= reading.at) reading.at = std::max(reading.at, page.to);
+  if (page.from <= reading.at && page.to > reading.at) {
+    if (reading.at < reading.first_end) ++steps_count_;
+    reading.at = page.to;
+  }
   if (page.role != Role::last_part || peer->origin != asked_) return {};
   const bool is_going_on = reading.at > asked_from_ && ask_if_behind(asked_, reading, now, effects);
   if (!is_going_on) next_question_ = page.groups.empty() ? now : now + pause_after_reading;

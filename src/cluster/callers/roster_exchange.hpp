@@ -26,7 +26,7 @@ class RosterExchange {
   /// Between two pushes, so that new callers share packets.
   static constexpr Duration push_interval = std::chrono::milliseconds(20);
   static constexpr std::size_t datagrams_per_push_max = 64;  ///< but at least one to each peer
-  static constexpr std::size_t pages_per_answer_max = 16;
+  static constexpr std::size_t pages_per_answer_min = 16;    ///< more for a far peer
   static constexpr std::size_t rows_per_page_max = 4096;  ///< that are read to fill it
   static constexpr Duration answer_awaited_for = std::chrono::milliseconds(500);
   /// Before the next peer is read. While new callers come, digests differ, and all peers have the same rows.
@@ -46,6 +46,8 @@ class RosterExchange {
   /// True if this node has read the roster of a peer that has joined, or those of all peers. A rolling
   /// restart stops the next node as soon as this one is ready.
   bool joined() const;
+  /// Grows while this node reads rows that a peer had when they met.
+  std::uint64_t steps_count() const { return steps_count_; }
 
   /// Sends what is new. Call it at `next_deadline`.
   void push(Instant now, Effects& effects);
@@ -62,6 +64,7 @@ class RosterExchange {
   struct Reading {
     Roster::Position at = 0;
     Roster::Position end = 0;
+    Roster::Position first_end = 0;
   };
 
   wire::RosterPage page_from(Roster::Position from, Rows rows);
@@ -78,6 +81,7 @@ class RosterExchange {
   OriginId asked_;                        // last
   Roster::Position asked_from_ = 0;
   Instant next_question_{};
+  std::uint64_t steps_count_ = 0;
   Roster::Position pushed_ = 0;
   Instant next_push_{};
   Roster::Position saved_ = 0;

@@ -99,7 +99,8 @@ Engine::Engine(EngineOptions options, RuleSet rules, Instant now)
       plain_decoder_(hash_.cluster_tag()),
       lifecycle_({.has_neighborhood = options_.has_neighborhood,
                   .join_timeout = options_.join_timeout,
-                  .unlisted_timeout = options_.unlisted_timeout}) {
+                  .unlisted_timeout = options_.unlisted_timeout,
+                  .is_join_timeout_hard = options_.is_join_timeout_hard}) {
   begin_join(now);
   on_rules();
   STARLING_CHECK(options_.origin != OriginId{});
@@ -233,7 +234,7 @@ Result<void> Engine::on_heartbeat(const Endpoint& from, std::size_t bytes_count,
     send_heartbeat(from, bytes_max, now, wall, effects);
   // After the reply, which a new peer needs before it takes a question.
   if (heard->peer != nullptr) {
-    membership_.ask_again(from, gossip_.has_missed_holdings(heard->peer->origin));
+    membership_.ask_again(from, gossip_.catch_up().has_missed_holdings(heard->peer->origin));
     clue_exchange_.on_heartbeat(*heard->peer, now, effects);
     roster_exchange_.on_heartbeat(*heard->peer, (*heartbeat)->roster, now, effects);
     if (state() == EngineState::joining && (*heartbeat)->roster == 0 && keeps_roster())
@@ -255,17 +256,17 @@ Result<void> Engine::on_inquiry(const Endpoint& from, Instant now, Effects& effe
 void Engine::send_heartbeat(const Endpoint& to, std::size_t bytes_max, Instant now, WallTime wall,
                             Effects& effects) {
   membership_.compose(to, static_cast<wire::NodeState>(state()), now, wall, heartbeat_);
-  send_composed(to, bytes_max, effects);
+  send_composed(to, bytes_max, now, effects);
 }
 
 void Engine::answer_aside(const Endpoint& to, const Membership::Heard& heard, std::size_t bytes_max,
                           Instant now, WallTime wall, Effects& effects) {
   membership_.compose_aside(to, heard, static_cast<wire::NodeState>(state()), now, wall, heartbeat_);
-  send_composed(to, bytes_max, effects);
+  send_composed(to, bytes_max, now, effects);
 }
 
-void Engine::send_composed(const Endpoint& to, std::size_t bytes_max, Effects& effects) {
-  gossip_.compose(heartbeat_.recipient, heartbeat_);
+void Engine::send_composed(const Endpoint& to, std::size_t bytes_max, Instant now, Effects& effects) {
+  gossip_.compose(heartbeat_.recipient, now, heartbeat_);
   for (OverrideSync* sync : overrides_.syncs()) sync->compose(heartbeat_);
   clue_exchange_.compose(heartbeat_);
   heartbeat_.roster = keeps_roster() ? roster_.end() + 1 : 0;
@@ -343,6 +344,7 @@ CountedDecision Engine::decide(const Request& request, Instant now, WallTime wal
 void Engine::on_tick(Instant now, WallTime wall, Effects& effects) {
   store_.set_wall(wall);
   wall_ = wall;
+  ticked_at_ = now;
   due_.heartbeats.clear();
   due_.inquiries.clear();
   membership_.hurry_until(strict_.awaited_until(), now);
@@ -440,25 +442,41 @@ void Engine::on_resolved(std::span<const Endpoint> candidates, Instant now, Effe
 }
 
 void Engine::update_state(Instant now, WallTime wall, Effects& effects) {
-  if (state() == EngineState::joining) {
-    if (waits_for_dns() && (membership_.nodes_count() > 1 || membership_.lists_self()))
-      lifecycle_.on_found(now);
-    const bool complete =
-        membership_.everybody_listed_is_here() && gossip_.joined() && overrides_.overrides().sync.joined();
-    const bool may_begin =
-        complete && roster_exchange_.joined() && !lacks_voter(membership_, limiter_.rules());
-    if (!may_begin && now < lifecycle_.deadline()) return;
-    lifecycle_.on_ready();
-    strict_.on_ready();
-    gossip_.finish_join();
-    overrides_.apply_if_changed(now, wall);  // overrides received while joining apply to the first request
-    effects.notify(Notice{.kind = complete ? Notice::Kind::became_ready : Notice::Kind::join_timed_out});
-  } else if (state() == EngineState::leaving && lifecycle_.deadline() != never) {
-    const bool told =
-        !strict_.has_waiting() && gossip_.everything_acked() && roster_exchange_.next_deadline() == never &&
-        overrides_.overrides().sync.everything_told() && overrides_.corrections().sync.everything_told();
-    if (told || now >= lifecycle_.deadline()) say_goodbye(now, wall, effects);
-  }
+  if (state() == EngineState::joining)
+    follow_join(now, wall, effects);
+  else if (state() == EngineState::leaving && lifecycle_.deadline() != never)
+    follow_leave(now, wall, effects);
+}
+
+void Engine::follow_join(Instant now, WallTime wall, Effects& effects) {
+  if (waits_for_dns() && (membership_.nodes_count() > 1 || membership_.lists_self()))
+    lifecycle_.on_found(now);
+  const CatchUp& catch_up = gossip_.catch_up();
+  const bool has_counts = catch_up.is_complete();
+  const bool has_roster = has_counts && roster_exchange_.joined();
+  lifecycle_.follow_counts(!has_roster, catch_up.steps_count() + roster_exchange_.steps_count(), now);
+  const bool complete =
+      has_counts && membership_.everybody_listed_is_here() && overrides_.overrides().sync.joined();
+  const bool may_begin = complete && has_roster && !lacks_voter(membership_, limiter_.rules());
+  if (!may_begin && now < lifecycle_.deadline()) return;
+  lifecycle_.on_ready();
+  strict_.on_ready();
+  gossip_.finish_join();
+  overrides_.apply_if_changed(now, wall);  // overrides received while joining apply to the first request
+  effects.notify(Notice{.kind = complete ? Notice::Kind::became_ready : Notice::Kind::join_timed_out});
+}
+
+void Engine::follow_leave(Instant now, WallTime wall, Effects& effects) {
+  // Acks cover only this node's own counts.
+  const bool is_needed = (gossip_.holds_others() || roster_.end() > 0) && membership_.has_only_joiners();
+  const bool has_acks = gossip_.everything_acked();
+  const bool told = has_acks && !strict_.has_waiting() && roster_exchange_.next_deadline() == never &&
+                    overrides_.overrides().sync.everything_told() &&
+                    overrides_.corrections().sync.everything_told();
+  if ((is_needed || !told) && now < lifecycle_.deadline()) return;
+  if (is_needed || (!has_acks && membership_.has_only_joiners()))
+    effects.notify(Notice{.kind = Notice::Kind::left_during_join});
+  say_goodbye(now, wall, effects);
 }
 
 void Engine::begin_leave(Instant now, Effects& effects) {
@@ -488,7 +506,7 @@ void Engine::on_rules() {
   const std::size_t count = limiter_.rules().rules.size();
   counters_.set_rules_count(count);
   roster_.set_rules_count(count);
-  strict_.set_rules_count(count);
+  strict_.on_rules();
 }
 
 void Engine::replace_keys(const wire::KeyRing& keys) {
@@ -507,7 +525,10 @@ EngineCounts Engine::counts() const {
   EngineCounts counts = counts_;
   counts.sent = gossip_.outbox().traffic();
   counts.sent_by_kind = gossip_.outbox().traffic_by_kind();
+  counts.egress_limited_for = gossip_.outbox().limited_for();
+  counts.egress_limited_lately = gossip_.outbox().limited_lately(ticked_at_);
   counts.gossip = gossip_.counts();
+  counts.lacks_counts = gossip_.catch_up().lacks_counts();
   counts.counters_refused += counters_.refused_count();
   counts.table = counters_.use();
   counts.counters_used = counts.table.counters;
@@ -516,6 +537,7 @@ EngineCounts Engine::counts() const {
     counts.fullest_rule = rules().rules[*rule].name;
   counts.nodes_count = membership_.nodes_count();
   counts.known_count = membership_.known_count();
+  counts.lost_count = membership_.lost_count();
   counts.lists_self = membership_.lists_self();
   counts.isolated = membership_.isolated();
   counts.peer_delay = membership_.peer_delay();
@@ -578,7 +600,7 @@ bool Engine::is_in_sync(Instant now) const {
   // Counts on their way are normal. After this time repair has had its turn, too.
   constexpr Duration behind_max = std::chrono::seconds(2);
   if (state() != EngineState::ready || membership_.sharing_count() > membership_.nodes_count() ||
-      !gossip_.has_join_targets())
+      gossip_.catch_up().lacks_counts())
     return false;
   return std::none_of(membership_.peers().begin(), membership_.peers().end(), [&](const auto& item) {
     return item.second.live() && gossip_.lag(item.second, now).behind > behind_max;

@@ -77,7 +77,10 @@ struct EngineOptions {
   std::size_t late_per_beat_min = PublishQueue::late_per_beat_min_default;  ///< see `PublishQueue::Options`
   SyncMode sync_mode = SyncMode::adaptive;
   Duration flush_coalesce = std::chrono::microseconds(500);  ///< minimum time between two urgent flushes
-  Duration join_timeout = std::chrono::seconds(2);  ///< then ready, even if counts of peers are missing
+  /// Then the node is ready even if peers are missing. While counts keep arriving it waits on, unless
+  /// `is_join_timeout_hard`.
+  Duration join_timeout = std::chrono::seconds(2);
+  bool is_join_timeout_hard = false;
   /// Instead of a shorter `join_timeout`, while no peer is live and DNS does not list this node.
   Duration unlisted_timeout{};
   Installation installation = {};
@@ -227,7 +230,7 @@ class Engine {
   /// answered.
   void begin_leave(Instant now, Effects& effects);
   /// Call it when no more requests will come. Sends LEAVE messages when every live peer has all counts and
-  /// overrides of this node, or at `deadline`.
+  /// overrides of this node and none needs it for its join, or at `deadline`.
   void finish_leave(Instant deadline) { lifecycle_.finish_leave(deadline); }
 
   EngineState state() const { return lifecycle_.state(); }
@@ -278,9 +281,11 @@ class Engine {
   /// Answers a node that sends from the address of another live peer.
   void answer_aside(const Endpoint& to, const Membership::Heard& heard, std::size_t bytes_max, Instant now,
                     WallTime wall, Effects& effects);
-  void send_composed(const Endpoint& to, std::size_t bytes_max, Effects& effects);
+  void send_composed(const Endpoint& to, std::size_t bytes_max, Instant now, Effects& effects);
   void on_rules();
   void update_state(Instant now, WallTime wall, Effects& effects);
+  void follow_join(Instant now, WallTime wall, Effects& effects);
+  void follow_leave(Instant now, WallTime wall, Effects& effects);
   void say_goodbye(Instant now, WallTime wall, Effects& effects);
   void expire(WallTime ended_by, Instant now);
   /// Call before counters may be added, while no row of an ended window is held.
@@ -329,6 +334,7 @@ class Engine {
   SpareWindows spare_windows_;
   Instant next_expiry_check_{};
   WallTime wall_{};  // of the last input
+  Instant ticked_at_{};
   Instant table_full_noticed_{};
   std::uint64_t counters_refused_reported_ = 0;
   bool table_full_ = false;

@@ -2,6 +2,10 @@
 /// step is complete.
 #pragma once
 
+#include <algorithm>
+#include <cstdint>
+#include <utility>
+
 #include "base/time.hpp"
 #include "engine/view.hpp"
 
@@ -14,7 +18,10 @@ class Lifecycle {
     bool has_neighborhood = false;
     Duration join_timeout{};
     Duration unlisted_timeout{};
+    bool is_join_timeout_hard = false;
   };
+  /// Longer than the longest pause of a transfer that loses packets.
+  static constexpr Duration counts_awaited_for = std::chrono::seconds(5);
 
   explicit Lifecycle(Options options) : options_(options) {}
 
@@ -22,7 +29,7 @@ class Lifecycle {
   bool waits_for_dns() const { return waits_for_dns_ && state_ == EngineState::joining; }
   /// When the present step ends, complete or not; `never` if it has no end yet.
   Instant deadline() const {
-    if (state_ == EngineState::joining) return join_deadline_;
+    if (state_ == EngineState::joining) return std::max(join_deadline_, counts_deadline_);
     return state_ == EngineState::leaving ? leave_deadline_ : never;
   }
 
@@ -34,6 +41,14 @@ class Lifecycle {
   void on_found(Instant now) {
     waits_for_dns_ = false;
     join_deadline_ = now + options_.join_timeout;
+  }
+  /// The join goes on while counts are missing and keep arriving. `steps_count` grows when some do.
+  void follow_counts(bool are_missing, std::uint64_t steps_count, Instant now) {
+    const bool have_come = std::exchange(steps_count_, steps_count) != steps_count;
+    if (!are_missing || options_.is_join_timeout_hard)
+      counts_deadline_ = {};
+    else if (have_come)
+      counts_deadline_ = now + counts_awaited_for;
   }
   void on_ready() { state_ = EngineState::ready; }
   /// False if it has begun before.
@@ -50,6 +65,8 @@ class Lifecycle {
   EngineState state_ = EngineState::joining;
   bool waits_for_dns_ = false;
   Instant join_deadline_{};
+  Instant counts_deadline_{};
+  std::uint64_t steps_count_ = 0;
   Instant leave_deadline_ = never;
 };
 

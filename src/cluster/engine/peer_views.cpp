@@ -40,7 +40,8 @@ std::vector<PeerView> peer_views(const Membership& membership, const Gossip& gos
                   .counts_as = gossip.counts_as(origin),
                   .is_listed = listed.contains(origin),
                   .node_state = static_cast<EngineState>(peer.node_state),
-                  .loss_percent = peer.loss.percent()};
+                  .loss_percent = peer.loss.percent(),
+                  .is_held_back = peer.overdue > Duration::zero()};
     if (const Candidate* at = membership.addresses().find(peer.heartbeat)) {
       view.replaced = !peer.live() && at->origin != OriginId{} && at->origin != origin;
       view.heard = at->origin == origin && is_heard(*at) && !peer.hears_us &&

@@ -49,7 +49,7 @@ struct PeerView {
   /// Its heartbeats have arrived in the last 10 s, but they do not prove that ours arrive there.
   bool heard = false;
   std::optional<std::int64_t> rtt_us;
-  /// How long something that it has published has been missing here; 0: nothing is missing.
+  /// How long counts that it should have sent have been missing here; 0: none are.
   std::int64_t lag_ms = 0;
   std::uint64_t missing_versions = 0;
   std::uint64_t unacked_versions = 0;
@@ -65,6 +65,7 @@ struct PeerView {
   bool replaced = false;  ///< it has ended, and a later run of a node is at its address
   EngineState node_state = EngineState::joining;  ///< as it reports
   std::uint32_t loss_percent = 0;                 ///< of its last heartbeats
+  bool is_held_back = false;                      ///< by its egress limit, as it reports
   std::optional<wire::NodeFigures> figures;
   std::int64_t figures_ms_ago = 0;
   /// Questions on the sync port since its last answer; nullopt: it is not asked.
@@ -144,7 +145,10 @@ struct EngineCounts {
   TrafficByKind sent_by_kind{};
   /// Of our cluster and protocol, and unsealed if necessary; accepted or not.
   TrafficByKind received_by_kind{};
+  Duration egress_limited_for{};     ///< the time in which packets had to wait for the egress limit
+  Duration egress_limited_lately{};  ///< the same up to now without a break
   GossipCounts gossip;
+  bool lacks_counts = false;  ///< peers had some when this node met them, and they have not arrived yet
   std::uint64_t counters_expired = 0;  ///< removed after their window
   /// Times that the table had no space for a new counter, or for a new origin's share.
   std::uint64_t counters_refused = 0;
@@ -154,6 +158,7 @@ struct EngineCounts {
   std::string fullest_rule;       ///< the name of `table.fullest`; empty: this node has no such rule
   std::uint32_t nodes_count = 1;  ///< live nodes, this one included
   std::uint32_t known_count = 1;  ///< nodes of the neighborhood, reachable or not
+  std::uint32_t lost_count = 0;   ///< dead peers that DNS has never listed
   bool lists_self = false;        ///< DNS lists this node
   bool isolated = false;          ///< this node or its region is cut off
   Duration peer_delay{};          ///< D, as agreed in the neighborhood

@@ -1,6 +1,7 @@
 #include "gossip/egress.hpp"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/check.hpp"
 #include "wire/header.hpp"
@@ -8,69 +9,68 @@
 namespace starling {
 namespace {
 
-constexpr std::int64_t ns_per_s = 1'000'000'000;
-__extension__ using Wide = __int128;  // bytes times nanoseconds
 constexpr std::int64_t depth_bytes_min = 2048;
 constexpr std::uint64_t bytes_per_s_max = 1ULL << 40;
 
-}  // namespace
-
-Egress::Egress(std::uint64_t bytes_per_s)
-    : bytes_per_s_(static_cast<std::int64_t>(std::min(bytes_per_s, bytes_per_s_max))),
-      depth_bytes_(std::max(bytes_per_s_ / (ns_per_s / depth.count()), depth_bytes_min)),
-      balance_bytes_(depth_bytes_) {
-  STARLING_CHECK(bytes_per_s_ > 0);
+ByteBucket bucket_for(std::uint64_t bytes_per_s) {
+  const auto rate = static_cast<std::int64_t>(std::clamp<std::uint64_t>(bytes_per_s, 1, bytes_per_s_max));
+  return {rate, std::max(rate / (std::chrono::seconds(1) / Egress::depth), depth_bytes_min)};
 }
 
-std::int64_t Egress::reserve(Purpose purpose) const {
+bool is_of_claims(Purpose purpose) {
+  return purpose == Purpose::claim || purpose == Purpose::claim_answer;
+}
+
+/// The eighths of its bucket that a purpose leaves to more important ones.
+int reserve_of(Purpose purpose) {
   switch (purpose) {
     case Purpose::urgent:
+    case Purpose::claim_answer:
     case Purpose::heartbeat:  // few, and without them peers would be declared dead
       return 0;
     case Purpose::ack:
-      return depth_bytes_ / 8;
+      return 1;
     case Purpose::retransmit:
     case Purpose::catch_up:
     case Purpose::repair:
     case Purpose::overrides:
-      return depth_bytes_ / 4;
+      return 2;
     case Purpose::lazy:
-      return depth_bytes_ / 2;
+    case Purpose::claim:
+      return 4;
   }
   return 0;
 }
 
-void Egress::fill(Instant now) {
-  if (now <= filled_at_) return;
-  const Wide bytes = Wide{bytes_per_s_} * (now - filled_at_).count() / ns_per_s;
-  const std::int64_t room = depth_bytes_ - balance_bytes_;
-  if (bytes >= room) {
-    balance_bytes_ = depth_bytes_;
-    filled_at_ = now;
-    return;
-  }
-  // Advance the clock only by the time of the whole bytes added: frequent calls must not lose the fractions.
-  balance_bytes_ += static_cast<std::int64_t>(bytes);
-  filled_at_ += Duration(static_cast<std::int64_t>(bytes * ns_per_s / bytes_per_s_));
+}  // namespace
+
+Egress::Egress(std::uint64_t bytes_per_s)
+    : all_(bucket_for(bytes_per_s)), claims_(bucket_for(bytes_per_s / 2)) {
+  STARLING_CHECK(bytes_per_s > 0);
+}
+
+const ByteBucket& Egress::bucket_of(Purpose purpose) const {
+  return is_of_claims(purpose) ? claims_ : all_;
 }
 
 bool Egress::may_send(Purpose purpose, Instant now) {
-  fill(now);
-  if (balance_bytes_ > reserve(purpose)) return true;
+  all_.fill(now);
+  if (is_of_claims(purpose)) claims_.fill(now);
+  if (bucket_of(purpose).above(reserve_of(purpose)) > 0) return true;
   ++traffic_[static_cast<std::size_t>(purpose)].deferred;
+  const Instant until = std::max(now + limited_step, next(purpose));
+  if (now > limited_until_) limited_since_ = limited_until_ = now;
+  if (until > limited_until_) limited_for_ += until - std::exchange(limited_until_, until);
   return false;
 }
 
 Instant Egress::next(Purpose purpose) const {
-  const std::int64_t missing = reserve(purpose) - balance_bytes_ + 1;
-  if (missing <= 0) return filled_at_;
-  const double seconds = static_cast<double>(missing) / static_cast<double>(bytes_per_s_);
-  return filled_at_ + Duration(static_cast<std::int64_t>(seconds * ns_per_s)) + std::chrono::microseconds(2);
+  return bucket_of(purpose).rises_above(reserve_of(purpose));
 }
 
-std::size_t Egress::lazy_datagrams_max() const {
-  const std::int64_t bytes = std::max<std::int64_t>(balance_bytes_ - reserve(Purpose::repair), 0);
-  return static_cast<std::size_t>(bytes) / (wire::datagram_bytes_max + datagram_overhead_bytes);
+std::size_t Egress::datagrams_max(Purpose purpose) const {
+  const auto bytes = static_cast<std::size_t>(bucket_of(purpose).above(reserve_of(Purpose::repair)));
+  return bytes / (wire::datagram_bytes_max + datagram_overhead_bytes);
 }
 
 void Egress::on_sent(Purpose purpose, std::span<const std::byte> datagram) {
@@ -81,7 +81,9 @@ void Egress::on_sent(Purpose purpose, std::span<const std::byte> datagram) {
   Traffic& traffic = traffic_[static_cast<std::size_t>(purpose)];
   ++traffic.packets;
   traffic.bytes += bytes;
-  balance_bytes_ -= static_cast<std::int64_t>(bytes + datagram_overhead_bytes);
+  const auto on_wire = static_cast<std::int64_t>(bytes + datagram_overhead_bytes);
+  all_.take(on_wire);
+  if (is_of_claims(purpose)) claims_.take(on_wire);
 }
 
 }  // namespace starling

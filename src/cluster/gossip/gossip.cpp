@@ -28,6 +28,7 @@ Gossip::Gossip(Options options, GossipStore& store, Membership& membership, Rand
       membership_(membership),
       queue_(options.queue, random),
       origins_(options.self),
+      catch_up_(membership, origins_),
       pager_(store),
       delta_cache_(pager_, options.self),
       outbox_(options.cluster_tag, options.sealer, options.egress_bytes_per_s),
@@ -180,6 +181,7 @@ void Gossip::on_heartbeat(const Membership::Heard& heard, const wire::Heartbeat&
   // Also from a peer that has just left.
   if (heard.peer != nullptr && heartbeat.recipient == options_.self)
     for (const wire::Bequest& right : heartbeat.bequests) succession_.take(right);
+  catch_up_.follow();
   if (heard.peer == nullptr || !heard.peer->live()) return;
   const Peer& peer = *heard.peer;
   Stream& stream = streams_[peer.origin];
@@ -195,16 +197,11 @@ void Gossip::on_heartbeat(const Membership::Heard& heard, const wire::Heartbeat&
     stream.has_roster = heartbeat.roster != 0;
     doubt_ack(stream, heartbeat.ack);
   }
-  if (!stream.snapshot_known && heartbeat.lists_holdings) {
-    // This is the first heartbeat that the peer wrote after it accepted this node as a peer. So its version
-    // covers the counts that the peer had held back.
-    stream.snapshot_known = true;
-    stream.snapshot_target = heartbeat.version;
-  }
   const auto index = origins_.intern(peer.origin);
   if (index) {
     Origin& origin = origins_[*index];
     doubt_watermark(origin, heartbeat.version);
+    stream.lag.on_heartbeat(peer.version, origin.watermark, now);
     if (peer.version <= origin.watermark) {
       origin.behind_since = never;
     } else if (origin.behind_since == never) {
@@ -220,13 +217,7 @@ void Gossip::on_heartbeat(const Membership::Heard& heard, const wire::Heartbeat&
   succession_.on_heirship(peer.origin, heartbeat.heirship);
   on_ack(stream, peer, heartbeat.ack, now, effects);
   on_holdings(peer, heartbeat, now, effects);
-  if (heartbeat.lists_holdings && !stream.holdings_complete) {
-    if (stream.holdings_seen.size() < origins_max)
-      for (const wire::Holding& holding : heartbeat.holdings) stream.holdings_seen.insert(holding.origin);
-    if (joining_) stream.holdings_heard += heartbeat.holdings.size();
-    stream.holdings_complete = stream.holdings_seen.size() >= heartbeat.holdings_count;
-    if (stream.holdings_complete) stream.holdings_seen.clear();
-  }
+  catch_up_.on_heartbeat(heartbeat, heard.became_alive);
   send_new(stream, peer, Purpose::catch_up, Version{}, now, effects);
 }
 
@@ -261,7 +252,10 @@ void Gossip::on_ack(Stream& stream, const Peer& peer, Version ack, Instant now, 
   stream.acked = ack;
   stream.sent = std::max(stream.sent, ack);
   stream.timeouts = 0;
-  while (!stream.in_flight.empty() && stream.in_flight.front().to <= ack) stream.in_flight.pop_front();
+  while (!stream.in_flight.empty() && stream.in_flight.front().to <= ack) {
+    stream.in_flight.pop_front();
+    if (stream.sent < origins_[own_origin].watermark) stream.window.on_arrived(1);
+  }
   stream.retransmit_at = never;
   if (!stream.in_flight.empty()) arm_retransmission(stream, peer, now);
   send_new(stream, peer, Purpose::catch_up, Version{}, now, effects);
@@ -277,6 +271,7 @@ void Gossip::forget(CounterRow counter, OriginIndex origin, Version version) {
 }
 
 void Gossip::on_tick(Instant now, Effects& effects) {
+  catch_up_.follow();
   // Apart, because only a single packet overtakes the older counts on their way to a peer.
   flush_urgent(now, effects);
   flush_lazy(now, effects);
@@ -319,45 +314,17 @@ void Gossip::drop_stale_rows(Instant now) {
     const bool in_vain = (!origin.refused.empty() || !origin.differences.empty()) &&
                          now < origin.pull_until + asked_in_vain_kept &&
                          origins_.origins_count() < origins_max / 2;
-    const bool waiting = origin.join_target > origin.watermark || origin.pull_until > now || in_vain;
+    const bool waiting =
+        catch_up_.target_of(origin.id) > origin.watermark || origin.pull_until > now || in_vain;
     if (origin.id != OriginId{} && origin.log.empty() && !waiting && index != continued_ &&
         membership_.find(origin.id) == nullptr)
       origins_.erase(index);
   }
 }
 
-bool Gossip::joined(const std::set<OriginId>& except) const {
-  for (const auto& [origin, peer] : membership_.peers()) {
-    if (!peer.live() || except.contains(origin)) continue;
-    const auto stream = streams_.find(origin);
-    if (stream == streams_.end() || !stream->second.snapshot_known || !stream->second.holdings_complete)
-      return false;
-    const Origin* row = origins_.find(origin);
-    if (row == nullptr || row->watermark < stream->second.snapshot_target) return false;
-  }
-  return has_join_targets();
-}
-
-bool Gossip::has_missed_holdings(OriginId peer) const {
-  const auto stream = streams_.find(peer);
-  return stream != streams_.end() && !stream->second.holdings_complete &&
-         stream->second.holdings_heard > stream->second.holdings_seen.size() &&
-         stream->second.holdings_seen.size() < origins_max;
-}
-
-bool Gossip::has_join_targets() const {
-  for (std::size_t row = 1; row < origins_.rows_count(); ++row) {
-    const Origin& origin = origins_[OriginIndex{static_cast<std::uint32_t>(row)}];
-    if (origin.watermark < origin.join_target) return false;
-  }
-  return true;
-}
-
 void Gossip::finish_join() {
   choose_origin();
-  joining_ = false;
-  for (std::size_t row = 1; row < origins_.rows_count(); ++row)
-    origins_[OriginIndex{static_cast<std::uint32_t>(row)}].join_target = Version{};
+  catch_up_.on_ready();
 }
 
 bool Gossip::everything_acked() const {
@@ -385,8 +352,9 @@ Gossip::Lag Gossip::lag(const Peer& peer, Instant now) const {
   if (lag.missing_versions != 0 && origin != nullptr && origin->behind_since != never)
     lag.behind = now - origin->behind_since;
   const auto stream = streams_.find(peer.origin);
-  if (stream != streams_.end())
-    lag.unacked_versions = saturating_sub(origins_[own_origin].watermark.value, stream->second.acked.value);
+  if (stream == streams_.end()) return lag;
+  lag.unacked_versions = saturating_sub(origins_[own_origin].watermark.value, stream->second.acked.value);
+  if (peer.live()) lag.behind = std::max({lag.behind, stream->second.lag.behind(held, now), peer.overdue});
   return lag;
 }
 

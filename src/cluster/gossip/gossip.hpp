@@ -12,7 +12,7 @@
 ///   unacknowledged for a retransmission timeout is sent again from the peer's watermark.
 /// - When there is more to send than allowed, less important packets wait (`egress.hpp`).
 /// - A joining node (ack 0) is simply a peer that is far behind: it is sent everything, at the pace of its
-///   acks.
+///   acks (`transfer_window.hpp`). `catch_up.hpp` tells when it has all.
 /// - Heartbeats carry a rotating slice of (origin, watermark). A node that sees that a peer holds more of an
 ///   origin pulls the difference from that peer, if the origin itself cannot deliver it: because it is dead,
 ///   has left, or is behind a broken link (`gossip_repair.cpp`).
@@ -36,6 +36,7 @@
 
 #include "base/effects.hpp"
 #include "base/random.hpp"
+#include "gossip/catch_up.hpp"
 #include "gossip/delta_cache.hpp"
 #include "gossip/delta_pager.hpp"
 #include "gossip/flush_rule.hpp"
@@ -109,7 +110,7 @@ class Gossip {
 
   /// Adds the fields of gossip to a heartbeat for `to`: version, ack and, for a live peer, a slice of the
   /// holdings.
-  void compose(OriginId to, wire::Heartbeat& heartbeat);
+  void compose(OriginId to, Instant now, wire::Heartbeat& heartbeat);
 
   void on_tick(Instant now, Effects& effects);
   Instant next_deadline() const;
@@ -125,12 +126,8 @@ class Gossip {
   /// remaining peers get it from these.
   bool everything_acked() const;
 
-  /// True if everything that the live peers held when we first met them has arrived.
-  bool joined(const std::set<OriginId>& except = {}) const;
-  /// True if the slices of the peer's holdings repeat, and one is still missing. It comes once per round.
-  bool has_missed_holdings(OriginId peer) const;
-  /// Stops waiting for it. What arrives later is ordinary repair. Also decides under which origin this node
-  /// counts in long windows.
+  const CatchUp& catch_up() const { return catch_up_; }
+  /// Decides under which origin this node counts in long windows.
   void finish_join();
 
   /// Receives datagrams, as this node would send them.
@@ -165,14 +162,14 @@ class Gossip {
   struct Lag {
     std::uint64_t missing_versions = 0;  ///< publications of the peer that this node does not hold
     std::uint64_t unacked_versions = 0;  ///< publications of this node that the peer has not acknowledged
-    Duration behind{};                   ///< how long `missing_versions` has been above 0
+    Duration behind{};  ///< the age of its oldest count that is due here, also if it is not published
   };
   Lag lag(const Peer& peer, Instant now) const;
 
-  /// True if this node has all counts that peers have listed while it joined.
-  bool has_join_targets() const;
   /// True if refused counts are still to be fetched.
   bool waits_for_room() const { return waits_for_room_; }
+  /// True if this node has counts of other origins.
+  bool holds_others() const { return origins_.held_count() > 0; }
   GossipSizes sizes() const;
   const GossipCounts& counts() const { return counts_; }
   std::size_t origins_count() const { return origins_.origins_count(); }
@@ -185,11 +182,11 @@ class Gossip {
   const Outbox& outbox() const { return outbox_; }
 
  private:
-  static constexpr std::size_t catch_up_packets_max = 32;  ///< in flight to a peer that is far behind
+  static constexpr std::size_t catch_up_packets_min = 32;  ///< the least window for a peer that is far behind
   /// Each packet to such a peer needs two cached deltas: the attempt to fit everything into one packet, and
   /// the page.
-  static_assert(DeltaCache::remembered_max > 2 * catch_up_packets_max);
-  static constexpr std::uint32_t pull_packets_max = 16;  ///< answers to one pull
+  static_assert(DeltaCache::remembered_max > 2 * catch_up_packets_min);
+  static constexpr std::uint32_t pull_packets_min = 16;  ///< the least window for the answer to a pull
   static constexpr std::uint32_t deltas_per_ack = 8;
 
   Urgency urgency_of(const GossipStore::Own& own, Hits limit) const;
@@ -247,6 +244,7 @@ class Gossip {
   Membership& membership_;
   PublishQueue queue_;
   OriginTable origins_;
+  CatchUp catch_up_;
   DeltaPager pager_;
   DeltaCache delta_cache_;
   Outbox outbox_;
@@ -260,7 +258,6 @@ class Gossip {
   } far_;
   bool waits_for_room_ = false;
   bool leaving_ = false;
-  bool joining_ = true;
   // Deadlines of streams; those of former peers stay for at most 2 s.
   std::set<std::pair<Instant, OriginId>> watched_;
   Instant next_sweep_{};

@@ -10,14 +10,14 @@ namespace {
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
-/// A live origin gets this much time to close a gap itself before other peers are asked.
+/// An origin whose packets arrive gets this much time to close a gap itself before other peers are asked.
 constexpr Duration repair_delay = seconds(1);
 constexpr Duration pull_patience_min = milliseconds(100);
 constexpr Duration pull_patience_max = milliseconds(2000);
 
 }  // namespace
 
-void Gossip::compose(OriginId to, wire::Heartbeat& heartbeat) {
+void Gossip::compose(OriginId to, Instant now, wire::Heartbeat& heartbeat) {
   heartbeat.version = origins_[own_origin].watermark;
   compose_bequests(to, heartbeat);
   const Origin* origin = origins_.find(to);
@@ -25,11 +25,14 @@ void Gossip::compose(OriginId to, wire::Heartbeat& heartbeat) {
   const auto stream = streams_.find(to);
   if (stream == streams_.end()) return;
   heartbeat.lists_holdings = true;
+  if (const Duration overdue = queue_.overdue(now); overdue > Egress::depth)
+    heartbeat.overdue_ms =
+        static_cast<std::uint32_t>(std::min<Duration>(overdue, std::chrono::hours(24)) / milliseconds(1));
   const std::size_t rows = origins_.rows_count();
   const std::size_t count = origins_.held_count() - (origin != nullptr && origin->is_held ? 1 : 0);
   heartbeat.holdings_count = static_cast<std::uint32_t>(count);
   std::size_t& next = stream->second.holdings_next;
-  const std::size_t wanted = std::min(count, wire::holdings_per_heartbeat_max);
+  const std::size_t wanted = std::min(count, heartbeat.holdings_max());
   const auto list = [&](const Origin& held) {
     heartbeat.holdings.push_back(wire::Holding{held.id, held.whole(), held.log.hash_above(held.whole())});
   };
@@ -70,9 +73,7 @@ void Gossip::on_holdings(const Peer& peer, const wire::Heartbeat& heartbeat, Ins
       origin.pull_ours = ours;
       continue;
     }
-    if (joining_ && (!live || origin.join_target == Version{}))
-      origin.join_target = std::max(origin.join_target, holding.watermark);
-    if (live) {
+    if (live && itself->state == PeerState::alive) {
       if (origin.behind_since == never) origin.behind_since = now;
       if (now - origin.behind_since < repair_delay) continue;
     }
@@ -100,6 +101,7 @@ void Gossip::after_pulled(Origin& origin, const wire::Delta& delta, Instant now,
   if (theirs != 0) origin.differences.on_answer(theirs, origin.pull_ours, delta.from, delta.to);
   origin.pull_reached = std::max(origin.pull_reached, delta.to);
   if (--origin.pull_packets_left != 0) return;
+  origin.pull_window.on_arrived(origin.pull_packets);
   // The answer had the maximum number of packets, so there may be more. Continue behind it: asking for the
   // same versions again would never end.
   const Version after = std::max(origin.watermark, origin.pull_reached);
@@ -116,13 +118,19 @@ void Gossip::pull(Origin& origin, const Peer& from, Version after, Instant now, 
   // The next heartbeat with holdings leads to a new attempt.
   if (!outbox_.may_send(Purpose::repair, now)) return;
   origin.pulled_from = from.origin;
-  origin.pull_packets_left = pull_packets_max;
+  if (origin.pull_packets_left != 0) origin.pull_window.on_lost();
+  origin.pull_packets_left = origin.pull_packets = from.can(wire::Feature::long_pulls)
+                                                       ? origin.pull_window.packets(from, pull_packets_min)
+                                                       : pull_packets_min;
   origin.pull_after = origin.pull_reached = after;
   origin.pull_theirs = 0;
   // The upper bound matters: a slow round trip on a congested link must not block repair for half a minute.
   origin.pull_until = now + std::clamp(2 * from.rtt_bound(), pull_patience_min, pull_patience_max);
-  const wire::Pull pull{
-      .sender = options_.self, .recipient = from.origin, .origin = origin.id, .from = after};
+  const wire::Pull pull{.sender = options_.self,
+                        .recipient = from.origin,
+                        .origin = origin.id,
+                        .from = after,
+                        .packets = static_cast<std::uint16_t>(origin.pull_packets)};
   outbox_.send(pull, from.sync, Purpose::repair, effects);
 }
 
@@ -137,9 +145,11 @@ Result<void> Gossip::on_pull(const wire::Pull& pull, const Address& from_address
   const Origin& origin = origins_[*index];
   const Version held = std::max(origin.watermark, origin.log.newest());
   const Version whole = origin.whole();
+  const auto packets_max =
+      std::clamp<std::uint32_t>(pull.packets, pull_packets_min, TransferWindow::packets_max);
   Version from = pull.from;
   // Send at least one packet, even an empty one: the peer must know that its request was answered.
-  for (std::uint32_t packet = 0; packet < pull_packets_max && (packet == 0 || from < held); ++packet) {
+  for (std::uint32_t packet = 0; packet < packets_max && (packet == 0 || from < held); ++packet) {
     if (!outbox_.may_send(Purpose::repair, now)) break;  // the peer asks again
     // Beyond the gap: true counts, but no claim that they are complete.
     const bool beyond = from >= whole;

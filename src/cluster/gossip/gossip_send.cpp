@@ -34,7 +34,7 @@ void Gossip::flush_lazy(Instant now, Effects& effects) {
     queue_.postpone_lazy(outbox_.next(Purpose::lazy));
   std::size_t counters_max = PublishQueue::lazy_per_turn_max;
   if (!streams_.empty())
-    counters_max = std::clamp(outbox_.lazy_datagrams_max() / streams_.size() * entries_per_datagram,
+    counters_max = std::clamp(outbox_.datagrams_max(Purpose::lazy) / streams_.size() * entries_per_datagram,
                               entries_per_datagram, counters_max);
   due_.clear();
   queue_.take_due(now, due_, counters_max);
@@ -80,7 +80,7 @@ void Gossip::send_new(Stream& stream, const Peer& peer, Purpose purpose, Version
     DeltaCache::Told* told = &delta_cache_.newest(self.log, range);
     const bool newest = told->fits;
     // The rest follows when the peer acknowledges these.
-    if (!newest && stream.in_flight.size() >= catch_up_packets_max) break;
+    if (!newest && stream.in_flight.size() >= stream.window.packets(peer, catch_up_packets_min)) break;
     // New counts have passed the egress limit as a whole, before publication. The older counts that a lagging
     // peer needs first have not.
     const bool is_news =
@@ -189,6 +189,7 @@ void Gossip::tick_streams(Instant now, Effects& effects) {
     if (peer == nullptr || !peer->live()) continue;
     if (stream.retransmit_at <= now) {
       ++stream.timeouts;
+      stream.window.on_lost();
       stream.sent = stream.acked;
       stream.in_flight.clear();
       stream.retransmit_at = never;

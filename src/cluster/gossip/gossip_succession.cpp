@@ -53,8 +53,9 @@ void Gossip::choose_origin() {
   for (const wire::Bequest& right : succession_.claims())
     if (Origin* origin = origins_.find(right.origin))
       origin->watermark = std::max(origin->watermark, right.version);
-  succession_.check([this](const wire::Bequest& right) { return is_contested(right); },
-                    !membership_.has_neighborhood() || (membership_.everybody_listed_is_here() && joined()));
+  succession_.check(
+      [this](const wire::Bequest& right) { return is_contested(right); },
+      !membership_.has_neighborhood() || (membership_.everybody_listed_is_here() && catch_up_.is_complete()));
   succession_.decide([this](const wire::Bequest& right) { return is_whole(right); });
   const auto& continued = succession_.continued();
   const auto index = continued ? origins_.index_of(continued->origin) : std::nullopt;
@@ -66,10 +67,10 @@ void Gossip::choose_origin() {
 bool Gossip::is_contested(const wire::Bequest& right) const {
   const Origin* origin = origins_.find(right.origin);
   if (origin != nullptr &&
-      std::max({origin->watermark, origin->log.newest(), origin->join_target}) > right.version)
+      std::max({origin->watermark, origin->log.newest(), catch_up_.target_of(right.origin)}) > right.version)
     return true;
   // A peer may hold later versions beyond a gap, as it does with all that it has read from files.
-  if (origin != nullptr && origin->pull_theirs != 0 && origin->pull_packets_left == pull_packets_max)
+  if (origin != nullptr && origin->pull_theirs != 0 && origin->pull_packets_left == origin->pull_packets)
     return true;
   return std::any_of(streams_.begin(), streams_.end(), [&](const auto& item) {
     const Peer* peer = membership_.find(item.first);
@@ -108,7 +109,7 @@ void Gossip::push_clashed(Instant now, Effects& effects) {
   Clash& clash = *clash_;
   const std::optional<OriginIndex> index = origins_.index_of(clash.origin);
   for (std::uint32_t packet = 0; index && clash.sent < origins_[*index].log.newest(); ++packet) {
-    if (packet == pull_packets_max || !outbox_.may_send(Purpose::repair, now)) return;
+    if (packet == pull_packets_min || !outbox_.may_send(Purpose::repair, now)) return;
     const PublishLog& log = origins_[*index].log;
     pager_.fill_page(log, *index, clash.sent, log.newest(), delta_);
     delta_.origin = clash.origin;

@@ -17,6 +17,7 @@
 #include "base/result.hpp"
 #include "base/time.hpp"
 #include "gossip/publish_log.hpp"
+#include "gossip/transfer_window.hpp"
 #include "wire/messages.hpp"
 
 namespace starling {
@@ -134,11 +135,12 @@ struct Origin {
   PublishLog log;
   Version saved;                 ///< up to here its long windows were written by `Gossip::save`
   bool is_held = false;          ///< live counts of it are held here; never true for row 0
-  Version join_target;           ///< a joining node waits until the watermark is here; 0: no need to wait
   Instant behind_since = never;  ///< since when a peer is known to hold more; never: no peer does
 
   // Repair: what was requested, from which peer, and how long to wait for the answer.
   OriginId pulled_from;
+  TransferWindow pull_window;
+  std::uint32_t pull_packets = 0;  ///< the most in the answer
   std::uint32_t pull_packets_left = 0;
   Version pull_after;    ///< the versions after this were requested
   Version pull_reached;  ///< highest version that an answer has covered

@@ -13,7 +13,8 @@ class Outbox : private Egress {
   Outbox(std::uint64_t cluster_tag, wire::Sealer* sealer, std::uint64_t bytes_per_s)
       : Egress(bytes_per_s), encoder_(cluster_tag, sealer) {}
 
-  using Egress::may_send, Egress::next, Egress::lazy_datagrams_max, Egress::traffic, Egress::traffic_by_kind;
+  using Egress::may_send, Egress::next, Egress::datagrams_max, Egress::limited_for, Egress::limited_lately,
+      Egress::traffic, Egress::traffic_by_kind;
 
   template <class Message>
   void send(const Message& message, const Endpoint& to, Purpose purpose, Effects& effects,

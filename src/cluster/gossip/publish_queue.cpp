@@ -25,6 +25,7 @@ void PublishQueue::enqueue(Item& item, Queued which, Instant now) {
     if (queued_count_ == 0) {
       next_beat(now);
       in_beat_ = false;
+      overdue_since_ = never;
     }
     ++queued_count_;
   }
@@ -108,9 +109,17 @@ bool PublishQueue::take_urgent(Instant now, std::vector<CounterRow>& due) {
 
 bool PublishQueue::take_due(Instant now, std::vector<CounterRow>& due, std::size_t lazy_max) {
   const bool urgent = take_urgent(now, due);
-  if (!empty() && beat_at_ <= now) {
-    if (take_lazy(lazy_max, due)) next_beat(now);
+  if (empty() || beat_at_ > now) return urgent;
+  if (!in_beat_) beat_began_at_ = now;
+  if (!take_lazy(lazy_max, due)) return urgent;
+  if (overdue_since_ != never) {
+    // The next flush may be overdue already. Its counts have waited for this one, or for 16 if they are late.
+    const Duration waited = (now - beat_began_at_) * (late_.empty() ? 1 : LateList::beats_max);
+    overdue_since_ = std::max(overdue_since_, now - waited) + options_.sync_interval;
+    if (overdue_since_ < now) return urgent;
+    overdue_since_ = never;
   }
+  next_beat(now);
   return urgent;
 }
 

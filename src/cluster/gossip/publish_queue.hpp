@@ -12,10 +12,12 @@
 ///   length after that.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <deque>
 #include <optional>
 #include <span>
+#include <utility>
 #include <vector>
 
 #include "base/ids.hpp"
@@ -79,7 +81,13 @@ class PublishQueue {
   Instant lazy_at() const { return lazy_.empty() && late_.empty() ? never : beat_at_; }
   /// The egress limit allows no sending before `until`.
   void postpone_urgent(Instant until) { flush_at_ = until; }
-  void postpone_lazy(Instant until) { beat_at_ = until; }
+  void postpone_lazy(Instant until) {
+    overdue_since_ = std::min(overdue_since_, std::exchange(beat_at_, until));
+  }
+  /// For how long the egress limit has held back counts of a periodic flush that are still here.
+  Duration overdue(Instant now) const {
+    return empty() || overdue_since_ > now ? Duration{} : now - overdue_since_;
+  }
 
   bool empty() const { return queued_count_ == 0; }
   /// Places in use in all queues, including those of counters that were removed meanwhile.
@@ -116,6 +124,8 @@ class PublishQueue {
   Instant last_flush_{};
   Instant flush_at_ = never;
   Instant beat_at_{};
+  Instant beat_began_at_{};
+  Instant overdue_since_ = never;
   bool has_beat_ = false;
 };
 

@@ -3,10 +3,11 @@
 
 #include <cstdint>
 #include <deque>
-#include <set>
 
 #include "base/ids.hpp"
 #include "base/time.hpp"
+#include "gossip/lag_watch.hpp"
+#include "gossip/transfer_window.hpp"
 
 namespace starling {
 
@@ -21,6 +22,7 @@ struct Stream {
   std::deque<InFlight> in_flight;     ///< deltas not acked, oldest first; at most `in_flight_packets_max`
   std::uint32_t ack_regressions = 0;  ///< heartbeats in a row that acked the same, and less than `acked`
   Version ack_said;                   ///< the ack in the last heartbeat
+  TransferWindow window;              ///< while the peer is far behind
   Instant retransmit_at = never;
   std::uint32_t timeouts = 0;    ///< in a row, without any progress
   bool waits_for_relay = false;  ///< new counts come with the next push to far regions
@@ -35,13 +37,7 @@ struct Stream {
     deltas_to_ack = 0;
     ack_at = never;
   }
-
-  // Joining: what this peer held when we first met.
-  bool snapshot_known = false;
-  Version snapshot_target;
-  std::set<OriginId> holdings_seen;  ///< while joining; at most `origins_max`
-  bool holdings_complete = false;
-  std::uint64_t holdings_heard = 0;  ///< while joining, with repeats
+  LagWatch lag;
 
   Instant watched = never;  ///< when this stream is checked next; at or before each deadline above
 

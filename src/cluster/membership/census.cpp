@@ -56,7 +56,23 @@ const Membership::Census& Membership::take_census() const {
   census_.known_count = nodes_count() + nodes_among(missing);
   census_.sharing_count = nodes_count() + nodes_among(silent);
   census_.unstarted_count = nodes_among(missing) - nodes_among(may_run);
+  for (const auto& [origin, peer] : peers_) {
+    if (peer.state != PeerState::dead || peer.was_listed) continue;
+    const Candidate* at = addresses_.find(peer.heartbeat);
+    // If another node has taken its address, it has ended. If DNS lists the address, it is counted above.
+    if (at == nullptr || (at->tenant == origin && !at->in_dns)) ++census_.lost_count;
+  }
   return census_;
+}
+
+bool Membership::has_only_joiners() const {
+  bool has_joiner = false;
+  for (const auto& [origin, peer] : peers_) {
+    if (!peer.live()) continue;
+    if (peer.node_state == wire::NodeState::ready) return false;
+    has_joiner = has_joiner || (peer.node_state == wire::NodeState::joining && peer.hears_us);
+  }
+  return has_joiner;
 }
 
 }  // namespace starling

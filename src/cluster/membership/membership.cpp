@@ -110,10 +110,22 @@ void Membership::set_state(Peer& peer, PeerState state, Instant now, Effects& ef
   if (was_live && !peer.live()) --live_count_;
   if (!was_live && peer.live()) ++live_count_;
   if (was_live != peer.live()) ++live_changes_;
+  nodes_most_ = std::max(nodes_most_, nodes_count());
   census_stale_ = true;
   constexpr std::array kinds{Notice::Kind::peer_alive, Notice::Kind::peer_suspect, Notice::Kind::peer_dead,
                              Notice::Kind::peer_left};
   effects.notify(notice_of(kinds[static_cast<std::size_t>(state)], peer));
+}
+
+/// LEAVE messages can be lost. While this node still hears a peer, that counts more than what others say.
+void Membership::take_vacancies(const wire::Heartbeat& heartbeat, Instant now, Effects& effects) {
+  census_stale_ = Vacancies::take(heartbeat, addresses_, now) || census_stale_;
+  for (const wire::Vacancy& vacancy : heartbeat.vacancies) {
+    const Candidate* at = vacancy.refuses ? nullptr : addresses_.find(vacancy.at);
+    Peer* peer = at == nullptr ? nullptr : find(at->origin);
+    if (peer != nullptr && peer->state == PeerState::dead && now - at->heard_at > patience(*peer).suspect)
+      set_state(*peer, PeerState::left, now, effects);
+  }
 }
 
 void Membership::set_origin(Candidate& candidate, OriginId origin) {
@@ -196,7 +208,8 @@ Result<Membership::Heard> Membership::on_heartbeat(const Endpoint& from, const w
   // it does not know this node yet (or knows an earlier run at this address); if it was reached at another
   // address and has to prove this one; or if it asks for one, because our packets do not arrive there. A live
   // peer whose echo is merely old needs none.
-  const bool needs_proof = is_indirect && (known == nullptr || !known->live());
+  // After a long partition this node may have forgotten a sender that still knows it.
+  const bool needs_proof = known == nullptr || (is_indirect && !known->live());
   const Heard heard{.reply_wanted = may_reply(*candidate, heartbeat, now) &&
                                     (!is_for_us || needs_proof || heartbeat.wants_answer)};
   const bool is_sign_of_life = is_for_us ? is_answer : form == wire::Form::plain;
@@ -223,7 +236,7 @@ Membership::Heard Membership::on_answer(const Endpoint& from, Candidate& candida
         suggested->suggested_at = now;
       census_stale_ = suggested->absence.on_heard(now) || census_stale_;
     }
-  census_stale_ = Vacancies::take(heartbeat, addresses_, now) || census_stale_;
+  take_vacancies(heartbeat, now, effects);
   candidate.foreigner = {};
   candidate.holder = heartbeat.installation != 0 ? heartbeat.installation : options_.installation.id;
   on_own_addresses_of(from, heartbeat);
@@ -286,6 +299,7 @@ Peer& Membership::admit(const Endpoint& from, const wire::Heartbeat& heartbeat, 
   peer.state_since = now;
   ++live_count_;
   ++live_changes_;
+  nodes_most_ = std::max(nodes_most_, nodes_count());
   census_stale_ = true;
   heard.became_alive = true;
   effects.notify(notice_of(Notice::Kind::peer_alive, peer));
@@ -444,6 +458,7 @@ void Membership::age_peers(Instant now, Effects& effects) {
     // DNS may list the peer by another of its addresses.
     if (std::any_of(addresses_.all().begin(), addresses_.all().end(), listed_as)) return false;
     effects.notify(notice_of(Notice::Kind::peer_forgotten, peer));
+    census_stale_ = true;
     return true;
   });
 }
@@ -459,7 +474,9 @@ void Membership::age_candidates(Instant now) {
   for (auto& [endpoint, candidate] : addresses_.all()) {
     census_stale_ = candidate.absence.tend(now) || census_stale_;
     census_stale_ = foreigners_.relents(candidate, now) || census_stale_;
-    vacancies_.consider(endpoint, candidate, find(candidate.origin));
+    Peer* peer = find(candidate.origin);
+    if (peer != nullptr && candidate.in_dns && !std::exchange(peer->was_listed, true)) census_stale_ = true;
+    vacancies_.consider(endpoint, candidate, peer);
   }
 }
 

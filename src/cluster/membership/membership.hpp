@@ -173,6 +173,13 @@ class Membership {
   std::uint32_t sharing_count() const { return census().sharing_count; }
   /// Of the known nodes, those without a share that have never been a peer.
   std::uint32_t unstarted_count() const { return census().unstarted_count; }
+  /// Dead peers that DNS has never listed, until they are forgotten. They may run behind a partition, and
+  /// nothing else tells when they are gone.
+  std::uint32_t lost_count() const { return census().lost_count; }
+  /// The highest `nodes_count` so far.
+  std::uint32_t nodes_most() const { return nodes_most_; }
+  /// True if a live peer joins, and none is ready. This node may be its only source of counts.
+  bool has_only_joiners() const;
   /// True if an address that DNS lists is this node's.
   bool lists_self() const { return census().lists_self; }
   /// True if the node at this address has left, or belongs to another installation.
@@ -208,6 +215,7 @@ class Membership {
   Heard on_answer(const Endpoint& from, Candidate& candidate, const wire::Heartbeat& heartbeat, Instant now,
                   WallTime wall, Effects& effects);
   void set_state(Peer& peer, PeerState state, Instant now, Effects& effects);
+  void take_vacancies(const wire::Heartbeat& heartbeat, Instant now, Effects& effects);
   void set_origin(Candidate& candidate, OriginId origin);
   void set_self(Candidate& candidate, bool is_self);
   void introduce_self(wire::NodeState state, Instant now, WallTime wall, wire::Heartbeat& out);
@@ -255,6 +263,7 @@ class Membership {
   mutable Endpoint missed_;           // where `everybody_listed_is_here` last found no live node
   std::map<OriginId, Peer> peers_;    // ordered, so that a simulation can be repeated from its seed
   std::uint32_t live_count_ = 0;
+  std::uint32_t nodes_most_ = 1;
   std::uint64_t live_changes_ = 0;
   /// Read for every decision, but computed only if something in it has changed since the last read. While a
   /// large cluster forms, every heartbeat changes something, and there are hardly any reads.
@@ -262,6 +271,7 @@ class Membership {
     std::uint32_t known_count = 1;
     std::uint32_t sharing_count = 1;
     std::uint32_t unstarted_count = 0;
+    std::uint32_t lost_count = 0;
     std::uint32_t rank = 0;
     bool somebody_is_listed = false;
     bool lists_self = false;

@@ -100,6 +100,8 @@ struct Peer {
   std::uint64_t installation = 0;  ///< as it reports; 0: none
   std::uint64_t clues = 0;        ///< as in its last heartbeat
   std::uint32_t features = 0;     ///< likewise
+  Duration overdue{};             ///< likewise
+  bool was_listed = false;        ///< by DNS, at any time
 
   /// Alive or suspect: it is sent packets and counted in N.
   bool live() const { return state == PeerState::alive || state == PeerState::suspect; }

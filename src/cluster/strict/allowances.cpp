@@ -15,11 +15,6 @@ CounterId strict_key(const Account& account) {
   return begins_empty(account) ? account.counter : CounterId{.key = account.counter.key, .window = {}};
 }
 
-void Allowances::on_members(std::uint32_t nodes_count) {
-  ++epoch_;
-  nodes_most_ = std::max(nodes_most_, nodes_count);
-}
-
 Hits Allowances::share_of(std::optional<OriginIndex> node, OriginId counts_as, const CounterId& id) const {
   const CounterRow row = counters_.find(id);
   const auto heir = id.window.length_s >= long_window_s ? gossip_.index_of(counts_as) : std::nullopt;
@@ -38,7 +33,7 @@ Hits Allowances::open_part(const CounterId& id, Hits limit) const {
 
 Hits Allowances::free_part(const Account& account) const {
   const std::size_t place = account.counter.label.rule().value % closed_until_ms_.size();
-  if (!begins_empty(account) ||
+  if (!begins_empty(account) || limiter_.index().mixes_limits(account.counter.label.rule()) ||
       account.counter.window.end_ms() <= std::max(closed_until_ms_[0], closed_until_ms_[place]))
     return 0;
   const auto found = tickets_.find(account.counter);
@@ -119,12 +114,25 @@ wire::Ceiling Allowances::admitted_by(OriginId node, OriginId counts_as, const A
   const auto index = gossip_.index_of(node);
   if (account.kind == LimitKind::at_once)
     return {.current = index ? usage_.calls().slots_taken_by(*index, account.counter, wall, counters_) : 0};
-  return {.current = share_of(index, counts_as, account.counter),
-          .previous = account.slides ? share_of(index, counts_as, account.counter.previous()) : 0};
+  const CounterId& id = account.counter;
+  const auto share = [&](const CounterId& each) { return share_of(index, counts_as, each); };
+  wire::Ceiling ceiling{.current = share(id), .previous = account.slides ? share(id.previous()) : 0};
+  if (usage_.has_refunds())
+    ceiling.refunded = share(refunds_of(id)) + (account.slides ? share(refunds_of(id.previous())) : 0);
+  return ceiling;
 }
 
 wire::Ceiling Allowances::admitted_here(const Account& account, WallTime wall) const {
   wire::Ceiling here = admitted_by(gossip_.origin_id(own_origin), gossip_.counts_as(), account, wall);
+  if (account.kind == LimitKind::at_once) {
+    // Calls are counted in windows as long as the `lease`, and the peer may have another one.
+    const auto rule = limiter_.index().find_rule(account.counter.label.rule());
+    const std::uint32_t lease_s = rule ? limiter_.rules().rules[*rule].lease_s : 0;
+    if (lease_s == 0) return here;
+    const CounterId own = account.counter.in(call_window_at(wall, lease_s));
+    here.current = std::max(here.current, usage_.calls().slots_taken_by(own_origin, own, wall, counters_));
+    return here;
+  }
   CounterId next = account.counter;
   ++next.window.id.value;
   if (account.slides) here.current += share_of(own_origin, gossip_.counts_as(), next);

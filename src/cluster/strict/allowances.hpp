@@ -4,6 +4,9 @@
 /// calendar period, each of N nodes may count up to limit / 2N. It only ever shrinks. The *granted part*
 /// comes from a claim (`claim_exchange.hpp`). To forget a granted part is always safe. To forget that the
 /// free part was given up is not.
+///
+/// An allowance holds under one limit. Hits under a larger one would not respect it. So a counter on which
+/// overrides mix limits has no free part, and a claim under one limit ends the grants under all others.
 #pragma once
 
 #include <absl/container/flat_hash_map.h>
@@ -12,7 +15,7 @@
 
 #include "base/rule_room.hpp"
 #include "gossip/gossip.hpp"
-#include "usage/usage.hpp"
+#include "limiter/limiter.hpp"
 
 namespace starling {
 
@@ -26,11 +29,15 @@ class Allowances {
   static constexpr Duration unused_kept = std::chrono::seconds(60);
 
   /// All must outlive this.
-  Allowances(const CounterTable& counters, const Gossip& gossip, const Usage& usage)
-      : counters_(counters), gossip_(gossip), usage_(usage) {}
+  Allowances(const CounterTable& counters, const Gossip& gossip, Limiter& limiter)
+      : counters_(counters), gossip_(gossip), limiter_(limiter), usage_(limiter.usage()) {}
 
   /// The nodes are other ones. Drops all granted parts, which were proved without a new node.
-  void on_members(std::uint32_t nodes_count);
+  void on_members(std::uint32_t nodes_most) {
+    drop_grants();
+    nodes_most_ = nodes_most;
+  }
+  void drop_grants() { ++epoch_; }
 
   Hits of(const Account& account) const { return free_part(account) + granted_part(account); }
   /// Call before the hits are counted.
@@ -41,7 +48,8 @@ class Allowances {
   /// Gives up what is above `keep`, and returns the rest.
   Hits shrink(const Account& account, Hits keep, Instant now);
 
-  /// What a node has admitted, as far as this one knows. In long windows it counts under `counts_as` too.
+  /// What a node has admitted and given back, as far as this one knows. In long windows it counts under
+  /// `counts_as` too.
   wire::Ceiling admitted_by(OriginId node, OriginId counts_as, const Account& account, WallTime wall) const;
   /// What this node has admitted. A peer's clock may be behind, so the next sliding window is included.
   wire::Ceiling admitted_here(const Account& account, WallTime wall) const;
@@ -71,6 +79,7 @@ class Allowances {
 
   const CounterTable& counters_;
   const Gossip& gossip_;
+  Limiter& limiter_;
   const Usage& usage_;
   absl::flat_hash_map<CounterId, Ticket> tickets_;
   RuleRoom room_{tickets_max};

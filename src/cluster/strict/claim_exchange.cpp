@@ -28,14 +28,21 @@ std::span<const Want> part_of(const std::vector<Want>& wants, std::size_t part) 
 
 }  // namespace
 
+std::size_t ClaimExchange::wants_max(Instant now) {
+  Outbox& outbox = gossip_.outbox();
+  if (!outbox.may_send(Purpose::claim, now)) return 0;
+  const std::size_t parts_count =
+      outbox.datagrams_max(Purpose::claim) / std::max<std::size_t>(voters_.all().size(), 1);
+  return std::max<std::size_t>(parts_count, 1) * wire::stakes_per_claim_max;
+}
+
 std::uint64_t ClaimExchange::begin(std::vector<Want> wants, const ClusterState& around, Effects& effects) {
   // Only a forged time gets here. Claims above it would be refused for ever.
   if (clock_ >= wire::claim_number_max) clock_ = 0;
   while (open_.contains(++clock_)) {
   }
   Open& claim = open_[clock_] = {.wants = std::move(wants)};
-  for (const Want& want : claim.wants)
-    by_key_[strict_key(want.account)].push_back({.time = clock_, .want = &want});
+  for (Want& want : claim.wants) by_key_[strict_key(want.account)].push_back({.time = clock_, .want = &want});
   ask(clock_, claim, around, effects);
   return clock_;
 }
@@ -58,6 +65,11 @@ wire::Stake ClaimExchange::stake_of(const Want& want, bool is_first, const Clust
 }
 
 void ClaimExchange::ask(std::uint64_t time, Open& claim, const ClusterState& around, Effects& effects) {
+  if (!gossip_.outbox().may_send(Purpose::claim, around.now)) {
+    claim.ask_at = next_claim();
+    next_deadline_ = std::min(next_deadline_, claim.ask_at);
+    return;
+  }
   const auto& voters = voters_.all();
   const std::size_t parts_count = parts_count_of(claim.wants);
   claim.answers.resize(parts_count * voters.size());
@@ -72,9 +84,7 @@ void ClaimExchange::ask(std::uint64_t time, Open& claim, const ClusterState& aro
       if (voters[i].is_silent || !claim.answers[question.part * voters.size() + i].ceilings.empty()) continue;
       voters_.on_asked(i, around.now);
       if (claim.questions_count > 0 && !voters_.remind(i, around.now)) continue;
-      question.recipient = voters[i].origin;
-      gossip_.outbox().send(question, voters[i].sync,
-                            claim.questions_count == 0 ? Purpose::urgent : Purpose::retransmit, effects);
+      send_question(question, i, claim.questions_count > 0, around.now, effects);
       ++claim.owed_count;
     }
   }
@@ -82,9 +92,34 @@ void ClaimExchange::ask(std::uint64_t time, Open& claim, const ClusterState& aro
   next_deadline_ = std::min(next_deadline_, claim.owed_count == 0 ? around.now : claim.ask_at);
 }
 
+void ClaimExchange::send_question(wire::Claim& question, std::size_t voter, bool is_repeated, Instant now,
+                                  Effects& effects) {
+  const auto send = [&](const Voters::Voter& to, OriginId relay_to) {
+    question.recipient = to.origin;
+    question.relay_to = relay_to;
+    gossip_.outbox().send(question, to.sync, Purpose::claim, effects);
+  };
+  send(voters_.all()[voter], {});
+  if (const Voters::Voter* relay = voters_.relay_for(voter, is_repeated, now))
+    send(*relay, voters_.all()[voter].origin);
+}
+
+void ClaimExchange::pass_on(const wire::Claim& message, Instant now, Effects& effects) {
+  const Voters::Voter* to = voters_.find(message.relay_to);
+  if (to == nullptr || !to->can_relay || !gossip_.outbox().may_send(Purpose::claim_answer, now)) return;
+  wire::Claim copy = message;
+  copy.relayed_from = std::exchange(copy.sender, self());
+  copy.recipient = std::exchange(copy.relay_to, {});
+  gossip_.outbox().send(copy, to->sync, Purpose::claim_answer, effects);
+}
+
 void ClaimExchange::on_message(const wire::Claim& message, const Peer& from, const ClusterState& around,
                                Effects& effects) {
+  if (message.relay_to != OriginId{}) return pass_on(message, around.now, effects);
   if (message.is_answer) return take(message, around.now);
+  // A node that is no peer here has not been sent the hits that were held back.
+  if (message.relayed_from != OriginId{} && voters_.find(message.relayed_from) == nullptr) return;
+  if (!gossip_.outbox().may_send(Purpose::claim_answer, around.now)) return;  // it is asked again
   clock_ = std::max(clock_, message.time);
   answer(message, from, around, effects);
 }
@@ -98,7 +133,8 @@ void ClaimExchange::answer(const wire::Claim& question, const Peer& from, const 
                      .attempt = question.attempt,
                      .part = question.part,
                      .sent_ns = question.sent_ns,
-                     .counts_as = gossip_.counts_as()};
+                     .counts_as = gossip_.counts_as(),
+                     .relay_to = question.relayed_from};
   for (const wire::Stake& stake : question.stakes) {
     const Window window{.length_s = stake.window_s, .id = stake.window_id};
     const Account account{
@@ -109,15 +145,20 @@ void ClaimExchange::answer(const wire::Claim& question, const Peer& from, const 
     wire::Ceiling& ceiling = answer.ceilings.emplace_back(allowances_.admitted_here(account, around.wall));
     if (!counters_.retention().accepts(window, around.wall)) continue;  // the clocks differ too much
     ceiling.current += allowances_.shrink(account, stake.keep, around.now) +
-                       wanted_before(account, question.time, question.sender);
+                       wanted_before(account, question.time, question.author());
+    if (const auto own = by_key_.find(strict_key(account)); own != by_key_.end())
+      for (const Place& place : own->second)
+        place.want->has_rival |= place.want->account.limit != account.limit;
     if (question.attempt > 0) publish(account, question.attempt >= 3, around.now);
   }
-  gossip_.outbox().send(answer, from.sync, Purpose::urgent, effects);
+  gossip_.outbox().send(answer, from.sync, Purpose::claim_answer, effects);
 }
 
 /// A ceiling cannot prove that a limit is used up. For that the asker needs the counts themselves.
 void ClaimExchange::publish(const Account& account, bool again, Instant now) {
-  for (const CounterId& id : {account.counter, account.counter.previous()}) {
+  const CounterId& current = account.counter;
+  const auto lowering = account.kind == LimitKind::at_once ? ended_of : refunds_of;
+  for (const CounterId& id : {current, current.previous(), lowering(current), lowering(current.previous())}) {
     const CounterRow row = counters_.find(id);
     const CounterTable::Own own = counters_.own(row);
     // One hit with nothing left of the limit is urgent.
@@ -128,8 +169,8 @@ void ClaimExchange::publish(const Account& account, bool again, Instant now) {
 
 void ClaimExchange::take(const wire::Claim& answer, Instant now) {
   if (answer.sent_ns > ns_of(now)) return;
-  const auto voter =
-      voters_.on_answer(answer.sender, Duration(static_cast<std::int64_t>(ns_of(now) - answer.sent_ns)));
+  const Duration took(static_cast<std::int64_t>(ns_of(now) - answer.sent_ns));
+  const auto voter = voters_.on_answer(answer.author(), answer.sender, took, now);
   const auto found = open_.find(answer.time);
   if (!voter || found == open_.end() || voters_.all()[*voter].is_silent) return;
   Open& claim = found->second;
@@ -157,11 +198,9 @@ std::vector<std::uint64_t> ClaimExchange::on_tick(const ClusterState& around, Ef
   if (voters_.silent_count() == 0) return answered;
   if (next_probe_ <= around.now) {
     next_probe_ = around.now + probe_interval;
-    for (const Voters::Voter& voter : voters_.all())
-      if (voter.is_silent)
-        gossip_.outbox().send(
-            wire::Claim{.sender = self(), .recipient = voter.origin, .sent_ns = ns_of(around.now)},
-            voter.sync, Purpose::retransmit, effects);
+    wire::Claim probe{.sender = self(), .sent_ns = ns_of(around.now)};
+    for (std::size_t i = 0; i < voters_.all().size(); ++i)
+      if (voters_.all()[i].is_silent) send_question(probe, i, true, around.now, effects);
   }
   next_deadline_ = std::min(next_deadline_, next_probe_);
   return answered;
@@ -176,33 +215,55 @@ Hits ClaimExchange::wanted_before(const Account& account, std::uint64_t time, Or
   return sum;
 }
 
+ClaimExchange::Unknown ClaimExchange::unknown_in(const Open& claim, std::size_t index, WallTime wall) const {
+  const Account& account = claim.wants[index].account;
+  const auto& voters = voters_.all();
+  Unknown unknown;
+  for (std::size_t i = 0; i < voters.size(); ++i) {
+    const Answer& answer = claim.answers[index / wire::stakes_per_claim_max * voters.size() + i];
+    if (answer.ceilings.empty()) continue;  // it is silent
+    const wire::Ceiling& told = answer.ceilings[index % wire::stakes_per_claim_max];
+    const wire::Ceiling known = allowances_.admitted_by(voters[i].origin, answer.counts_as, account, wall);
+    const Hits more =
+        saturating_sub(told.current, known.current) + saturating_sub(told.previous, known.previous);
+    unknown.more += std::min(more, account.limit);
+    unknown.less += account.kind == LimitKind::at_once ? saturating_sub(known.current, told.current)
+                                                       : saturating_sub(told.refunded, known.refunded);
+  }
+  return unknown;
+}
+
 Hits ClaimExchange::room(std::uint64_t time, std::size_t index, const ClusterState& around) const {
   const Open& claim = open_.at(time);
   const Account& account = claim.wants[index].account;
   const Window& window = account.counter.window;
   if (account.kind != LimitKind::calendar && window != Window::at(around.wall, window.length_s)) return 0;
-  Hits room =
-      saturating_sub(account.limit, usage_.balance(account, around, counters_).counted() +
-                                        allowances_.of(account) + wanted_before(account, time, self()));
-  const auto& voters = voters_.all();
-  for (std::size_t i = 0; i < voters.size(); ++i) {
-    const Answer& answer = claim.answers[index / wire::stakes_per_claim_max * voters.size() + i];
-    if (answer.ceilings.empty()) continue;  // it is silent
-    const wire::Ceiling& told = answer.ceilings[index % wire::stakes_per_claim_max];
-    const wire::Ceiling known =
-        allowances_.admitted_by(voters[i].origin, answer.counts_as, account, around.wall);
-    room = saturating_sub(
-        room, saturating_sub(told.current, known.current) + saturating_sub(told.previous, known.previous));
-  }
-  return room;
+  return saturating_sub(account.limit, usage_.balance(account, around, counters_).counted() +
+                                           allowances_.of(account) + wanted_before(account, time, self()) +
+                                           unknown_in(claim, index, around.wall).more);
 }
 
-void ClaimExchange::ask_again(std::uint64_t time, const ClusterState& around, Effects& effects) {
+bool ClaimExchange::shows_room(std::uint64_t time, const Want& need, const ClusterState& around) const {
+  const Open& claim = open_.at(time);
+  const Account& account = need.account;
+  const auto found = std::ranges::lower_bound(claim.wants, strict_key(account), {},
+                                              [](const Want& want) { return strict_key(want.account); });
+  if (found == claim.wants.end() || strict_key(found->account) != strict_key(account)) return true;
+  const Unknown unknown =
+      unknown_in(claim, static_cast<std::size_t>(found - claim.wants.begin()), around.wall);
+  return unknown.less > 0 &&
+         usage_.balance(account, around, counters_).counted() + unknown.more + need.hits <=
+             account.limit + unknown.less;
+}
+
+void ClaimExchange::ask_again(std::uint64_t time, Duration pause_min, const ClusterState& around,
+                              Effects& effects) {
   Open& claim = open_.at(time);
   claim.answers.clear();
   claim.questions_count = 0;
-  if (++claim.attempt < 3) return ask(time, claim, around, effects);
-  claim.ask_at = around.now + attempt_pause * (claim.attempt - 2);
+  const Duration pause = std::max<Duration>(pause_min, attempt_pause * (std::int64_t{++claim.attempt} - 2));
+  if (pause == Duration::zero()) return ask(time, claim, around, effects);
+  claim.ask_at = around.now + pause;
   next_deadline_ = std::min(next_deadline_, claim.ask_at);
 }
 

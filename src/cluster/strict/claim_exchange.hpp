@@ -24,6 +24,8 @@ struct Want {
   Account account;
   Hits hits = 0;
   bool needs_all = false;  ///< `when_isolated: deny`: nothing is granted while a node is missing
+  bool has_rival =
+      false;  ///< a peer claims the counter under another limit, so no grant may outlast the claim
 };
 
 class ClaimExchange {
@@ -33,7 +35,10 @@ class ClaimExchange {
                 const CounterTable& counters)
       : voters_(voters), allowances_(allowances), gossip_(gossip), usage_(usage), counters_(counters) {}
 
-  /// Sends a claim, and returns its time. The keys of `wants` are unique.
+  /// How many wants the egress limit allows in a claim now; 0: none until `next_claim`.
+  std::size_t wants_max(Instant now);
+  Instant next_claim() const { return gossip_.outbox().next(Purpose::claim); }
+  /// Sends a claim, and returns its time. `wants` are sorted by `strict_key`, and their keys are unique.
   std::uint64_t begin(std::vector<Want> wants, const ClusterState& around, Effects& effects);
   void on_message(const wire::Claim& message, const Peer& from, const ClusterState& around, Effects& effects);
   /// Repeats questions. Returns the times of the claims that have all answers, the earliest first. Each of
@@ -45,8 +50,13 @@ class ClaimExchange {
   std::vector<Want>& wants(std::uint64_t time) { return open_.at(time).wants; }
   /// By how much the answers allow the allowance for this want to grow.
   Hits room(std::uint64_t time, std::size_t index, const ClusterState& around) const;
+  /// True if the answers show room for `need` that this node does not know of, because refunds or ends of
+  /// calls are still on their way. Also true if the claim is not about its counter.
+  bool shows_room(std::uint64_t time, const Want& need, const ClusterState& around) const;
+  /// From 1.
+  std::uint32_t attempts_count(std::uint64_t time) const { return open_.at(time).attempt + 1; }
   /// The claim keeps its time, and so its place. This time the peers give up all of their allowances.
-  void ask_again(std::uint64_t time, const ClusterState& around, Effects& effects);
+  void ask_again(std::uint64_t time, Duration pause_min, const ClusterState& around, Effects& effects);
   void end(std::uint64_t time);
   /// Open claims keep their answers, and wait for the new voters too. `moved`: as `Voters::moved`.
   void on_joined(std::span<const std::size_t> moved, Instant now);
@@ -69,11 +79,19 @@ class ClaimExchange {
   };
   struct Place {
     std::uint64_t time = 0;
-    const Want* want = nullptr;
+    Want* want = nullptr;
+  };
+  /// By how much the answers to one want differ from what this node knows.
+  struct Unknown {
+    Hits more = 0;
+    Hits less = 0;
   };
 
   /// Sends the questions that have no answer yet.
   void ask(std::uint64_t time, Open& claim, const ClusterState& around, Effects& effects);
+  void send_question(wire::Claim& question, std::size_t voter, bool is_repeated, Instant now,
+                     Effects& effects);
+  void pass_on(const wire::Claim& message, Instant now, Effects& effects);
   wire::Stake stake_of(const Want& want, bool is_first, const ClusterState& around) const;
   void answer(const wire::Claim& question, const Peer& from, const ClusterState& around, Effects& effects);
   /// `again`: also what was published, because a lost delta is repeated later than a request can wait.
@@ -81,6 +99,7 @@ class ClaimExchange {
   void take(const wire::Claim& answer, Instant now);
   /// What the claims of this node want that come before this one of `node`.
   Hits wanted_before(const Account& account, std::uint64_t time, OriginId node) const;
+  Unknown unknown_in(const Open& claim, std::size_t index, WallTime wall) const;
   OriginId self() const { return gossip_.origin_id(own_origin); }
 
   Voters& voters_;

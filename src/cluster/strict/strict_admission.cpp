@@ -6,6 +6,11 @@
 namespace starling {
 namespace {
 
+/// A denial that may be wrong waits for at most so many attempts, so that no queue builds up under overload.
+constexpr std::uint32_t doubting_attempts_max = 6;
+/// Between them. A lease may have come back to a third node, which tells the lender with its next flush.
+constexpr Duration doubting_pause = std::chrono::milliseconds(1);
+
 void add_wants(const std::vector<Want>& more, std::map<CounterId, Want>& wants) {
   for (const Want& want : more) {
     const auto [found, is_new] = wants.try_emplace(strict_key(want.account), want);
@@ -24,21 +29,38 @@ StrictAdmission::StrictAdmission(Duration wait_max, Limiter& limiter, const Coun
       gossip_(gossip),
       conclude_(std::move(conclude)),
       voters_(membership, wait_max / 2),
-      allowances_(counters, gossip, limiter.usage()),
+      allowances_(counters, gossip, limiter),
       claims_(voters_, allowances_, gossip, limiter.usage(), counters) {}
+
+void StrictAdmission::on_rules() {
+  const std::vector<Rule>& rules = limiter_.rules().rules;
+  allowances_.set_rules_count(rules.size());
+  waiting_room_.set_rules_count(rules.size());
+  has_strict_rule_ =
+      std::ranges::any_of(rules, [](const Rule& rule) { return rule.admission == Admission::strict; });
+  // Members may come and go before the first request.
+  is_in_use_ = is_in_use_ || has_strict_rule_;
+}
 
 void StrictAdmission::on_ready() {
   is_ready_ = true;
-  has_met_all_ = voters_.are_seniors_here() && gossip_.joined(voters_.juniors());
+  has_met_all_ = voters_.are_seniors_here() && gossip_.catch_up().is_complete(voters_.juniors());
 }
 
 void StrictAdmission::refresh(Instant now) {
   is_in_use_ = true;
-  if (is_ready_ && !has_met_all_) on_ready();
+  // The nodes on the other side may forget this one, and then no answer of theirs counts its allowance.
+  if (voters_.absent_count() > 0)
+    has_met_all_ = false;
+  else if (is_ready_ && !has_met_all_)
+    on_ready();
+  if (std::exchange(corrections_seen_, limiter_.usage().corrections_seen()) !=
+      limiter_.usage().corrections_seen())
+    allowances_.drop_grants();
   const bool has_changed = voters_.refresh();
   if (const auto& moved = voters_.moved(); has_changed && moved) {
     // If claims began anew, none would end while dozens of nodes join one after the other.
-    allowances_.on_members(membership_.nodes_count());
+    allowances_.on_members(membership_.nodes_most());
     claims_.on_joined(*moved, now);
   } else if (has_changed) {
     begin_anew();
@@ -47,11 +69,16 @@ void StrictAdmission::refresh(Instant now) {
 }
 
 void StrictAdmission::begin_anew() {
-  allowances_.on_members(membership_.nodes_count());
+  allowances_.on_members(membership_.nodes_most());
   for (const auto& [time, numbers] : std::exchange(claimed_, {})) {
     claims_.end(time);
-    unclaimed_.insert(unclaimed_.end(), numbers.begin(), numbers.end());
+    for (const std::uint64_t number : numbers) queue(number);
   }
+}
+
+void StrictAdmission::queue(std::uint64_t number) {
+  if (const auto found = waiting_.find(number); found != waiting_.end())
+    unclaimed_.push(found->second.rule, number);
 }
 
 Denial StrictAdmission::veto_of(const Want& need, bool is_last, const ClusterState& around) const {
@@ -64,6 +91,29 @@ Denial StrictAdmission::veto_of(const Want& need, bool is_last, const ClusterSta
   return voters_.silent_count() == voters_.all().size() ? Denial::none : Denial::unproved;
 }
 
+std::optional<Want> StrictAdmission::need_of(std::size_t index, const ClusterState& around) {
+  const AppliedLimits& applied = limiter_.applied();
+  const LimitStatus& status = applied.statuses[index];
+  const AppliedLimits::Claim& claim = applied.claims[index];
+  if (claim.rule->admission != Admission::strict || status.unlimited || !status.enforced || status.hits == 0)
+    return std::nullopt;
+  if (claim.has_cost && claim.incurred > 0)
+    return std::nullopt;  // a reported cost counts whatever the answer
+  // Hits that the table will not count cannot be proved, and a flood of them would be a flood of claims.
+  if (!counters_.has_room_for_own(applied.rows[index], applied.counters[index])) return std::nullopt;
+  Want need{.account = applied.account(index),
+            .hits = status.hits,
+            .needs_all = claim.rule->when_isolated == WhenIsolated::deny};
+  need.account.holder = {};
+  need.account.limit = budget_of(*claim.rule, status.limit, around);
+  if (need.account.has_second()) {  // claims are about one counter
+    need.account.limit =
+        saturating_sub(need.account.limit, limiter_.usage().booked(need.account.second(), counters_).sum());
+    need.account.beside = {};
+  }
+  return need;
+}
+
 StrictAdmission::Verdict StrictAdmission::examine(bool is_last, const ClusterState& around) {
   needs_.clear();
   // A single node looks isolated from the moment when DNS lists a second one.
@@ -74,26 +124,10 @@ StrictAdmission::Verdict StrictAdmission::examine(bool is_last, const ClusterSta
   bool may_be_proved = false;
   bool has_veto = false;
   for (std::size_t i = 0; i < applied.count; ++i) {
-    const LimitStatus& status = applied.statuses[i];
+    const auto need = applied.statuses[i].denial == Denial::none ? need_of(i, around) : std::nullopt;
+    if (!need) continue;
     AppliedLimits::Claim& claim = applied.claims[i];
-    const bool admits =
-        !status.unlimited && status.enforced && status.hits > 0 && status.denial == Denial::none;
-    // A reported cost counts whatever the answer.
-    if (claim.rule->admission != Admission::strict || !admits || (claim.has_cost && claim.incurred > 0))
-      continue;
-    // Hits that the table will not count cannot be proved, and a flood of them would be a flood of claims.
-    if (!counters_.has_room_for_own(applied.rows[i], applied.counters[i])) continue;
-    Want& need = needs_.emplace_back(Want{.account = applied.account(i),
-                                          .hits = status.hits,
-                                          .needs_all = claim.rule->when_isolated == WhenIsolated::deny});
-    need.account.holder = {};
-    need.account.limit = budget_of(*claim.rule, status.limit, around);
-    if (need.account.has_second()) {  // claims are about one counter
-      need.account.limit =
-          saturating_sub(need.account.limit, limiter_.usage().booked(need.account.second(), counters_).sum());
-      need.account.beside = {};
-    }
-    claim.veto = veto_of(need, is_last, around);
+    claim.veto = veto_of(needs_.emplace_back(*need), is_last, around);
     has_veto = has_veto || claim.veto != Denial::none;
     may_be_proved = may_be_proved || claim.veto == Denial::unproved;
     if (claim.veto == Denial::isolated && !claim.rule->quota_mode) return Verdict::misses_node;
@@ -101,6 +135,38 @@ StrictAdmission::Verdict StrictAdmission::examine(bool is_last, const ClusterSta
   if (may_be_proved && !is_last) return Verdict::waits;  // also if an alternative has room, for all count it
   if (!has_veto || limiter_.would_pass(around, counters_)) return Verdict::passes;
   return may_be_proved ? Verdict::waits : Verdict::misses_node;
+}
+
+bool StrictAdmission::find_doubts(const ClusterState& around) {
+  if (!is_ready_ || voters_.silent_count() == voters_.all().size()) return false;
+  const AppliedLimits& applied = limiter_.applied();
+  for (std::size_t i = 0; i < applied.count; ++i) {
+    const LimitStatus& status = applied.statuses[i];
+    if (status.allowed || !status.enforced) continue;
+    const auto need = status.denial == Denial::limit && status.limit > 0 ? need_of(i, around) : std::nullopt;
+    if (!need || (need->needs_all && !has_met_all_)) return false;
+    needs_.push_back(*need);
+  }
+  return !needs_.empty();
+}
+
+bool StrictAdmission::expects_falls(const Account& account) const {
+  return account.kind == LimitKind::at_once || limiter_.usage().has_refunds();
+}
+
+bool StrictAdmission::may_recheck(Instant now) const {
+  return std::ranges::all_of(needs_, [&](const Want& need) {
+    return rechecks_.allows(need.account, expects_falls(need.account), now);
+  });
+}
+
+bool StrictAdmission::is_doubtful(std::uint64_t time, const ClusterState& around) const {
+  const std::uint32_t attempts_count = claims_.attempts_count(time);
+  if (attempts_count >= doubting_attempts_max) return false;
+  return std::ranges::any_of(needs_, [&](const Want& need) {
+    // The first attempt lets peers keep allowances, and does not make them publish.
+    return (attempts_count == 1 && expects_falls(need.account)) || claims_.shows_room(time, need, around);
+  });
 }
 
 RuleTag StrictAdmission::unproved_rule() const {
@@ -125,7 +191,7 @@ CountedDecision StrictAdmission::finish(Verdict verdict, const Request& request,
   if (verdict == Verdict::waits) ++counts_.denied_unproved;
   if (verdict == Verdict::misses_node) ++counts_.denied_missing;
   if (verdict != Verdict::passes && verdict != Verdict::waits) return conclude_(request, around, begins);
-  const bool is_missing_any = !is_ready_ || voters_.missing_count() > 0;
+  const bool is_missing_any = !is_ready_ || voters_.missing_count() > 0 || gossip_.catch_up().lacks_counts();
   bool is_proved = true;
   for (const Want& need : needs_) {
     // After a denial for lack of a proof, the client's next attempt should find one.
@@ -146,15 +212,26 @@ CountedDecision StrictAdmission::decide(const Request& request, BeginsCall begin
                                         const ClusterState& around) {
   refresh(around.now);
   const Verdict verdict = examine(false, around);
+  if (verdict == Verdict::denied && may_wait == MayWait::yes && find_doubts(around) &&
+      may_recheck(around.now)) {
+    const RuleTag rule = needs_.front().account.counter.label.rule();
+    if (!is_crowded(rule)) return begin_wait(request, begins, rule, around);
+  }
   if (verdict != Verdict::waits) return finish(verdict, request, begins, around);
   const RuleTag rule = unproved_rule();
+  if (may_wait == MayWait::yes && !is_crowded(rule)) return begin_wait(request, begins, rule, around);
+  const bool passes = limiter_.would_pass(around, counters_);
+  if (may_wait == MayWait::yes && !passes) ++counts_.crowded_out;
+  return finish(passes ? Verdict::passes : verdict, request, begins, around);
+}
+
+bool StrictAdmission::is_crowded(RuleTag rule) const {
   // Decisions pile up only if the program that embeds this does not take them.
-  const bool is_crowded = !waiting_room_.fits(rule) || decided_.size() >= 2 * waiting_max;
-  if (may_wait == MayWait::yes && is_crowded && !limiter_.would_pass(around, counters_))
-    ++counts_.crowded_out;
-  if (may_wait == MayWait::no || is_crowded)
-    return finish(limiter_.would_pass(around, counters_) ? Verdict::passes : verdict, request, begins,
-                  around);
+  return !waiting_room_.fits(rule) || decided_.size() >= 2 * waiting_max;
+}
+
+CountedDecision StrictAdmission::begin_wait(const Request& request, BeginsCall begins, RuleTag rule,
+                                            const ClusterState& around) {
   CountedDecision later;
   later.allowed = false;
   later.waiting = ++counts_.waited;
@@ -166,13 +243,13 @@ CountedDecision StrictAdmission::decide(const Request& request, BeginsCall begin
                                 .since = around.now,
                                 .rule = rule,
                                 .rooms = rooms_of_needs(around)});
-  unclaimed_.push_back(later.waiting);
+  unclaimed_.push(rule, later.waiting);
   return later;
 }
 
 std::vector<StrictAdmission::Room> StrictAdmission::rooms_of_needs(const ClusterState& around) const {
   std::vector<Room> rooms;
-  for (const auto& [account, hits, needs_all] : needs_) {
+  for (const auto& [account, hits, needs_all, has_rival] : needs_) {
     if (!is_ready_ || (!account.slides && account.kind != LimitKind::at_once)) continue;
     const Hits spare =
         saturating_sub(account.limit, limiter_.usage().balance(account, around, counters_).counted() + hits);
@@ -198,22 +275,32 @@ bool StrictAdmission::has_lost_room(const std::vector<Room>& rooms) {
   return false;
 }
 
-bool StrictAdmission::try_again(std::uint64_t number, Occasion occasion, const ClusterState& around) {
+StrictAdmission::Wait StrictAdmission::try_again(std::uint64_t number, Occasion occasion,
+                                                 const ClusterState& around, std::uint64_t time) {
   const bool is_last = occasion == Occasion::last;
   const auto found = waiting_.find(number);
-  if (found == waiting_.end()) return true;
+  if (found == waiting_.end()) return Wait::over;
   Waiting& waiting = found->second;
   limiter_.find(waiting.request.get(), around.wall, counters_);
   Verdict verdict = examine(is_last, around);
-  if (verdict == Verdict::waits && occasion != Occasion::before_claim && has_lost_room(waiting.rooms))
+  bool has_doubts = verdict == Verdict::denied && find_doubts(around);
+  if (verdict == Verdict::waits && occasion != Occasion::before_claim && has_lost_room(waiting.rooms)) {
     verdict = Verdict::denied;
-  if (verdict == Verdict::waits && !is_last) return false;
+    has_doubts = true;
+  }
+  if (verdict == Verdict::waits && !is_last) return Wait::for_room;
+  if (has_doubts && !is_last && may_recheck(around.now) &&
+      (occasion == Occasion::before_claim || is_doubtful(time, around)))
+    return Wait::for_falls;
+  if (has_doubts && occasion != Occasion::before_claim)
+    for (const Want& need : needs_)
+      rechecks_.on_in_vain(need.account, expects_falls(need.account), around.nodes_count, around.now);
   const CountedDecision decision = finish(verdict, waiting.request.get(), waiting.begins, around);
   counts_.waited_for += around.now - waiting.since;
   waiting_room_.leave(waiting.rule, waiting.request.bytes_count());
   decided_.emplace_back(number, std::move(waiting.request), decision, limiter_.shared_rules(), around.wall);
   waiting_.erase(found);
-  return true;
+  return Wait::over;
 }
 
 std::optional<LateDecision> StrictAdmission::take_decided() {
@@ -235,20 +322,28 @@ bool StrictAdmission::withdraw(std::uint64_t number) {
 /// with questions, and the counts that would end them wait.
 bool StrictAdmission::may_claim() const {
   constexpr std::size_t questions_max = 1024;
-  return is_ready_ && claims_.size() < claims_max && claims_.size() * voters_.all().size() < questions_max;
+  return is_ready_ && (!unclaimed_.empty() || !refills_.empty()) && claims_.size() < claims_max &&
+         claims_.size() * voters_.all().size() < questions_max;
 }
 
 void StrictAdmission::claim(const ClusterState& around, Effects& effects) {
+  const std::size_t wants_max = claims_.wants_max(around.now);
+  if (wants_max == 0) return;
   Wants wanted;
   std::vector<std::uint64_t> numbers;
-  for (const std::uint64_t number : std::exchange(unclaimed_, {})) {
-    if (try_again(number, Occasion::before_claim, around)) continue;
+  while (!unclaimed_.empty() && wanted.size() < wants_max) {
+    const std::uint64_t number = unclaimed_.pop();
+    if (try_again(number, Occasion::before_claim, around) == Wait::over) continue;
     numbers.push_back(number);
     add_wants(needs_, wanted);
   }
+  unclaimed_.on_claimed();
+  std::ranges::sort(numbers);
   for (auto& [key, want] : wanted)
     if (!claims_.is_claimed(want.account)) want.hits += refill_of(want, around);
-  wanted.merge(std::exchange(refills_, {}));
+  // Those that do not fit are left out. Their callers' next requests bring them back.
+  for (const auto& refill : std::exchange(refills_, {}))
+    if (wanted.size() < wants_max) wanted.insert(refill);
   if (wanted.empty()) return;
   std::vector<Want> wants;
   wants.reserve(wanted.size());
@@ -273,21 +368,27 @@ void StrictAdmission::on_answers(std::uint64_t time, const ClusterState& around,
   };
   Wants lacking;
   std::vector<std::uint64_t>& numbers = claimed_.at(time);
+  Duration pause = doubting_pause;
   for (const std::uint64_t number : std::exchange(numbers, {})) {
-    if (try_again(number, Occasion::after_claim, around)) continue;
-    const bool stays = std::ranges::all_of(needs_, is_wanted);
-    (stays ? numbers : unclaimed_).push_back(number);
-    if (stays) add_wants(needs_, lacking);
+    const Wait wait = try_again(number, Occasion::after_claim, around, time);
+    if (wait == Wait::over) continue;
+    if (!std::ranges::all_of(needs_, is_wanted)) {
+      queue(number);
+      continue;
+    }
+    numbers.push_back(number);
+    add_wants(needs_, lacking);
+    if (wait == Wait::for_room) pause = {};
   }
   for (std::size_t i = 0; i < wants.size(); ++i) {
     const auto found = lacking.find(strict_key(wants[i].account));
     // What a request still waits for stays in the claim, where no later one can take it.
-    const Hits unused = allowances_.take_back(
-        wants[i].account, found != lacking.end() || allowances_.full(wants[i].account) ? granted[i] : 0);
+    const bool goes_back = found != lacking.end() || wants[i].has_rival || allowances_.full(wants[i].account);
+    const Hits unused = allowances_.take_back(wants[i].account, goes_back ? granted[i] : 0);
     wants[i].hits =
         found == lacking.end() ? 0 : std::min(found->second.hits, wants[i].hits - granted[i] + unused);
   }
-  if (!numbers.empty()) return claims_.ask_again(time, around, effects);
+  if (!numbers.empty()) return claims_.ask_again(time, pause, around, effects);
   claims_.end(time);
   claimed_.erase(time);
 }
@@ -312,15 +413,13 @@ Result<void> StrictAdmission::on_claim(const wire::Claim& message, const Address
 void StrictAdmission::follow_limits(Instant now, Effects& effects) {
   if (std::exchange(limits_changes_, limiter_.changes_count()) == limiter_.changes_count()) return;
   if (is_in_use_) begin_anew();
-  if (std::ranges::any_of(limiter_.rules().rules,
-                          [](const Rule& rule) { return rule.admission == Admission::strict; }))
-    gossip_.send_everything(now, effects);
+  if (has_strict_rule_) gossip_.send_everything(now, effects);
 }
 
-/// A grant is unsound if a peer still had another limit. Overrides are not in a peer's digest, but reach it
-/// within one sweep.
+/// A grant is unsound if a peer still had another limit, or did not know of a correction. Overrides and
+/// corrections are not in a peer's digest, but reach it within one sweep.
 void StrictAdmission::follow_peers() {
-  std::uint64_t digest = limits_changes_;
+  std::uint64_t digest = limits_changes_ + corrections_seen_;
   for (const auto& [origin, peer] : membership_.peers())
     if (peer.live()) digest += peer.rules_digest - membership_.rules_digest();
   if (limits_swept_ != std::array{digest, digest}) begin_anew();
@@ -339,14 +438,14 @@ void StrictAdmission::on_tick(const ClusterState& around, Effects& effects) {
   next_sweep_ = around.now + std::chrono::seconds(1);
   follow_peers();
   allowances_.sweep(around.now, around.wall);
-  std::erase_if(unclaimed_, [&](std::uint64_t number) { return !waiting_.contains(number); });
+  rechecks_.sweep(around.now);
+  unclaimed_.erase_if([&](std::uint64_t number) { return !waiting_.contains(number); });
 }
 
 Instant StrictAdmission::next_deadline() const {
   if (!is_in_use_) return never;
-  if (may_claim() && (!unclaimed_.empty() || !refills_.empty())) return {};
-  return std::min(claims_.next_deadline(),
-                  waiting_.empty() ? never : waiting_.begin()->second.since + wait_max_);
+  return std::min({may_claim() ? claims_.next_claim() : never, claims_.next_deadline(),
+                   waiting_.empty() ? never : waiting_.begin()->second.since + wait_max_});
 }
 
 StrictCounts StrictAdmission::counts() const {

@@ -6,6 +6,8 @@
 /// limits, and is then decided again from the beginning. So all of its limits count it or none does. The
 /// requests of one turn of the loop share a claim, and an allowance that runs low is filled up before a
 /// request needs it.
+///
+/// What the known counts forbid may wait for a claim too, because counts can fall (`rechecks.hpp`).
 #pragma once
 
 #include <array>
@@ -16,7 +18,9 @@
 #include <vector>
 
 #include "strict/claim_exchange.hpp"
+#include "strict/claim_queue.hpp"
 #include "strict/kept_request.hpp"
+#include "strict/rechecks.hpp"
 #include "strict/strict_counts.hpp"
 #include "strict/waiting_room.hpp"
 
@@ -48,10 +52,8 @@ class StrictAdmission {
   /// The client has left. False if the request is decided already.
   bool withdraw(std::uint64_t number);
 
-  void set_rules_count(std::size_t count) {
-    allowances_.set_rules_count(count);
-    waiting_room_.set_rules_count(count);
-  }
+  /// Call when the limiter has other rules.
+  void on_rules();
   /// This node has its peers' counts, or has stopped waiting for them.
   void on_ready();
   /// Errors (state unchanged): unknown_sender.
@@ -76,6 +78,8 @@ class StrictAdmission {
     Hits charged_max = 0;
   };
   enum class Occasion : std::uint8_t { before_claim, after_claim, last };
+  /// Why a request goes on waiting: it lacks a proof that it fits, or that it does not.
+  enum class Wait : std::uint8_t { over, for_room, for_falls };
   struct Waiting {
     KeptRequest request;
     BeginsCall begins;
@@ -90,9 +94,19 @@ class StrictAdmission {
   void begin_anew();
   void follow_peers();
   bool may_claim() const;
+  bool is_crowded(RuleTag rule) const;
   /// Sets the vetoes for the request that the limiter has found, and `needs_`. `is_last`: it cannot wait any
   /// more.
   Verdict examine(bool is_last, const ClusterState& around);
+  /// Of limit `index` of the request that the limiter has found. Nothing if no claim can decide about it.
+  std::optional<Want> need_of(std::size_t index, const ClusterState& around);
+  /// Call if `examine` has denied. True if only strict limits deny whose counts may have fallen elsewhere.
+  /// Then they are `needs_`.
+  bool find_doubts(const ClusterState& around);
+  bool expects_falls(const Account& account) const;
+  bool may_recheck(Instant now) const;
+  /// True if the denial for `needs_` should wait for another attempt of the claim at `time`.
+  bool is_doubtful(std::uint64_t time, const ClusterState& around) const;
   /// The first rule for which the examined request lacks a proof.
   RuleTag unproved_rule() const;
   Denial veto_of(const Want& need, bool is_last, const ClusterState& around) const;
@@ -100,8 +114,11 @@ class StrictAdmission {
                          const ClusterState& around);
   /// By how much the allowance should grow after `need`.
   Hits refill_of(const Want& need, const ClusterState& around) const;
-  /// Decides a waiting request if that is possible. False if it goes on waiting.
-  bool try_again(std::uint64_t number, Occasion occasion, const ClusterState& around);
+  CountedDecision begin_wait(const Request& request, BeginsCall begins, RuleTag rule,
+                             const ClusterState& around);
+  /// Decides a waiting request if that is possible. `time`: of the claim that has just been answered.
+  Wait try_again(std::uint64_t number, Occasion occasion, const ClusterState& around, std::uint64_t time = 0);
+  void queue(std::uint64_t number);
   std::vector<Room> rooms_of_needs(const ClusterState& around) const;
   /// Denies the examined request if others have taken its room. Such limits make new room all the time, so
   /// under overload requests would queue until their time is over.
@@ -119,16 +136,19 @@ class StrictAdmission {
   Voters voters_;
   Allowances allowances_;
   ClaimExchange claims_;
+  Rechecks rechecks_;
   bool is_ready_ = false;
-  bool has_met_all_ = false;  // it has had the counts of all nodes, with none missing
+  bool has_met_all_ = false;  // it has had the counts of all members since one was last absent
   bool is_in_use_ = false;
+  bool has_strict_rule_ = false;
   std::uint64_t limits_changes_ = 0;
+  std::uint64_t corrections_seen_ = 0;
   std::array<std::uint64_t, 2> limits_swept_{};  // a digest of all nodes' limits at the last two sweeps
   Instant next_sweep_{};
 
   std::map<std::uint64_t, Waiting> waiting_;  // by number, so the oldest first
   WaitingRoom waiting_room_;
-  std::vector<std::uint64_t> unclaimed_;                         // numbers
+  ClaimQueue unclaimed_;
   std::map<std::uint64_t, std::vector<std::uint64_t>> claimed_;  // numbers, by the time of their claim
   Wants refills_;
   std::deque<LateDecision> decided_;

@@ -18,6 +18,7 @@ bool Voters::refresh() {
     if (is_known) moved.push_back(all_.size());
     Voter& voter = all_.emplace_back(is_known ? *known : Voter{.origin = origin});
     voter.sync = peer.sync;
+    voter.can_relay = peer.can(wire::Feature::relayed_claims);
     if (voter.is_silent) ++silent_count_;
   }
   moved_.reset();
@@ -81,10 +82,37 @@ bool Voters::remind(std::size_t index, Instant now) {
   return false;
 }
 
-std::optional<std::size_t> Voters::on_answer(OriginId origin, Duration took) {
+const Voters::Voter* Voters::find(OriginId origin) const {
+  const auto found = std::ranges::lower_bound(all_, origin, {}, &Voter::origin);
+  return found == all_.end() || found->origin != origin ? nullptr : &*found;
+}
+
+const Voters::Voter* Voters::relay_for(std::size_t index, bool is_repeated, Instant now) {
+  const Voter& voter = all_[index];
+  if (!voter.can_relay) return nullptr;
+  if (!is_repeated) return voter.relay == OriginId{} ? nullptr : find(voter.relay);
+  if (voter.relay == OriginId{} && !voter.is_silent) {
+    const Peer* peer = membership_.find(voter.origin);
+    if (peer == nullptr || now - voter.owes_since < std::max(patience_ / 4, 3 * peer->distance()))
+      return nullptr;
+  }
+  for (std::size_t tried = 0; tried < all_.size(); ++tried) {
+    const Voter& other = all_[next_relay_++ % all_.size()];
+    if (&other != &voter && other.can_relay && !other.is_silent && other.relay == OriginId{}) return &other;
+  }
+  return nullptr;
+}
+
+std::optional<std::size_t> Voters::on_answer(OriginId origin, OriginId from, Duration took, Instant now) {
   const auto found = std::ranges::lower_bound(all_, origin, {}, &Voter::origin);
   if (found == all_.end() || found->origin != origin) return std::nullopt;
   found->has_answered = true;
+  if (from == origin) {
+    found->relay = {};
+    found->answered_directly_at = now;
+  } else if (now - found->answered_directly_at > patience_ / 4) {
+    found->relay = from;
+  }
   if (took < patience_) {
     found->owes_since = never;
     if (std::exchange(found->is_silent, false)) changes_.reset();

@@ -3,6 +3,9 @@
 /// A peer that is dead or stands still stays a member for seconds. Claims wait for it once. Then it is
 /// *silent*, and left out until it answers in time again. A node that DNS lists before its first heartbeat
 /// has arrived is *awaited* for as long.
+///
+/// Only the link to a peer may be broken. So before it is silent, questions also go through the other peers
+/// in turn. One that has brought an answer stays its *relay*.
 #pragma once
 
 #include <set>
@@ -23,6 +26,9 @@ class Voters {
     Instant owes_since = never;   ///< the first question after its last answer
     std::uint32_t reminders = 0;  ///< at different times since then
     Instant reminded_at = {};
+    bool can_relay = false;
+    OriginId relay = {};  ///< 0: it answers directly
+    Instant answered_directly_at = {};
   };
   /// Time alone does not make a peer silent, because this node may have stood still itself.
   static constexpr std::uint32_t reminders_min = 3;
@@ -40,8 +46,12 @@ class Voters {
   void on_asked(std::size_t index, Instant now);
   /// False if that makes it silent.
   bool remind(std::size_t index, Instant now);
-  /// Returns its position; nothing if it is no voter.
-  std::optional<std::size_t> on_answer(OriginId origin, Duration took);
+  /// Returns its position; nothing if it is no voter. `from`: the node itself, or a relay.
+  std::optional<std::size_t> on_answer(OriginId origin, OriginId from, Duration took, Instant now);
+  /// Null if it is no voter.
+  const Voter* find(OriginId origin) const;
+  /// Through whom a question should go too; null if the direct way is enough.
+  const Voter* relay_for(std::size_t index, bool is_repeated, Instant now);
 
   /// Those that were reminded and have never answered. They may lack the heartbeat that makes this node their
   /// peer.
@@ -50,11 +60,12 @@ class Voters {
   /// When to ask again after so many questions without an answer.
   Duration reminder_after(std::uint32_t questions_count) const;
   std::uint32_t silent_count() const { return silent_count_; }
-  /// Nodes that may admit hits and do not answer: silent ones, and those that DNS lists in vain.
-  std::uint32_t missing_count() const {
-    return silent_count_ + membership_.known_count() - membership_.nodes_count() -
-           membership_.unstarted_count();
+  /// Members that may admit hits and are no live peers: those that DNS lists in vain, and lost ones.
+  std::uint32_t absent_count() const {
+    return membership_.known_count() - membership_.nodes_count() - membership_.unstarted_count() +
+           membership_.lost_count();
   }
+  std::uint32_t missing_count() const { return silent_count_ + absent_count(); }
   /// True if no node is missing, and all but the *juniors* are live peers. A junior is a node that DNS has
   /// listed later than this one, so it is the junior that waits. Unstarted nodes are not missing, because
   /// they admit nothing under `deny` before this is true for them.
@@ -78,6 +89,7 @@ class Voters {
   std::optional<std::vector<std::size_t>> moved_;
   std::set<OriginId> ungreeted_;
   std::optional<std::uint64_t> changes_;  // of the membership
+  std::size_t next_relay_ = 0;
   std::uint32_t silent_count_ = 0;
   std::uint32_t absent_before_ = 0;
   std::uint32_t known_before_ = 0;

@@ -12,12 +12,18 @@ std::span<const std::byte> Encoder::encode(const Claim& claim) {
   builder_.Clear();
   flatbuffers::Offset<flatbuffers::Vector<const fb::Stake*>> stakes_at;
   flatbuffers::Offset<flatbuffers::Vector<const fb::Ceiling*>> ceilings_at;
+  flatbuffers::Offset<flatbuffers::Vector<std::uint64_t>> refunds_at;
   const std::size_t count =
       std::min(claim.is_answer ? claim.ceilings.size() : claim.stakes.size(), stakes_per_claim_max);
   if (count > 0 && claim.is_answer) {
     fb::Ceiling* out = nullptr;
     ceilings_at = builder_.CreateUninitializedVectorOfStructs(count, &out);
     for (const Ceiling& each : std::span(claim.ceilings).first(count)) *out++ = {each.current, each.previous};
+    if (std::ranges::any_of(claim.ceilings, [](const Ceiling& each) { return each.refunded > 0; })) {
+      std::array<std::uint64_t, stakes_per_claim_max> refunds{};
+      std::ranges::transform(std::span(claim.ceilings).first(count), refunds.begin(), &Ceiling::refunded);
+      refunds_at = builder_.CreateVector(refunds.data(), count);
+    }
   } else if (count > 0) {
     // Not in place: FlatBuffers 2.0 would align the vector to the 40 bytes of an element, and pad too much.
     std::array<fb::Stake, stakes_per_claim_max> stakes;
@@ -35,13 +41,15 @@ std::span<const std::byte> Encoder::encode(const Claim& claim) {
   }
   builder_.Finish(fb::CreateClaim(builder_, claim.sender.value, claim.recipient.value, claim.is_answer,
                                   claim.time, claim.attempt, claim.part, claim.sent_ns, claim.counts_as.value,
-                                  stakes_at, ceilings_at));
+                                  stakes_at, ceilings_at, refunds_at, claim.relay_to.value,
+                                  claim.relayed_from.value));
   return finish(Kind::claim);
 }
 
 Result<const Claim*> Decoder::claim() {
   const auto* table = verified_root<fb::Claim>();
-  if (table == nullptr || !is_aligned(table->stakes()) || !is_aligned(table->ceilings()))
+  if (table == nullptr || !is_aligned(table->stakes()) || !is_aligned(table->ceilings()) ||
+      !is_aligned(table->refunds(), alignof(std::uint64_t)))
     return fail(ErrorCode::malformed);
   if (!may_speak_for(OriginId{table->sender()})) return tl::unexpected(bad(Field::sender));
   if (table->time() > claim_number_max) return tl::unexpected(bad(Field::claim_number));
@@ -52,11 +60,18 @@ Result<const Claim*> Decoder::claim() {
             .attempt = table->attempt(),
             .part = table->part(),
             .sent_ns = table->sent_ns(),
-            .counts_as = OriginId{table->counts_as()}};
+            .counts_as = OriginId{table->counts_as()},
+            .relay_to = OriginId{table->relay_to()},
+            .relayed_from = OriginId{table->relayed_from()}};
   if (claim_.is_answer && table->ceilings() != nullptr)
     for (const fb::Ceiling* each : *table->ceilings())
       claim_.ceilings.push_back({.current = std::min(each->current(), claim_number_max),
                                  .previous = std::min(each->previous(), claim_number_max)});
+  if (claim_.is_answer && table->refunds() != nullptr) {
+    if (table->refunds()->size() != claim_.ceilings.size()) return tl::unexpected(bad(Field::claim_list));
+    for (flatbuffers::uoffset_t i = 0; i < table->refunds()->size(); ++i)
+      claim_.ceilings[i].refunded = std::min(table->refunds()->Get(i), claim_number_max);
+  }
   if (!claim_.is_answer && table->stakes() != nullptr)
     for (const fb::Stake* each : *table->stakes())
       claim_.stakes.push_back({.key = CounterKey{each->key()},

@@ -136,7 +136,8 @@ Result<const Pull*> Decoder::pull() {
   pull_ = Pull{.sender = OriginId{table->sender()},
                .recipient = OriginId{table->recipient()},
                .origin = OriginId{table->origin()},
-               .from = Version{table->from()}};
+               .from = Version{table->from()},
+               .packets = table->packets()};
   if (!may_speak_for(pull_.sender)) return tl::unexpected(bad(Field::sender));
   if (pull_.origin == OriginId{}) return tl::unexpected(bad(Field::origin));
   return &pull_;
@@ -203,6 +204,7 @@ Result<const Heartbeat*> Decoder::heartbeat() {
   out.clues = table->clues();
   out.roster = table->roster();
   out.features = table->features();
+  out.overdue_ms = table->overdue_ms();
   out.number = table->number();
   out.region = table->region();
   out.installation = table->installation();

@@ -142,8 +142,8 @@ std::span<const std::byte> Encoder::encode(PreparedDelta& prepared, OriginId rec
 
 std::span<const std::byte> Encoder::encode(const Pull& pull) {
   builder_.Clear();
-  builder_.Finish(
-      fb::CreatePull(builder_, pull.sender.value, pull.recipient.value, pull.origin.value, pull.from.value));
+  builder_.Finish(fb::CreatePull(builder_, pull.sender.value, pull.recipient.value, pull.origin.value,
+                                 pull.from.value, pull.packets));
   return finish(Kind::pull);
 }
 
@@ -153,7 +153,7 @@ std::span<const std::byte> Encoder::encode(const Heartbeat& heartbeat) {
   const std::vector<fb::PeerAddress> own = peer_addresses(heartbeat.own, own_addresses_max);
   std::vector<fb::Holding> holdings;
   for (const Holding& holding : heartbeat.holdings) {
-    if (holdings.size() == holdings_per_heartbeat_max) break;
+    if (holdings.size() == heartbeat.holdings_max()) break;
     holdings.emplace_back(holding.origin.value, holding.watermark.value, holding.beyond);
   }
   const std::string_view name = cut(heartbeat.name, name_bytes_max);
@@ -182,7 +182,7 @@ std::span<const std::byte> Encoder::encode(const Heartbeat& heartbeat) {
       heartbeat.rules, own_at, static_cast<fb::Heirship>(heartbeat.heirship), bequests_at,
       heartbeat.counts_as.value, heartbeat.corrections, heartbeat.number, heartbeat.region, heartbeat.clues,
       heartbeat.installation, static_cast<fb::Welcome>(heartbeat.welcome), vacancies_at, heartbeat.roster,
-      heartbeat.features));
+      heartbeat.features, heartbeat.overdue_ms));
   return finish(Kind::heartbeat);
 }
 

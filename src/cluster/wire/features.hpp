@@ -21,6 +21,8 @@ enum class Feature : std::uint32_t {
   installations = 1U << 8U,  ///< it introduces no node of another installation
   labels =
       1U << 9U,  ///< it labels its counts, claims and clues with their rule, and reads leases of format 3
+  long_pulls = 1U << 10U,      ///< it answers a pull with as many packets as that asks for
+  relayed_claims = 1U << 11U,  ///< it passes on claims, and takes those that were passed on
 };
 
 template <class... Features>
@@ -31,7 +33,8 @@ constexpr std::uint32_t bits_of(Features... features) {
 inline constexpr std::uint32_t features_of_0_3 = bits_of(
     Feature::secrets, Feature::large_limits, Feature::leases, Feature::claims, Feature::installations);
 inline constexpr std::uint32_t own_features =
-    bits_of(Feature::overrides, Feature::corrections, Feature::vitals, Feature::regions, Feature::labels) |
+    bits_of(Feature::overrides, Feature::corrections, Feature::vitals, Feature::regions, Feature::labels,
+            Feature::long_pulls, Feature::relayed_claims) |
     features_of_0_3;
 
 /// Versions up to 0.3.0 do not have the field. What they can do follows from the fields that they send.

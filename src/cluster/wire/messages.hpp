@@ -137,6 +137,7 @@ struct Pull {
   OriginId recipient;
   OriginId origin;
   Version from;
+  std::uint16_t packets = 0;  ///< the most in the answer; 0: as many as older nodes send
 
   friend bool operator==(const Pull&, const Pull&) = default;
 };
@@ -216,6 +217,7 @@ struct Heartbeat {
   std::vector<Vacancy> vacancies;
   std::uint64_t roster = 0;  ///< 1 + the end of the sender's roster; 0: it keeps none
   std::uint32_t features = 0;  ///< read them with `features_of`
+  std::uint32_t overdue_ms = 0;  ///< for so long the egress limit has held back counts of the sender
 
   /// The fullest heartbeat has no room for all peers beside the later fields.
   std::size_t peers_max() const {
@@ -225,6 +227,7 @@ struct Heartbeat {
            (names_installation ? 1 : 0) - (vacancies.empty() ? 0 : 4) -
            (roster != 0 || features != 0 ? 1 : 0);
   }
+  std::size_t holdings_max() const { return holdings_per_heartbeat_max - (overdue_ms != 0 ? 1 : 0); }
 
   friend bool operator==(const Heartbeat&, const Heartbeat&) = default;
 };
@@ -441,6 +444,7 @@ struct Stake {
 struct Ceiling {
   Hits current = 0;
   Hits previous = 0;
+  Hits refunded = 0;  ///< by the node, in both windows
 
   friend bool operator==(const Ceiling&, const Ceiling&) = default;
 };
@@ -456,6 +460,11 @@ struct Claim {
   OriginId counts_as = {};
   std::vector<Stake> stakes = {};
   std::vector<Ceiling> ceilings = {};
+  OriginId relay_to = {};      ///< not 0: the recipient passes this on to that node
+  OriginId relayed_from = {};  ///< not 0: the sender passes this on for that node
+
+  /// The node that asks or answers.
+  OriginId author() const { return relayed_from == OriginId{} ? sender : relayed_from; }
 
   friend bool operator==(const Claim&, const Claim&) = default;
 };

@@ -376,16 +376,16 @@ constexpr std::array specs{
                 "the gateway's timeout",
                 read_duration<&Settings::strict_wait, 10, 5'000>},
     SettingSpec{"join-timeout", "", "STARLING_JOIN_TIMEOUT", "DURATION", "2s",
-                "The node becomes ready after this time even if the counts of some peers are missing",
+                "The node becomes ready after this time even if some peers do not answer. If it is not set, "
+                "the node waits on while counts keep arriving",
                 read_duration<&Settings::join_timeout, 0, 3'600'000>},
     SettingSpec{"unlisted-timeout", "", "STARLING_UNLISTED_TIMEOUT", "DURATION", "25s",
                 "The same while the node reaches no peer and DNS does not list it. If only --join-timeout is "
                 "set, that applies",
                 read_duration<&Settings::unlisted_timeout, 0, 3'600'000>},
-    SettingSpec{
-        "drain-timeout", "", "STARLING_DRAIN_TIMEOUT", "DURATION", "10s",
-        "Longest time after SIGTERM for open requests to finish and for peers to acknowledge the last counts",
-        read_duration<&Settings::drain_timeout, 0, 3'600'000>},
+    SettingSpec{"drain-timeout", "", "STARLING_DRAIN_TIMEOUT", "DURATION", "10s",
+                "Longest time after SIGTERM for open requests to finish and for peers to get the counts",
+                read_duration<&Settings::drain_timeout, 0, 3'600'000>},
     SettingSpec{
         "state-dir", "", "STARLING_STATE_DIR", "DIRECTORY", "",
         "Counts of windows of an hour and more, and overrides that were set while nodes ran, are saved "

@@ -164,10 +164,10 @@ tl::expected<LoadedSettings, SettingError> load_settings(const std::map<std::str
   LoadedSettings loaded;
   for (const SettingSpec& spec : setting_specs()) {
     Given value = given(spec, flags, environment, file, file_name);
-    if (spec.name == "unlisted-timeout" && value.source == SettingSource::fallback) {
-      const SettingView& join = *std::ranges::find(loaded.views, "join-timeout", &SettingView::name);
-      if (join.source != SettingSource::fallback) value.text = join.value;
-    }
+    const bool is_set = value.source != SettingSource::fallback;
+    if (spec.name == "join-timeout") loaded.settings.is_join_timeout_set = is_set;
+    if (spec.name == "unlisted-timeout" && !is_set && loaded.settings.is_join_timeout_set)
+      value.text = std::ranges::find(loaded.views, "join-timeout", &SettingView::name)->value;
     // An empty default means "none" and is not parsed.
     const bool none = value.source == SettingSource::fallback && value.text.empty();
     if (const auto wrong = none ? std::nullopt : spec.read(value.text, loaded.settings)) {

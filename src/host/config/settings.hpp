@@ -70,6 +70,7 @@ struct Settings {
   std::chrono::milliseconds sync_interval{};
   std::chrono::milliseconds strict_wait{};
   std::chrono::milliseconds join_timeout{};
+  bool is_join_timeout_set = false;  ///< by the operator
   std::chrono::milliseconds unlisted_timeout{};
   std::chrono::milliseconds drain_timeout{};
   std::string state_dir;  ///< empty: counts are not saved

@@ -46,6 +46,8 @@ std::string_view name_of(Notice::Kind kind) {
       return "became_ready";
     case Notice::Kind::join_timed_out:
       return "join_timed_out";
+    case Notice::Kind::left_during_join:
+      return "left_during_join";
     case Notice::Kind::counter_table_full:
       return "counter_table_full";
     case Notice::Kind::peer_table_full:

@@ -30,13 +30,14 @@ void advise_on_unproved(const NodeStatus& status, AdviceList& out) {
     out.note("strict_passed_unproved",
              "{} request(s) {} passed a strict limit without a proof, because a node {}. More than the limit "
              "may have passed. {}",
-             count, lately, status.older_peer ? "is too old to answer" : "did not answer",
+             count, lately,
+             status.older_peer ? "is too old to answer" : "did not answer, or its counts were missing",
              status.older_peer ? "Finish the upgrade."
                                : "`when_isolated: deny` refuses requests while a node is missing.");
   if (const std::uint64_t count = status[Incident::strict_missing].recent; count != 0)
     out.note("strict_node_missing",
-             "{} request(s) {} were denied below a strict limit, because a node did not answer and the rule "
-             "has `when_isolated: deny`.",
+             "{} request(s) {} were denied below a strict limit, because a node or its counts were missing "
+             "and the rule has `when_isolated: deny`.",
              count, lately);
   const auto denied = [&](std::string_view code, Incident incident, std::string_view why,
                           const char* remedy) {
@@ -48,9 +49,10 @@ void advise_on_unproved(const NodeStatus& status, AdviceList& out) {
                                      view.recent, lately, why),
                  .remedy = remedy});
   };
-  denied(
-      "strict_denied_unproved", Incident::strict_late, "the peers' answers did not come in time",
-      "Raise --strict-wait and the gateway's timeout. In a program that embeds the node, use `decide_then`.");
+  denied("strict_denied_unproved", Incident::strict_late, "the peers' answers did not come in time",
+         status[Incident::egress_limited].recent != 0 ? "Raise --egress-limit."
+                                                      : "Raise --strict-wait and the gateway's timeout. In a "
+                                                        "program that embeds the node, use `decide_then`.");
   denied("strict_crowded", Incident::strict_crowded, "too many others were waiting",
          "Add nodes, or use `admission: strict` for fewer requests.");
 }
@@ -80,14 +82,30 @@ void advise_on_admission(const NodeStatus& status, AdviceList& out) {
               "Rules with `admission: strict` are not yet strict: {} has version 0.2.0 or older, and admits "
               "requests without asking. Finish the upgrade.",
               shown(*status.older_peer));
+    else if (status.peer_without_labels)
+      out.note(
+          "strict_incomplete",
+          "Node {} has version 0.3.0. Until it is upgraded, strict rules are not exact across a broken link, "
+          "after a slow start of that node, or just after a refund.",
+          shown(*status.peer_without_labels));
     advise_on_strict_wait(status, out);
   }
   if (status.admission.needs_all_nodes && status.counts.known_count > status.counts.nodes_count)
     out.note("strict_needs_all",
              "Strict rules with `when_isolated: deny` need all {} listed nodes, and only {} answer. They "
-             "deny what needs a proof; a node that has started since denies all their requests. Start the "
-             "missing nodes, or take them out of the neighborhood.",
+             "deny all requests. Start the missing nodes, or take them out of the neighborhood.",
              status.counts.known_count, status.counts.nodes_count);
+  else if (status.admission.needs_all_nodes && status.counts.lost_count > 0)
+    out.note(
+        "strict_needs_all",
+        "Strict rules with `when_isolated: deny` deny all requests, because {} peer(s) that the neighborhood "
+        "does not list have stopped answering. This ends when they answer, or after a minute.",
+        status.counts.lost_count);
+  else if (status.admission.needs_all_nodes && status.counts.strict.silent_peers > 0)
+    out.note("strict_needs_all",
+             "Strict rules with `when_isolated: deny` deny what needs a proof, because {} peer(s) do not "
+             "answer on UDP {}.",
+             status.counts.strict.silent_peers, status.listeners.sync.port);
   if (!status.admission.strict_in_vain.empty())
     out.note("strict_without_effect",
              "`admission: strict` has no effect on rule {}: with `expected_cost`, costs are known only after "

@@ -140,6 +140,10 @@ void Adviser::on_connections() {
 }
 
 void Adviser::on_datagrams() {
+  event(Incident::egress_limited, "egress_limited", AdviceList::over_soon,
+        "For {} second(s) {}, this node had more to send than --egress-limit allows. Its counts then reach "
+        "the peers late, and strict rules may deny requests as unproved.",
+        "Raise --egress-limit on all nodes.");
   event(Incident::send_dropped, "send_dropped", AdviceList::over_soon,
         "{} datagram(s) were dropped {} because the send queue was full.",
         "The network is slower than the gossip: lower --egress-limit, or raise net.core.wmem_max.");
@@ -235,6 +239,12 @@ void Adviser::on_notes() {
   if (status_.state == EngineState::leaving || status_.state == EngineState::left)
     out_.note("leaving",
               "This node is shutting down. It sends its remaining counts to the peers and then exits.");
+  if (status_.ready() && status_.counts.lacks_counts && recent(Incident::joined_incomplete) != 0)
+    out_.note(
+        "counts_missing",
+        "This node is ready, but counts of its peers are still missing: {}. Until they arrive, more than the "
+        "limit may pass, and strict rules with `when_isolated: deny` deny all requests.",
+        join_progress(status_));
   if (status_.only_learns)
     out_.note("only_learning",
               "All rules are in learning mode: requests are counted, but none is denied, except those of "

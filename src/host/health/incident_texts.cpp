@@ -24,6 +24,10 @@ Words words_of(Incident incident) {
       return {LogLevel::warn, seconds(10),
               "requests were checked against only 128 limits, although more applied: send fewer descriptors, "
               "or let fewer rules match one"};
+    case Incident::egress_limited:
+      return {LogLevel::warn, seconds(60),
+              "this node has more to send than --egress-limit allows, so its counts reach the peers late: "
+              "raise it"};
     case Incident::dns_failed:
       return {LogLevel::warn, seconds(10), "DNS lookup of the neighborhood"};
     case Incident::accept_failed:
@@ -101,7 +105,7 @@ Words words_of(Incident incident) {
               "calls were charged the highest prices, because `prices` lacks their model"};
     case Incident::strict_passed:
       return {LogLevel::warn, seconds(60),
-              "requests passed a strict limit without a proof, because a node did not answer"};
+              "requests passed a strict limit without a proof, because a node or its counts were missing"};
     case Incident::reports_refused:
       return {LogLevel::warn, seconds(60), "reports of calls were refused and dropped"};
     default:

@@ -33,6 +33,7 @@ enum class Incident : std::uint8_t {
   checks_failed,         ///< could not be read, so its request passed unchecked or was refused
   send_failed,           ///< the kernel refused a datagram
   send_dropped,          ///< the send queue was full
+  egress_limited,        ///< a second in which the egress limit held packets back, after some such seconds
   clock_skew,            ///< a peer's clock differs by more than a tenth of the smallest window
   wrong_cluster,         ///< a datagram from a node with another cluster name
   wrong_protocol,        ///< a datagram of a protocol version that this node cannot read

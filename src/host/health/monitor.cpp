@@ -124,16 +124,16 @@ void Monitor::watch(const SavedCounts& saved, Effects& effects) {
   incidents_.add(Incident::stood_still,
                  static_cast<std::uint64_t>(found.stood / std::chrono::milliseconds(1)), now);
   if (found.is_overloaded) incidents_.add(Incident::loop_busy, 1, now);
+  // A short wait is normal: the limit also spreads a large flush.
+  if (counts.egress_limited_lately >= std::chrono::seconds(2))
+    incidents_.add(Incident::egress_limited, 1, now);
   refused_.tend(now);
   addresses_.on_second();
   const NodeStatus current = status(saved);
   differing_rules_.look(current.peers, counts.rules_digest, now);
   if (has_names(settings_.neighbors)) unlisted_.look(current.peers, now);
-  if (current.waits_for_dns && now - started_ >= settings_.join_timeout &&
-      !std::exchange(has_told_wait_for_dns_, true))
-    log_->info(
-        {{"host", settings_.neighborhood_host}},
-        "not ready: no peer answers, and DNS does not list this node; waiting up to --unlisted-timeout");
+  if (current.state == EngineState::joining && now - started_ >= settings_.join_timeout)
+    log_join(current, now);
   advice_ = advice_of(current);
   update_figures(counts, now);
   engine_->vitals().tend(facts_.figures, now, effects);
@@ -141,6 +141,16 @@ void Monitor::watch(const SavedCounts& saved, Effects& effects) {
   advice_log_.look(advice_, now);
   peer_log_.tend(now);
   if (denial_log_) denial_log_->tend(now, Loop::wall());
+}
+
+void Monitor::log_join(const NodeStatus& status, Instant now) {
+  if (status.waits_for_dns && !std::exchange(has_told_wait_for_dns_, true))
+    log_->info(
+        {{"host", settings_.neighborhood_host}},
+        "not ready: no peer answers, and DNS does not list this node; waiting up to --unlisted-timeout");
+  if (!status.counts.lacks_counts || now < next_progress_line_) return;
+  next_progress_line_ = now + std::chrono::seconds(5);
+  log_->info("not ready: receiving the counts of the peers; {}", join_progress(status));
 }
 
 NodeStatus Monitor::status(const SavedCounts& saved) const {
@@ -302,6 +312,15 @@ void Monitor::notify(const Notice& notice) {
                    .address = notice.endpoint},
                   Loop::now());
   };
+  const bool is_gone = notice.kind == Notice::Kind::peer_dead || notice.kind == Notice::Kind::peer_left;
+  if (is_gone && engine_->state() == EngineState::joining) {
+    if (const EngineCounts counts = engine_->counts(); counts.lacks_counts && counts.nodes_count == 1) {
+      incidents_.add(Incident::joined_incomplete, 1, Loop::now());
+      log_->warn(
+          "the last peer has gone before all its counts had arrived; if it has stopped, the missing ones are "
+          "lost");
+    }
+  }
   switch (notice.kind) {
     case Notice::Kind::peer_alive:
       return about_peer(LogLevel::info, "peer alive");
@@ -324,6 +343,10 @@ void Monitor::notify(const Notice& notice) {
       return log_->warn(
           "ready after --join-timeout without the counts of every peer; the missing ones are added when they "
           "arrive");
+    case Notice::Kind::left_during_join:
+      return log_->warn(
+          "stopping after --drain-timeout, while a peer still joins and has no other source: the counts that "
+          "it lacks are lost. Stop a node only when its peers are ready");
     case Notice::Kind::counter_table_full: {
       const EngineCounts counts = engine_->counts();
       const std::uint64_t published_before =

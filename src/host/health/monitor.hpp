@@ -81,6 +81,7 @@ class Monitor {
   static constexpr std::uint32_t decisions_per_sample = 61;
 
   void log_resolution(const Resolution& resolution);
+  void log_join(const NodeStatus& status, Instant now);
   void log_override(const Notice& notice, std::string_view change);
   void observe_totals(const EngineCounts& counts, Instant now);
   void update_figures(const EngineCounts& counts, Instant now);
@@ -120,6 +121,7 @@ class Monitor {
   DifferingRules differing_rules_;
   UnlistedPeers unlisted_;
   bool has_told_wait_for_dns_ = false;
+  Instant next_progress_line_{};
   EditWatch edits_{loop_, log_};
   std::function<void()> look_;
   Instant watched_at_{};

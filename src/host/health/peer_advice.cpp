@@ -51,16 +51,18 @@ void advise_on_links(const NodeStatus& status, AlivePeers peers, AdviceList& out
   SomeOf lossy;
   SomeOf blocked;
   SomeOf lagging;
+  bool is_one_held_back = false;
   for (const PeerView* peer : peers) {
     if (peer->heard) continue;
     if (peer->loss_percent > 0)
       lossy.add([&] { return fmt::format("{} % from {}", peer->loss_percent, named(*peer)); });
     else if (is_sync_blocked(*peer))
       blocked.add([&] { return named(*peer); });
-    else if (peer->lag_ms > lag_worth_a_word_ms)
+    else if (peer->lag_ms > lag_worth_a_word_ms && status.state != EngineState::joining)
       lagging.add([&] {
         return fmt::format("of {} have been missing for {}", named(*peer), time_text(peer->lag_ms));
       });
+    is_one_held_back = is_one_held_back || peer->is_held_back;
   }
   const std::uint16_t port = status.listeners.sync.port;
   if (!lossy.empty())
@@ -85,6 +87,8 @@ void advise_on_links(const NodeStatus& status, AlivePeers peers, AdviceList& out
             "Heartbeats of {} arrive, but no answers on UDP {}, which carries the counts. "
             "More than the limit may pass. Open UDP {} between there and here, in both directions.",
             blocked.text(), port, port);
+  else if (!lagging.empty() && is_one_held_back)
+    out.add("peer_lag", "Counts {}. Raise --egress-limit there.", lagging.text());
   else if (!lagging.empty())
     out.add("peer_lag", "Counts {}. UDP {} from there may be blocked or lose packets.", lagging.text(), port);
 }

@@ -292,11 +292,14 @@ void ReachAdviser::on_silence() {
              "are the same.",
              silent_.count(), silent_.text(), heartbeat, sync);
   if (!dead_.empty())
-    out_.add(
-        "peers_dead",
-        "{} peer(s) stopped sending heartbeats: {}. This node enforces the limits with the remaining nodes. "
-        "Check the missing nodes and the network to them.",
-        dead_.count(), dead_.text());
+    out_.add("peers_dead",
+             "{} peer(s) stopped sending heartbeats: {}. This node enforces the limits with the remaining "
+             "nodes{}. "
+             "Check the missing nodes and the network to them.",
+             dead_.count(), dead_.text(),
+             status_.admission.needs_all_nodes
+                 ? ", but strict rules with `when_isolated: deny` deny all requests"
+                 : "");
 }
 
 /// While a node is missing, the item about that says enough.
@@ -305,12 +308,11 @@ void ReachAdviser::on_join() {
     return peer.state == "alive" || peer.state == "left" || peer.replaced;
   });
   if (status_[Incident::joined_incomplete].recent == 0 || status_.peers.empty() || !all_are_here) return;
-  out_.note(
-      "joined_incomplete",
-      "This node became ready after --join-timeout without the counts of every peer ({}). All peers are "
-      "connected now. If they were running before this node, more than the limit may have passed. If this "
-      "happens often, raise --join-timeout.",
-      lately);
+  out_.note("joined_incomplete",
+            "This node became ready without the counts of every peer ({}). If peers were running before this "
+            "node, more than the limit may have passed. Leave --join-timeout unset, and stop a node only "
+            "when its peers are ready.",
+            lately);
 }
 
 }  // namespace

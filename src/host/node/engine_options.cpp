@@ -20,6 +20,7 @@ EngineOptions engine_options(const Settings& settings, EngineIdentity identity) 
   options.egress_bytes_per_s = std::uint64_t{settings.egress_mib_per_s} * 1024 * 1024;
   options.strict_wait = settings.strict_wait;
   options.join_timeout = settings.join_timeout;
+  options.is_join_timeout_hard = settings.is_join_timeout_set;
   if (has_names(settings.neighbors)) options.unlisted_timeout = settings.unlisted_timeout;
   if (const auto& home = identity.home) {
     const KeyedHash hash(settings.cluster);

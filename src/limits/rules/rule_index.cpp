@@ -115,6 +115,7 @@ void RuleIndex::add_replaces(const RuleSet& set) {
 
 void RuleIndex::set_override(const RuleSet& set, std::span<const RuntimeOverride> runtime) {
   runtime_for_all_.clear();
+  mixing_.clear();
   RuntimeOverrides learning_of_all;
   absl::flat_hash_map<std::string_view, RuntimeOverrides> learning_of_rule;
   for (const RuntimeOverride& one : runtime)
@@ -153,6 +154,8 @@ void RuleIndex::set_override(const RuleSet& set, std::span<const RuntimeOverride
       overrides_of(set.rules[i], rules_[i]);
     else if (exceptions != nullptr && exceptions->empty())
       exceptions.reset();
+    if (set.rules[i].admission == Admission::strict && exceptions != nullptr && exceptions->mixes_limits())
+      mixing_.insert(tag(i).value);
   }
 }
 

@@ -8,6 +8,7 @@
 #pragma once
 
 #include <absl/container/flat_hash_map.h>
+#include <absl/container/flat_hash_set.h>
 #include <starling/request.hpp>
 
 #include <cstdint>
@@ -80,6 +81,8 @@ class RuleIndex {
   const Terms* terms_of_all(std::uint32_t rule) const {
     return rules_[rule].exceptions == nullptr ? &rules_[rule].terms : nullptr;
   }
+  /// As `RuleOverrides::mixes_limits`, of the strict rule with this tag.
+  bool mixes_limits(RuleTag rule) const { return !mixing_.empty() && mixing_.contains(rule.value); }
   /// The limits that an override in the file gives this caller; empty if none does.
   std::span<const Limit> file_limits(std::uint32_t rule, const Descriptor& descriptor) const;
   /// True if a rule has a key with the name of this unit, in any case.
@@ -117,6 +120,7 @@ class RuleIndex {
   absl::flat_hash_map<std::string_view, std::uint32_t> domain_by_name_;
   absl::flat_hash_map<std::string_view, std::uint32_t> rule_by_name_;
   std::vector<Indexed> rules_;
+  absl::flat_hash_set<std::uint32_t> mixing_;  // tags
   CallerLists runtime_for_all_;
   Terms request_terms_;
   std::array<bool, limit_unit_names.size()> unit_keys_{};

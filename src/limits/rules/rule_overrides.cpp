@@ -20,6 +20,17 @@ bool better(std::uint64_t rank, const auto* than) {
   return than == nullptr || rank < than->rank;
 }
 
+/// True if `match` can fit some requests of a caller and not others.
+bool names_other_key(std::span<const Matcher> match, const Rule& rule) {
+  return std::ranges::any_of(match, [&](const Matcher& matcher) {
+    bool is_constant = std::ranges::any_of(rule.match, [&](const Matcher& own) {
+      return own.key == matcher.key && own.kind == Matcher::Kind::equal;
+    });
+    for_each_caller_key(rule, [&](std::string_view key) { is_constant = is_constant || key == matcher.key; });
+    return !is_constant;
+  });
+}
+
 }  // namespace
 
 bool Terms::follow(Listed listed, EnforcementSource list) {
@@ -40,6 +51,7 @@ RuleOverrides::RuleOverrides(const Rule& rule) : rule_(rule) {
                                      .at_once = other.at_once,
                                      .source = LimitSource::exception,
                                      .index = i});
+    if (!other.limits.empty() || other.at_once) file_.mixes_limits |= names_other_key(other.match, rule);
   }
   for (const Caller& caller : rule.enforcing)
     file_.lists.add(caller.principal, caller.match, {.enforcing = true});
@@ -57,6 +69,7 @@ void RuleOverrides::add_runtime(const RuntimeOverride& runtime, std::uint32_t in
                                                       .at_once = {},
                                                       .source = LimitSource::live,
                                                       .index = index});
+      if (!runtime.limits.empty()) runtime_overrides_.mixes_limits |= names_other_key(runtime.match, rule_);
       break;
     case RuntimeOverride::Kind::enforcing:
       runtime_overrides_.lists.add(runtime.principal, runtime.match, {.enforcing = true});
@@ -113,6 +126,7 @@ void RuleOverrides::Layer::clear() {
   index.clear();
   candidates.clear();
   lists.clear();
+  mixes_limits = false;
 }
 
 void RuleOverrides::Layer::add(std::span<const Matcher> match, const Candidate& candidate) {

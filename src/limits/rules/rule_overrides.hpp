@@ -60,6 +60,9 @@ class RuleOverrides {
   void add_runtime(const RuntimeOverride& runtime, std::uint32_t index);
   void clear_override();
   bool empty() const { return file_.empty() && runtime_overrides_.empty(); }
+  /// True if requests with the same counter can have different limits, because an override names a key by
+  /// which the rule does not distinguish callers.
+  bool mixes_limits() const { return file_.mixes_limits || runtime_overrides_.mixes_limits; }
 
   /// Changes `terms` from the rule's own to those for the caller in `descriptor`, which must fit the rule.
   /// `runtime_for_all`: the runtime lists that apply to every rule. No allocation.
@@ -89,6 +92,7 @@ class RuleOverrides {
     MatchIndex index;
     std::vector<Candidate> candidates;  // by id in `index`
     CallerLists lists;
+    bool mixes_limits = false;
 
     bool empty() const { return candidates.empty() && lists.empty(); }
     void clear();

@@ -144,6 +144,7 @@ void Usage::send_at_once(const Account& account, const CounterTable& counters) {
 Uncounted Usage::correct(std::span<const Account> accounts, Hits used, WallTime wall,
                          CounterTable& counters) {
   has_refunds_ = true;
+  ++corrections_seen_;
   Correction correction(counters);
   Uncounted uncounted = Uncounted::none;
   for (const Account& account : accounts) uncounted = std::max(uncounted, correction.add(account, used));

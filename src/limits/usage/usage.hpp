@@ -43,6 +43,8 @@ class Usage {
   bool is_corrected(const CounterId& id, const CounterTable& counters) const {
     return has_refunds_ && corrections_of(id, counters) > 0;
   }
+  /// Grows when a correction is made here, or a part of one arrives.
+  std::uint64_t corrections_seen() const { return corrections_seen_; }
 
   /// Counts a cost, also above the limit.
   Uncounted charge(const Account& account, Hits hits, const ClusterState& around, CounterTable& counters);
@@ -69,6 +71,7 @@ class Usage {
   void on_joined(CounterKey key) {
     if (key == refund_mark_key) has_refunds_ = true;
     if (key == eviction_mark_key) has_gave_way_marks_ = true;
+    if (has_correction_tag(key)) ++corrections_seen_;
     if (refunds_.waits_for(key) || has_correction_tag(key)) arrived_.insert(key);
   }
   /// True if a correction of the counter has arrived since the last `settle`.
@@ -103,6 +106,7 @@ class Usage {
 
   bool has_refunds_ = false;
   bool has_gave_way_marks_ = false;
+  std::uint64_t corrections_seen_ = 0;
   Charges charges_;
   Calls calls_;
   Refunds refunds_;

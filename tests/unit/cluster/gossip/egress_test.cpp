@@ -49,6 +49,22 @@ TEST_SUITE("gossip.egress") {
     CHECK_FALSE(egress.may_send(Purpose::urgent, start));
   }
 
+  TEST_CASE("claims get half of the limit whatever counts need, and no more; answers go before questions") {
+    Egress egress(rate);
+    std::size_t claimed = 0;
+    for (Instant now = start; now < start + seconds(10); now += milliseconds(1)) {
+      while (egress.may_send(Purpose::urgent, now)) send_bytes(egress, 1000);
+      for (; egress.may_send(Purpose::claim, now); claimed += 1000)
+        egress.on_sent(Purpose::claim, datagram(1000 - Egress::datagram_overhead_bytes));
+      REQUIRE(egress.may_send(Purpose::claim_answer, now));
+    }
+    CHECK(claimed / 100'000 == 50);
+    CHECK(egress.traffic()[static_cast<std::size_t>(Purpose::urgent)].packets / 100 == 50);
+    CHECK(egress.limited_lately(start + seconds(10)) == seconds(10));
+    CHECK(egress.limited_lately(start + seconds(11)) == Duration::zero());
+    CHECK(egress.limited_for() / seconds(1) == 10);
+  }
+
   TEST_CASE("whoever waits until `next` may send then, and not long before") {
     for (const Purpose purpose : {Purpose::urgent, Purpose::ack, Purpose::repair, Purpose::lazy}) {
       Egress egress(rate);

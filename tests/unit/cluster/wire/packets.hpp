@@ -192,7 +192,8 @@ inline Pull draw_pull(Random& random) {
   return Pull{.sender = draw_origin(random),
               .recipient = OriginId{draw_u64(random)},
               .origin = draw_origin(random),
-              .from = Version{draw_u64(random)}};
+              .from = Version{draw_u64(random)},
+              .packets = static_cast<std::uint16_t>(draw_u64(random))};
 }
 
 inline Inquiry draw_inquiry(Random& random) {
@@ -298,11 +299,14 @@ inline Claim draw_claim(Random& random) {
               .attempt = static_cast<std::uint32_t>(draw_u64(random)),
               .part = static_cast<std::uint32_t>(draw_u64(random)),
               .sent_ns = draw_u64(random),
-              .counts_as = OriginId{draw_u64(random)}};
+              .counts_as = OriginId{draw_u64(random)},
+              .relay_to = OriginId{draw_u64(random)},
+              .relayed_from = OriginId{draw_u64(random)}};
   for (std::uint64_t i = random.below(stakes_per_claim_max + 1); i > 0; --i) {
     if (claim.is_answer)
       claim.ceilings.push_back({.current = std::min(draw_u64(random), claim_number_max),
-                                .previous = std::min(draw_u64(random), claim_number_max)});
+                                .previous = std::min(draw_u64(random), claim_number_max),
+                                .refunded = std::min(draw_u64(random), claim_number_max)});
     else
       claim.stakes.push_back({.key = CounterKey{random.next()},
                               .window_id = WindowId{draw_u64(random)},

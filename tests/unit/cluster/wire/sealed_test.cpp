@@ -145,7 +145,9 @@ TEST_SUITE("wire.sealed") {
                         .sent_ns = 6,
                         .counts_as = {7},
                         .stakes = std::vector<Stake>(stakes_per_claim_max + 1),
-                        .ceilings = std::vector<Ceiling>(stakes_per_claim_max + 1)};
+                        .ceilings = std::vector<Ceiling>(stakes_per_claim_max + 1, {.refunded = 1}),
+                        .relay_to = {8},
+                        .relayed_from = {9}};
       const auto bytes = voice.encoder.encode(claim);
       CHECK(bytes.size() <= datagram_bytes_max);
       REQUIRE(decoder.open(bytes, Port::sync) == Kind::claim);

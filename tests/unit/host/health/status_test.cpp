@@ -217,7 +217,7 @@ TEST_SUITE("health.status") {
     NodeStatus status = well();
     happened(status, Incident::joined_incomplete, 1);
     CHECK(only_code(status) == "joined_incomplete");
-    CHECK(contains(only_advice(status), "(in the last 10 minutes). All peers are connected now"));
+    CHECK(contains(only_advice(status), "(in the last 10 minutes). If peers were running"));
     CHECK(verdict(advice_of(status)) == "healthy");
     status.peers.push_back(peer("candidate", 9));
     CHECK(only_code(status) == "never_answered");

@@ -1,0 +1,74 @@
+/// Knows whether this node has all counts that its peers held when it met them.
+///
+/// The first heartbeats of a peer list its own version and its holdings. Each listed version that this node
+/// lacks is a *target*. Later heartbeats raise no target, or a busy cluster would keep a new node waiting for
+/// ever. Targets outlive the join: a node that is ready too early knows what it still lacks.
+///
+/// A target can become unreachable: its holder stops, its windows end, or it was false. So all peers list
+/// anew when one of them goes, and a target that no peer lists any more falls to what they do list.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <set>
+
+#include "gossip/origin_table.hpp"
+#include "membership/membership.hpp"
+
+namespace starling {
+
+class CatchUp {
+ public:
+  /// Both must outlive this.
+  CatchUp(const Membership& membership, const OriginTable& origins)
+      : membership_(membership), origins_(origins) {}
+
+  /// Call for a heartbeat of a live peer, after the origins in it have got their rows.
+  void on_heartbeat(const wire::Heartbeat& heartbeat, bool became_alive);
+  /// Notes what has arrived, and which peers have gone.
+  void follow();
+  /// From now on only a live origin itself says what is missing of it.
+  void on_ready() { is_joining_ = false; }
+
+  /// True if each live peer has listed all that it holds, and no target is left.
+  bool is_complete(const std::set<OriginId>& except = {}) const;
+  bool lacks_counts() const;
+  /// 0 if there is none.
+  Version target_of(OriginId origin) const;
+  /// Grows when a target is set, and when counts below one arrive.
+  std::uint64_t steps_count() const { return steps_count_; }
+  /// True if the slices of the peer's holdings repeat, and one is still missing. It comes once per round.
+  bool has_missed_holdings(OriginId peer) const;
+
+ private:
+  /// A heartbeat may be lost, so one round without a target says little.
+  static constexpr std::uint32_t unlisted_rounds_max = 4;
+
+  struct Source {
+    std::set<OriginId> seen;        // until it is complete; at most `origins_max`
+    std::uint64_t heard_count = 0;  // of holdings, with repeats
+    std::uint64_t round_count = 0;  // the same in this round
+    bool has_ended_round = false;
+    bool is_complete = false;
+  };
+  struct Target {
+    Version wanted;
+    Version reached;
+    Version offered;  // the highest listed one below `wanted`
+    std::uint32_t unlisted_rounds = 0;
+  };
+
+  Version held(OriginId origin) const;
+  void on_listed(OriginId origin, Version version, bool is_first);
+  void end_round();
+
+  const Membership& membership_;
+  const OriginTable& origins_;
+  std::map<OriginId, Source> sources_;  // live peers that have begun to list
+  std::map<OriginId, Target> targets_;
+  std::uint64_t live_changes_ = 0;
+  std::uint64_t steps_count_ = 0;
+  bool is_joining_ = true;
+};
+
+}  // namespace starling

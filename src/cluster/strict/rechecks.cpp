@@ -1,0 +1,37 @@
+#include "strict/rechecks.hpp"
+
+#include <algorithm>
+
+namespace starling {
+
+bool Rechecks::allows(const Account& account, bool expects_falls, Instant now) const {
+  const auto rule = rules_.find(account.counter.label.rule().value);
+  if (rule == rules_.end()) return true;
+  if (!expects_falls) return now >= rule->second.unexpected_until;
+  if (rule->second.paid_until > now + rule_burst) return false;
+  const auto caller = callers_.find(account.counter.key);
+  return caller == callers_.end() || now >= caller->second;
+}
+
+void Rechecks::on_in_vain(const Account& account, bool expects_falls, std::uint32_t nodes_count,
+                          Instant now) {
+  OfRule& rule = rules_[account.counter.label.rule().value];
+  if (!expects_falls) {
+    rule.unexpected_until = now + unexpected_pause * nodes_count;
+    return;
+  }
+  if (rule.paid_until > now + rule_debt_max) return;
+  Instant& until = callers_[account.counter.key];
+  if (now < until) return;  // another request of the same claim
+  until = now + caller_pause * nodes_count;
+  rule.paid_until = std::max(rule.paid_until, now) + rule_pause * nodes_count;
+}
+
+void Rechecks::sweep(Instant now) {
+  absl::erase_if(callers_, [&](const auto& item) { return item.second <= now; });
+  absl::erase_if(rules_, [&](const auto& item) {
+    return callers_.empty() && std::max(item.second.paid_until, item.second.unexpected_until) <= now;
+  });
+}
+
+}  // namespace starling

@@ -1,0 +1,44 @@
+/// Decides whether a request that the known counts deny is worth a claim.
+///
+/// A refund or the end of a call at another node may be on its way. So a strict limit asks before it denies.
+/// But most denials are right, and a spent caller may send thousands. Asking is free while it finds room.
+/// When it was in vain, it pauses: for that caller, and for the rule if many of its callers are spent. The
+/// pauses grow with the number of nodes, so the bounds hold for the whole cluster.
+#pragma once
+
+#include <absl/container/flat_hash_map.h>
+
+#include <cstdint>
+
+#include "base/time.hpp"
+#include "usage/account.hpp"
+
+namespace starling {
+
+class Rechecks {
+ public:
+  /// Times the number of nodes.
+  static constexpr Duration caller_pause = std::chrono::milliseconds(50);
+  static constexpr Duration rule_pause = std::chrono::milliseconds(1);
+  /// For a whole rule, while nothing is known to lower counts.
+  static constexpr Duration unexpected_pause = std::chrono::seconds(1);
+
+  /// `expects_falls`: the account counts calls, or hits have been given back in this cluster.
+  bool allows(const Account& account, bool expects_falls, Instant now) const;
+  void on_in_vain(const Account& account, bool expects_falls, std::uint32_t nodes_count, Instant now);
+  void sweep(Instant now);
+
+ private:
+  /// A rule may use its pauses so far ahead.
+  static constexpr Duration rule_burst = std::chrono::seconds(1);
+  static constexpr Duration rule_debt_max = std::chrono::seconds(5);
+  struct OfRule {
+    Instant paid_until{};
+    Instant unexpected_until{};
+  };
+
+  absl::flat_hash_map<CounterKey, Instant> callers_;  // paused until then
+  absl::flat_hash_map<std::uint32_t, OfRule> rules_;  // by tag
+};
+
+}  // namespace starling
