@@ -2,11 +2,13 @@
  * `scripts/check model` searches all schedules. The names are those of src/cluster/strict.
  *
  * Properties
- *   within_limit     The nodes together never admit more than the limit.
+ *   within_limit     The nodes together never admit more than the limit. After a count was raised by hand,
+ *                    this holds again when all nodes have dropped their grants.
  *   denial_is_right  A denied request would not have fitted.
  *   makes_progress   An attempt that is repeated by the earliest claim decides all its requests, if the
  *                    counts have arrived. No new claim gets before one that all peers have answered. So no
  *                    request is stuck, provided that a message which is repeated arrives in the end.
+ *   refusal_ends     A node does not miss a member after a peer has told it that this one has left.
  *
  * Requests, claims and attempts go on without end. The model allows more than the code does:
  *   - A claim wants any amount, and its first attempt lets each peer keep any amount.
@@ -17,8 +19,8 @@
  *     Both may happen at any time. Counts arrive with any delay.
  *
  * Left out: sliding windows, `at_once`, refunds, the end of a window, several limits in one request, a
- * changed limit, silent peers and all timeouts, nodes that leave or die, more than one join, `counts_as`,
- * full tables, and the matching of an answer to its attempt and part. Nothing ties this file to the code:
+ * changed limit, two limits on one counter, relays, silent peers, nodes that die, more than one join or
+ * leave, `counts_as`, full tables, and the matching of an answer to its attempt and part. Nothing ties this file to the code:
  * change both together.
  *
  * Sizes, all set by scripts/lib/check/model.py
@@ -28,7 +30,11 @@
  *   WANT_MIN         The least that a claim wants.
  *   GOSSIP           0: no counts arrive, except those that a new node waits for.
  *   JOIN             1: the last node joins. Each node sees each other one at a time of its own.
- * Each BROKEN_* switch takes out one rule, and the search must then find a violation.
+ *   GONE             Hits of a node that has left before the join. The join may time out without them.
+ *   LEAVE            1: the last node leaves, and its LEAVE message does not reach node 1.
+ *   RAISE            The hits by which an operator raises the count. Each node learns it at a time of its own.
+ * The rule has `when_isolated: deny`. Each BROKEN_* switch takes out one rule, and the search must then find a
+ * violation.
  */
 
 #define NONE 255
@@ -46,7 +52,10 @@ typedef Node {
   byte granted;
   bool is_closed;     /* the free part is given up */
   byte clock;         /* so many of the open claims are not after it */
-  byte snapshot       /* its hits when it saw the new node */
+  byte snapshot;      /* its hits when it saw the new node */
+  bool knows_gone;
+  bool knows_raise;
+  bool has_swept      /* it has dropped its grants after all nodes knew of the raise */
 }
 
 typedef Claim {
@@ -62,34 +71,48 @@ Node node[NODES];
 Claim claim[CLAIMS + 1];  /* the earliest first; those after the open ones are all 0 */
 byte open_count;
 bool is_joining = JOIN;
+bool is_raised;
+bool has_left;
+bool is_missed;  /* by node 1 */
 
 /* Valid within one step. */
 hidden byte i, j, k, asker, nodes_count, counted, total, free_part, wanted, room, grant, unused, keep;
-hidden byte within_limit, denial_is_right, makes_progress, must_end;
+hidden byte within_limit, denial_is_right, makes_progress, must_end, refusal_ends;
 
 #define hits(n) node[n].known[n]
 #define allowance(n) (free_part + node[n].granted)
-#define is_ready(n) (!is_joining || n != NEW)
+#define has_joined(n) (!is_joining || n != NEW)
+#define runs(n) (!has_left || n != NEW)
+#ifdef BROKEN_TIMEOUT_FORGETS_COUNTS
+#define has_met_all(n) (has_joined(n) && !(is_missed && n == 1))
+#else
+#define has_met_all(n) (has_joined(n) && !(is_missed && n == 1) && (GONE == 0 || node[n].knows_gone))
+#endif
+#define is_ready(n) (runs(n) && has_met_all(n))
+#define all_know_raise (node[0].knows_raise && node[1].knows_raise && node[NEW].knows_raise)
+#define is_settled (!is_raised || (node[0].has_swept && node[1].has_swept && node[NEW].has_swept))
 #define is_proved(n, amount) (allowance(n) >= amount || nodes_count == 1)
 #define has_answers(c) (claim[c].told[0] != NONE && claim[c].told[1] != NONE && claim[c].told[NEW] != NONE)
 #define has_met(n) (node[n].sees[NEW] && node[NEW].sees[n] && node[NEW].known[n] >= node[n].snapshot)
 
 /* Sets nodes_count, counted and free_part as node n sees them, and the true total. */
 inline look(n) {
-  nodes_count = 0; counted = 0; total = 0;
+  nodes_count = 0;
+  counted = GONE * node[n].knows_gone + RAISE * node[n].knows_raise;
+  total = GONE + RAISE * is_raised;
   for (i : 0 .. NODES - 1) {
     nodes_count = nodes_count + node[n].sees[i];
     counted = counted + node[n].known[i];
     total = total + hits(i)
   }
-  free_part = saturating_sub(LIMIT / 2 / nodes_count, hits(n));
+  free_part = (node[n].knows_raise -> 0 : saturating_sub(LIMIT / 2 / (LEAVE -> NODES : nodes_count), hits(n)));
   free_part = min(free_part, saturating_sub(LIMIT / 2, counted));
   node[n].is_closed = node[n].is_closed && free_part > 0;  /* Allowances::sweep */
   free_part = (node[n].is_closed -> 0 : free_part)
 }
 
 inline admit(n, amount) {
-  within_limit = total + amount <= LIMIT;
+  within_limit = total + amount <= LIMIT || !is_settled;
   assert(within_limit);
   node[n].granted = saturating_sub(node[n].granted, saturating_sub(amount, free_part));
   hits(n) = hits(n) + amount;
@@ -204,7 +227,7 @@ inline answer(n, c) {
   keep = (claim[c].attempt == FIRST -> keep : 0);
 #endif
 #ifndef BROKEN_NEW_NODE_KEEPS
-  keep = (is_ready(n) -> keep : 0);
+  keep = (has_joined(n) -> keep : 0);
 #endif
   look(n);
   shrink(n);
@@ -279,16 +302,64 @@ inline on_members(n, peer) {
   skip
 }
 
+/* StrictAdmission::begin_anew. The requests of its claims go into later ones. */
+inline begin_anew(n) {
+  node[n].granted = 0;
+  k = CLAIMS;
+  do
+  :: k > 0 ->
+    k--;
+    if
+    :: k < open_count && claim[k].owner == n -> end_claim(k)
+    :: else
+    fi
+  :: else -> break
+  od;
+  skip
+}
+
+/* Node 0 has acknowledged all hits of the last node, and gets its LEAVE message. */
+inline leave() {
+  has_left = true;
+  begin_anew(NEW);
+  node[0].known[NEW] = hits(NEW);
+  node[0].sees[NEW] = false;
+  begin_anew(0)
+}
+
+inline miss() {
+  is_missed = true;
+  node[1].sees[NEW] = false;
+  begin_anew(1)
+}
+
+/* A heartbeat of node 0 has the vacancy. Its holdings have made node 1 fetch the counts. */
+inline hear_of_leave() {
+  node[1].known[NEW] = node[0].known[NEW];
+#ifndef BROKEN_VACANCY_IGNORED
+  is_missed = false;
+#endif
+  refusal_ends = !is_missed;
+  assert(refusal_ends)
+}
+
+inline sweep_after_raise(n) {
+  node[n].has_swept = true;
+#ifndef BROKEN_GRANTS_SURVIVE_RAISE
+  begin_anew(n)
+#endif
+}
+
 #define STEPS_WITH_PEER(n, peer) \
   :: d_step { GOSSIP && node[n].known[peer] < hits(peer) -> node[n].known[peer]++; look(n) } \
-  :: d_step { !node[n].sees[peer] -> on_members(n, peer) }
+  :: d_step { !has_left && !node[n].sees[peer] -> on_members(n, peer) }
 
 #define STEPS_WITH_CLAIM(n, c) \
   :: atomic { \
        d_step { is_ready(n) && open_count < CLAIMS && node[n].clock <= c && c <= open_count -> begin_claim(n, c) }; \
        fill_claim(c) \
      } \
-  :: d_step { c < open_count && claim[c].told[n] == NONE && node[n].sees[claim[c].owner] -> answer(n, c) } \
+  :: d_step { runs(n) && c < open_count && claim[c].told[n] == NONE && node[n].sees[claim[c].owner] -> answer(n, c) } \
   :: d_step { c < open_count && claim[c].owner == n && has_answers(c) -> on_answers(c) }
 
 #if NODES < 2 || NODES > 3 || CLAIMS > 3
@@ -300,9 +371,21 @@ proctype Steps(byte self) {
   :: d_step { is_ready(self) -> decide(self) }
   :: d_step { look(self); keep = saturating_sub(allowance(self), 1); shrink(self) }
   :: d_step {
-       !is_ready(self) && has_met(0) && has_met(1) ->
+       !has_joined(self) && has_met(0) && has_met(1) ->
        is_joining = false; node[0].snapshot = 0; node[1].snapshot = 0
      }
+#if GONE
+  :: d_step { !node[self].knows_gone -> node[self].knows_gone = true }
+#endif
+#if LEAVE
+  :: d_step { self == NEW && !has_left -> leave() }
+  :: d_step { self == 1 && has_left && node[1].sees[NEW] -> miss() }
+  :: d_step { self == 1 && is_missed -> hear_of_leave() }
+#endif
+#if RAISE
+  :: d_step { !node[self].knows_raise -> is_raised = true; node[self].knows_raise = true }
+  :: d_step { all_know_raise && !node[self].has_swept -> sweep_after_raise(self) }
+#endif
   STEPS_WITH_PEER(self, (self + 1) % NODES)
 #if NODES > 2
   STEPS_WITH_PEER(self, (self + 2) % NODES)
@@ -321,7 +404,8 @@ init {
   byte n, peer;
   atomic {
     for (n : 0 .. NODES - 1) {
-      for (peer : 0 .. NODES - 1) { node[n].sees[peer] = n == peer || (is_ready(n) && is_ready(peer)) }
+      for (peer : 0 .. NODES - 1) { node[n].sees[peer] = n == peer || (has_joined(n) && has_joined(peer)) }
+      node[n].knows_gone = GONE > 0 && has_joined(n);
       run Steps(n)
     }
   }

@@ -32,6 +32,9 @@ class Sizes:
     want_min: int = 1
     gossip: bool = True
     join: bool = False
+    gone: int = 0
+    leave: bool = False
+    raise_: int = 0
 
 
 @dataclasses.dataclass(frozen=True)
@@ -45,6 +48,9 @@ FREE_PARTS = Sizes(nodes=2, limit=4, claims=2, waiting=0)
 COSTS = Sizes(nodes=2, limit=3, claims=2, waiting=2, cost=2)
 THREE_NODES = Sizes(nodes=3, limit=1, claims=2)
 JOIN_WITH_FREE_PARTS = Sizes(nodes=3, limit=6, claims=1, waiting=0, want_min=6, gossip=False, join=True)
+JOIN_TIMES_OUT = Sizes(nodes=2, limit=6, claims=2, waiting=0, join=True, gone=2)
+LOST_LEAVE = Sizes(nodes=3, limit=2, claims=1, leave=True)
+RAISED_BY_HAND = Sizes(nodes=2, limit=4, claims=2, waiting=0, raise_=2)
 SEARCHES = (
     Search("free_parts", FREE_PARTS),
     Search("costs", COSTS),
@@ -54,6 +60,12 @@ SEARCHES = (
     Search("second_joins", Sizes(nodes=2, limit=6, claims=1, waiting=2, cost=2, join=True)),
     Search("third_joins", Sizes(nodes=3, limit=2, claims=1, join=True)),
     Search("third_joins_with_free_parts", JOIN_WITH_FREE_PARTS),
+    Search("join_times_out", JOIN_TIMES_OUT),
+    Search("lost_leave", LOST_LEAVE),
+    Search("raised_by_hand", RAISED_BY_HAND),
+    Search("broken_timeout_forgets_counts", JOIN_TIMES_OUT, violates="within_limit"),
+    Search("broken_vacancy_ignored", LOST_LEAVE, violates="refusal_ends"),
+    Search("broken_grants_survive_raise", RAISED_BY_HAND, violates="within_limit"),
     Search("broken_earlier_not_counted", THREE_NODES, violates="within_limit"),
     Search("broken_own_not_counted", FREE_PARTS, violates="within_limit"),
     Search("broken_clock_stands", FREE_PARTS, violates="within_limit"),
@@ -72,7 +84,7 @@ def run_spin(search: Search, folder: pathlib.Path) -> str:
     shutil.rmtree(folder, ignore_errors=True)
     folder.mkdir(parents=True)
     shutil.copy(MODEL, folder)
-    switches = [f"-D{name.upper()}={value:d}" for name, value in dataclasses.asdict(search.sizes).items()]
+    switches = [f"-D{name.rstrip('_').upper()}={value:d}" for name, value in dataclasses.asdict(search.sizes).items()]
     if search.violates:
         switches.append(f"-D{search.name.upper()}")
 
@@ -108,7 +120,7 @@ def check(search: Search, build: pathlib.Path) -> tuple[bool, int]:
         outcome = f"expected {search.violates or 'no violation'}, found {found or 'none'}; see {build / search.name}"
     else:
         outcome = f"violates {found}, as it must" if found else "no violation"
-    print(f"{search.name:28} {states_count:9,} states  {outcome}", flush=True)
+    print(f"{search.name:30} {states_count:9,} states  {outcome}", flush=True)
     return found == search.violates, states_count
 
 
