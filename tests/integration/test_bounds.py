@@ -348,10 +348,9 @@ class RollingRestart(ClusterCase):
 
     def test_no_count_is_lost(self):
         count = 100_000 * scale
-        settings = {"config": self.one_rule(5, "1d"), "max_counters": count, "neighborhood_host": self.neighborhood(3)}
+        settings = {"config": self.one_rule(5), "max_counters": count, "neighborhood_host": self.neighborhood(3)}
         if scale == 1:
             settings["egress_limit"] = 1  # so that this table too takes longer than the join timeout
-        wait_until("a day with time left", lambda: time.time() % 86400 < 86400 - 60 - 10 * scale, 100 + 10 * scale)
         nodes = [self.node(number, **settings) for number in (1, 2, 3)]
         self.wait_together(nodes)
         flood = Flood(nodes[0])
@@ -360,9 +359,9 @@ class RollingRestart(ClusterCase):
         for node in nodes:
             wait_equal("the counters", lambda node=node: node.metrics().value("starling_counters"), count, 60)
         if scale == 1:
-            self.assertIn("egress_limited", nodes[0].get("/metrics").text)
             self.assertGreater(nodes[0].metrics().value("starling_gossip_egress_limited_seconds_total"), 1)
             nodes[0].wait_log("more to send than --egress-limit allows")
+            wait_until("the advice", lambda: "--egress-limit allows" in json.dumps(nodes[0].status()))
         reasons = set()
         for index in range(3):
             self.assertEqual(nodes[index].terminate(), 0)

@@ -38,7 +38,8 @@ class Azure(Moved):
     def test_the_files_are_well_formed(self):
         self.assertEqual([part.tag for part in policy], ["inbound", "backend", "outbound", "on-error"])
         checked = self.starling("config", "validate", str(folder / "rules.yaml"))
-        self.assertEqual((checked.returncode, checked.stderr), (0, ""))
+        complaints = [line for line in checked.stderr.splitlines() if ": note: " not in line]
+        self.assertEqual((checked.returncode, complaints), (0, []))
 
     def test_a_rate_counts_failed_calls_too(self):
         self.start("rate", "quota", "bandwidth", "tokens")

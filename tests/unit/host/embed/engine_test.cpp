@@ -97,12 +97,14 @@ TEST_SUITE("embed.engine") {
       REQUIRE_FALSE(decision.allowed);
       CHECK(decision.tightest->denial == Denial::unproved);
     }
-    SUBCASE("one of two passes, and a third is denied at once") {
+    SUBCASE("one of two passes; a third asks whether that call has ended, and a fourth is denied at once") {
       for (Engine& each : two.engines) CHECK(each.decide_then(request, two.now, tell) != 0);
       CHECK(told.empty());
-      two.run(100);
+      two.run(200);
+      CHECK(engine.decide_then(request, two.now, tell) != 0);
+      two.run(50);
       CHECK(engine.decide_then(request, two.now, tell) == 0);
-      CHECK(told == "+--");
+      CHECK(told == "+---");
     }
     SUBCASE("a withdrawn request takes no slot") {
       engine.withdraw(engine.decide_then(request, two.now, tell));

@@ -92,8 +92,10 @@ TEST_SUITE("embed.node") {
     second.withdraw(second.decide_then(request, tell));
     REQUIRE(second.decide_then(request, tell) != 0);
     while (told.empty()) uv_run(&callers.loop, UV_RUN_ONCE);
+    REQUIRE(second.decide_then(request, tell) != 0);  // the peer may have given the hit back
+    while (told.size() < 2) uv_run(&callers.loop, UV_RUN_ONCE);
     CHECK(second.decide_then(request, tell) == 0);
-    CHECK(told == "+-");
+    CHECK(told == "+--");
   }
 
   TEST_CASE("stop calls back from the loop, once, with nothing left in it") {
