@@ -169,6 +169,10 @@ TEST_SUITE("sim.strict") {
     for (const std::uint64_t seed : {920'263, 920'605, 924'889}) CHECK(StrictRun(seed).run() == "");
   }
 
+  TEST_CASE("nodes meet although DNS changes many times within one round trip") {
+    CHECK(StrictRun(2'001'200).run() == "");
+  }
+
   TEST_CASE("many claims do not hide that a peer has left") {
     CHECK(StrictRun(1'033'746).run() == "");
   }

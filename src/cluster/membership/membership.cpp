@@ -408,7 +408,8 @@ void Membership::greet(Instant now, Duration interval, Due& due) {
 bool Membership::is_hurried(const Candidate& candidate, Instant now) const {
   if (candidate.unanswered_count >= hurried_tries_max) return false;
   if (candidate.is_asked_again) return now - candidate.last_heartbeat >= reply_interval_min;
-  if (now >= hurried_until_) return false;
+  // Each answer of DNS causes a tick. Many at once would use up all tries before the first is answered.
+  if (now >= hurried_until_ || now - candidate.last_heartbeat < hurried_interval / 2) return false;
   const Peer* peer = find(candidate.origin);
   return candidate.in_dns && !candidate.is_own() && (peer == nullptr || !peer->live()) &&
          !is_vacant(candidate) && !candidate.absence.refuses();
