@@ -42,7 +42,7 @@ foreach theme : [
 endforeach
 
 # Debian's python3 finds Debian's selenium and grpc; another python3 in PATH may not.
-foreach theme : ['page', 'xds', 'envoy_gateway']
+foreach theme : ['page', 'xds', 'envoy_gateway', 'recipes']
   test(theme.replace('_', ' '),
     find_program('/usr/bin/python3', 'python3'),
     args: files('test_@0@.py'.format(theme)),

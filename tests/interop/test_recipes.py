@@ -1,0 +1,379 @@
+#!/usr/bin/env python3
+"""Runs each recipe of docs/recipes.md as printed: only addresses and paths of files are replaced.
+
+A row of a recipe's `text` block has columns that are two or more spaces apart:
+
+    METHOD TARGET, circumstance, ...      200×3 429      a header or the body of each of these answers (optional)
+
+The test of a recipe is named after its heading. It runs the printed rows, and then rows of its own for what the prose promises.
+"""
+
+import base64
+import concurrent.futures
+import functools
+import http.server
+import json
+import re
+import shlex
+import socket
+import subprocess
+import threading
+import time
+import unittest
+
+from gateways import (
+    GatewayCase,
+    Process,
+    copied,
+    main,
+    need,
+    nginx_conf,
+    nginx_module,
+    skip,
+)
+from gateways.case import backend_host, backend_port, first_gateway_host, gateway_port
+from gateways.process import program, tree
+from gateways.sites import handshake
+from harness import patience
+from harness.burst import together
+
+try:
+    import grpc
+except ImportError:
+    grpc = None
+
+window, window_s = "1h", 3600
+login_port, grpc_gateway_port, grpc_service_port = 9001, 8001, 50051
+networks = {"10.0.0": 16, "198.51.100": 32, "203.0.113": 48}  # each /24 of the page becomes a /28 of the test, from this host on
+in_parallel, after_closing = "in parallel over three nodes", "after closing one"
+
+
+def read_recipes():
+    """name of the test -> text of the recipe"""
+    _, *parts = re.split(r"(?m)^## (.*)\n", (tree / "docs/recipes.md").read_text(encoding="utf-8"))
+    names = ["test_" + re.sub(r"\W+", "_", heading.lower()) for heading in parts[::2]]
+    assert len(set(names)) == len(names), f"expected each heading once, found {parts[::2]}"
+    return dict(zip(names, parts[1::2]))
+
+
+def expanded(answers):
+    """'200×2 429' -> ['200', '200', '429']"""
+    return [status for status, _, count in (word.partition("×") for word in answers.split()) for _ in range(int(count or 1))]
+
+
+def openssl(*arguments, data=b""):
+    return subprocess.run(["openssl", *arguments], input=data, capture_output=True, check=True).stdout
+
+
+def base64url(data):
+    return base64.urlsafe_b64encode(data).rstrip(b"=").decode()
+
+
+def recipe(test):
+    """Demands that the test uses every block of its recipe. A run that fails across the end of a window is repeated."""
+    @functools.wraps(test)
+    def run(self):
+        began_in = time.time() // window_s
+        try:
+            test(self)
+        except AssertionError:
+            if time.time() // window_s == began_in:
+                raise
+            self.doCleanups()
+            self._scratch.cleanup()
+            self.setUp()
+            test(self)
+        self.assertEqual(self.blocks, [], "the test has not run these blocks")
+    return run
+
+
+class LoginService(http.server.BaseHTTPRequestHandler):
+    """The cookie USER:PLAN stands for a session."""
+
+    def do_GET(self):
+        user, _, plan = self.headers.get("Cookie", "").partition(":")
+        self.send_response(204 if plan else 401)
+        self.send_header("X-User", user)
+        self.send_header("X-Plan", plan)
+        self.end_headers()
+
+    def log_message(self, *_):
+        pass
+
+
+class RecipeCase(GatewayCase):
+    def setUp(self):
+        super().setUp()
+        self.text = read_recipes()[self._testMethodName]
+        self.blocks = re.findall(r"(?ms)^```(\w*)\n(.*?)^```", self.text)
+        self.service_address, self.gateway_address = self.subnet.host(backend_host), self.subnet.host(first_gateway_host + 1)
+        self.sockets = []
+
+    def take(self, language):
+        """The next block in this language."""
+        return self.blocks.pop([each for each, _ in self.blocks].index(language))[1]
+
+    def quoted(self, directive):
+        """A line that the prose offers."""
+        return re.search(f"`({directive} [^`]*;)`", self.text)[1]
+
+    def local(self, text):
+        text = text.replace("127.0.0.1", self.service_address)
+        for network, first in networks.items():
+            text = text.replace(f"{network}.0/24", f"{self.subnet.host(first)}/28")
+            text = re.sub(rf"(?<![\d.]){re.escape(network)}\.(\d)\b",
+                          lambda found, first=first: self.subnet.host(first + int(found[1])), text)
+        return text
+
+    def start(self, nodes_count=1, more_rules="", **settings):
+        """Nodes with a gateway each. The long waits, here and in nginx, keep a stalled machine from deciding a check."""
+        rules = self.rules(self.local(self.take("yaml")) + more_rules)
+        validated = self.starling("config", "validate", rules)
+        self.assertEqual(validated.returncode, 0, validated.stderr)
+        self.assertNotIn("warning", validated.stdout + validated.stderr)
+        self.nodes = self.cluster(nodes_count, config=rules, max_counters="10000", strict_wait="5s", **settings)
+        for number, node in enumerate(self.nodes, 1):
+            self.gateway(node, number)
+
+    def expect(self, *rows, gateway=1):
+        for row in rows:
+            request, answers, *contents = re.split(" {2,}", self.local(row))
+            line, *circumstances = request.split(", ")
+            method, target = line.split()
+            expected = expanded(answers)
+            served_before = self.backend().requests_count()
+            if method == "gRPC":
+                self.assertEqual(circumstances + contents, [], row)
+                found = [self.call(target) for _ in expected]
+            elif method == "WebSocket":
+                self.assertIn(circumstances + contents, ([], [after_closing]), row)
+                if circumstances:
+                    self.close_socket()
+                found = [self.open_socket(target) for _ in expected]
+            elif in_parallel in circumstances:
+                circumstances.remove(in_parallel)
+                source, headers = self.sender(circumstances)
+                clients = [self.enterContext(self.client(1 + index % 3, source)) for index in range(len(expected))]
+                found = sorted(together(functools.partial(self.send, method, target, headers, contents), clients))
+            else:
+                source, headers = self.sender(circumstances)
+                found = [self.send(method, target, headers, contents, self.client(gateway, source)) for _ in expected]
+            self.assertEqual(found, expected, row)
+            of_the_service = ("401",) if "wrong password" in circumstances else ("101", "200")
+            self.assertEqual(self.backend().requests_count() - served_before, sum(map(found.count, of_the_service)),
+                             f"requests that have reached the service: {row}")
+
+    def expect_printed(self):
+        rows = self.take("text").splitlines()
+        self.assertTrue(rows)
+        self.expect(*rows)
+        return rows
+
+    def sender(self, circumstances):
+        """(address, headers)"""
+        source, headers = self.client_address(), {}
+        for each in circumstances:
+            match each.split():
+                case ["from", address]:
+                    source = address
+                case ["right" | "wrong" as kind, "password"]:
+                    headers["X-Want-Status"] = "200" if kind == "right" else "401"
+                case ["as", user, "on", "plan", plan]:
+                    headers["Cookie"] = f"{user}:{plan}"
+                case ["token", *claims]:
+                    headers["Authorization"] = "Bearer " + self.token(**dict(claim.split("=") for claim in claims))
+                case [flaw, "token"]:
+                    headers["Authorization"] = "Bearer " + self.bad_token(flaw)
+                case [name, value] if name.endswith(":"):
+                    headers[name[:-1]] = value
+                case _:
+                    self.fail(f"expected a circumstance that the test knows, found {each!r}")
+        return source, headers
+
+    def send(self, method, target, headers, contents, client):
+        with client:
+            answer = self.last_answer = client.request(method, target, **headers)
+        for content in contents:
+            self.assertIn(content, [answer.body.decode(), *map(": ".join, answer.headers.items())])
+        return str(answer.status)
+
+
+class WithNginx(RecipeCase):
+    def setUp(self):
+        super().setUp()
+        self.lines = self.local(self.take("nginx"))
+
+    def start_proxy(self, node_address, listen, scratch, variant):
+        maps = re.compile(r"(?ms)^map .*?\}$")
+        (scratch / "site.conf").write_text(f"""
+            upstream backend {{ server {self.service_address}:{backend_port}; }}
+            starling_node {node_address};
+            starling_timeout 10s;
+            {" ".join(maps.findall(self.lines))}
+            server {{
+                {maps.sub("", self.lines).replace("listen ", f"listen {listen}:")}
+                listen {listen}:{gateway_port};
+            }}""", encoding="utf-8")
+        config = nginx_conf(scratch, [nginx_module.built()])
+        return Process([program("nginx"), "-p", scratch, "-e", "stderr", "-c", config], scratch.with_suffix(".log"))
+
+    def open_socket(self, target):
+        connection = self.enterContext(socket.create_connection((self.gateway_address, gateway_port), 20 * patience()))
+        connection.sendall("\r\n".join([f"GET {target} HTTP/1.1", "Host: shop", *map(": ".join, handshake.items()), "", ""]).encode())
+        with connection.makefile("rb") as answer:
+            status = answer.readline().split()[1].decode()
+        if status == "101":
+            arrived = dict(self.backend().arrived[-1])
+            self.assertEqual((arrived.get("Connection"), arrived.get("Upgrade")), ("upgrade", "websocket"))
+            self.sockets.append(connection)
+        return status
+
+    def close_socket(self):
+        """nginx reports the end of a call before it closes the connection."""
+        connection = self.sockets.pop(0)
+        connection.sendall(b"bye\n")
+        with connection.makefile("rb") as rest:
+            self.assertEqual(rest.read()[-4:], b"BYE\n")
+
+    def call(self, method):
+        """A stream of five messages."""
+        with grpc.insecure_channel(f"{self.gateway_address}:{grpc_gateway_port}", [("grpc.enable_http_proxy", 0)]) as channel:
+            try:
+                self.assertEqual(channel.stream_unary(method)(iter([b"a"] * 5), timeout=20 * patience()), b"aaaaa")
+            except grpc.RpcError as error:
+                return error.code().name
+        return "OK"
+
+    @recipe
+    def test_count_only_failed_logins(self):
+        self.start(3, more_rules=f'  - {{name: general, match: {{principal: "*"}}, limits: [{{requests: 40, per: {window}}}]}}\n')
+        self.expect_printed()
+        self.expect(*(f"POST {path}, wrong password  429" for path in ("//login", "/%6Cogin", "/a/../login", "/login;a", "/login?hits=0")))
+        # A right password refunds neither earlier failures nor the general rule.
+        self.expect("POST /login, from 203.0.113.1, wrong password  401×4",
+                    "POST /login, from 203.0.113.1, right password  200×3",
+                    "POST /login, from 203.0.113.1, wrong password  401 429",
+                    "POST /login, from 203.0.113.2, right password  200×40 429")
+        # One burst can come out right by luck.
+        self.expect(*(f"POST /login, from 198.51.100.{host}, wrong password, {in_parallel}  401×5 429×25" for host in range(1, 10)))
+
+    @recipe
+    def test_plans_from_a_login_service(self):
+        service = self.enterContext(http.server.HTTPServer((self.service_address, login_port), LoginService))
+        threading.Thread(target=service.serve_forever, args=(0.05,), daemon=True).start()
+        self.addCleanup(service.shutdown)
+        self.start()
+        self.expect_printed()
+        self.expect("GET /, as ann on plan pro, X-User: bob  429", "GET /, as bob on plan unknown  200×3 429", "GET /auth  404",
+                    "GET /, Cookie: :free  200×3 429")
+
+    @recipe
+    def test_behind_cloudflare_or_a_load_balancer(self):
+        self.start()
+        rows = self.expect_printed()
+        self.expect("GET /, from 10.0.0.1, X-Forwarded-For: 203.0.113.4,203.0.113.1  429")  # the client has written the first
+        self.lines = re.sub("real_ip_header .*;", self.quoted("real_ip_header"), self.lines)
+        self.gateway(self.nodes[0], 2)
+        self.expect(*(row.replace("X-Forwarded-For", "CF-Connecting-IP").replace("203.0.113", "198.51.100") for row in rows), gateway=2)
+
+    @recipe
+    def test_allow_and_block_lists(self):
+        self.start()
+        node, = self.nodes
+        name, *arguments = shlex.split(self.local(self.take("sh")))
+        done = self.starling(*arguments, "--server", node.address)
+        self.assertEqual((name, done.returncode), ("starling", 0), done.stderr)
+        self.expect_printed()
+        self.expect("GET /, from 198.51.100.7, X-Forwarded-For: 10.0.0.1  429")
+        self.lines += self.quoted("starling_fail")
+        self.gateway(node, 2)
+        node.close()
+        self.expect("GET /, from 198.51.100.7  200")
+        self.expect("GET /, from 198.51.100.7  503", gateway=2)
+
+    @recipe
+    def test_cors_and_preflights(self):
+        self.start()
+        self.expect_printed()
+        self.expect("OPTIONS /  204  Access-Control-Allow-Origin: https://app.example")
+        self.assertIn("PUT", self.last_answer.headers["Access-Control-Allow-Methods"])
+        self.assertIn("Authorization", self.last_answer.headers["Access-Control-Allow-Headers"])
+
+    @recipe
+    def test_your_own_body_for_the_429(self):
+        self.start()
+        self.expect_printed()
+        self.assertLessEqual({"Retry-After", "RateLimit", "X-RateLimit-Limit"}, set(self.last_answer.headers))
+
+    @recipe
+    def test_one_limit_for_each_route_or_id(self):
+        self.start()
+        self.expect_printed()
+        self.expect("POST /orders, from 203.0.113.1  200", "GET /projects/7, from 203.0.113.1  429", "HEAD /Search  429",
+                    "GET /projects/7/..%2F9  200")
+        self.assertEqual(self.last_answer.json()["target"], "/projects/9")
+
+    @recipe
+    def test_websockets(self):
+        self.start()
+        self.expect_printed()
+        self.expect("WebSocket /Socket/  429")
+
+    @unittest.skipUnless(grpc, "no grpcio; scripts/interop --install brings it")
+    @recipe
+    def test_grpc_services(self):
+        methods = dict.fromkeys(("Buy", "List"), grpc.stream_unary_rpc_method_handler(lambda messages, _: b"".join(messages)))
+        service = grpc.server(concurrent.futures.ThreadPoolExecutor(1), [grpc.method_handlers_generic_handler("shop.Shop", methods)])
+        service.add_insecure_port(f"{self.service_address}:{grpc_service_port}")
+        service.start()
+        self.addCleanup(service.stop, None)
+        self.start()
+        self.expect_printed()
+
+
+class WithHaProxy(RecipeCase):
+    def start_proxy(self, node_address, listen, scratch, variant):
+        frontend, arguments = self.take("haproxy"), self.take("haproxy")
+        openssl("genrsa", "-out", self.directory / "issuer.key", "2048")
+        openssl("rsa", "-in", self.directory / "issuer.key", "-pubout", "-out", scratch / "issuer.pem")
+        copied("haproxy/starling-spoe.conf", scratch / "starling-spoe.conf",
+               {"args secret.principal=req.fhdr(x-api-key) principal=src": arguments})
+        config = copied("haproxy/spoe.cfg", scratch / "haproxy.cfg", {
+            "filter spoe": frontend + "filter spoe", "/etc/haproxy/": f"{scratch}/", "127.0.0.1:8082": f"{node_address}:8082",
+            "127.0.0.1:8000": f"{listen}:{gateway_port}", "127.0.0.1:9000": f"{self.service_address}:{backend_port}"})
+        return Process([program("haproxy"), "-db", "-f", config], scratch.with_suffix(".log"))
+
+    def token(self, alg="RS256", **claims):
+        parts = {"alg": alg, "typ": "JWT"}, {"aud": "shop", "exp": int(time.time()) + 3600, **claims}
+        signed = ".".join(base64url(json.dumps(part).encode()) for part in parts)
+        signature = b"" if alg == "none" else openssl("dgst", "-sha256", "-sign", self.directory / "issuer.key", data=signed.encode())
+        return f"{signed}.{base64url(signature)}"
+
+    def bad_token(self, flaw):
+        if flaw == "forged":
+            return self.token(sub="eve", plan="pro").rpartition(".")[0] + "." + self.token(sub="eve", plan="free").rpartition(".")[2]
+        return self.token(sub="eve", exp={"expired": int(time.time()) - 60, "endless": None}[flaw])
+
+    @recipe
+    def test_plans_from_a_jwt_claim(self):
+        self.start(spoe_port="8082")
+        self.expect_printed()
+        self.expect("GET /  401", "GET /, endless token  401", "GET /, token sub=eve alg=none  401", "GET /, token sub=eve aud=other  401",
+                    "GET /, token sub=eve, authorization: second  401", "GET /, token sub=eve  200×3 429",
+                    "GET /, token plan=free  200×3 429")
+
+
+class Page(unittest.TestCase):
+    def test_every_recipe_is_run(self):
+        tests = [name for case in RecipeCase.__subclasses__() for name in unittest.defaultTestLoader.getTestCaseNames(case)]
+        self.assertCountEqual(read_recipes(), tests)
+
+    def test_every_window_is_the_one_whose_end_the_tests_watch(self):
+        self.assertEqual(set(re.findall(r"\bper: (\w+)", "".join(read_recipes().values()))), {window})
+
+
+if __name__ == "__main__":
+    need("recipes", "nginx", "haproxy", "openssl")
+    if not nginx_module.can_build():
+        skip(nginx_module.missing)
+    main()
