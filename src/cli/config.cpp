@@ -57,8 +57,7 @@ std::string strict_note(const RuleSet& rules) {
   if (first == nullptr) return {};
   return fmt::format(
       "{}: note: rule {} {} a small limit. Requests that reach several nodes at once can exceed it. To keep "
-      "it "
-      "exactly, add `admission: strict` and `when_full: deny`, and let the gateway wait 1 s for an answer",
+      "it exactly, add `admission: strict` and `when_full: deny`, and let the gateway wait 1 s for an answer",
       first->from, in_quotes(first->name), count == 1 ? "has" : fmt::format("and {} more have", count - 1));
 }
 

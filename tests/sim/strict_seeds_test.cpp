@@ -181,6 +181,10 @@ TEST_SUITE("sim.strict") {
     CHECK(StrictRun(1'133'088).run() == "");
   }
 
+  TEST_CASE("late heartbeats at a join do not slow down the repetition of lost questions") {
+    CHECK(StrictRun(2'001'808).run() == "");
+  }
+
   TEST_CASE("a large cluster denies nothing while many nodes join, or in a burst at two nodes") {
     for (const std::uint64_t seed : {922'200, 923'200, 924'000, 1'125'000})
       CHECK(StrictRun(seed).run() == "");

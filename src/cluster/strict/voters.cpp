@@ -107,6 +107,7 @@ std::optional<std::size_t> Voters::on_answer(OriginId origin, OriginId from, Dur
   const auto found = std::ranges::lower_bound(all_, origin, {}, &Voter::origin);
   if (found == all_.end() || found->origin != origin) return std::nullopt;
   found->has_answered = true;
+  found->last_answer_took = took;
   if (from == origin) {
     found->relay = {};
     found->answered_directly_at = now;
@@ -122,8 +123,11 @@ std::optional<std::size_t> Voters::on_answer(OriginId origin, OriginId from, Dur
 
 Duration Voters::reminder_after(std::uint32_t questions_count) const {
   Duration slowest{};
-  for (const auto& [origin, peer] : membership_.peers())
-    if (peer.live()) slowest = std::max(slowest, 3 * peer.distance());
+  // A new peer's distance rests on few heartbeats. If these were late, every lost question would wait too
+  // long.
+  for (const Voter& voter : all_)
+    if (const Peer* peer = membership_.find(voter.origin))
+      slowest = std::max(slowest, 3 * std::min(peer->distance(), voter.last_answer_took / 2));
   const Duration backed_off =
       std::min<Duration>(std::chrono::milliseconds(2) * questions_count, patience_ / 16);
   // Later questions come closer together, so that a few lost packets do not make a peer silent.

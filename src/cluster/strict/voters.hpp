@@ -6,6 +6,9 @@
 ///
 /// Only the link to a peer may be broken. So before it is silent, questions also go through the other peers
 /// in turn. One that has brought an answer stays its *relay*.
+///
+/// Membership is not relayed. That would need heartbeats, acks and joins through a third node, so two nodes
+/// that have never met count as cut off from each other.
 #pragma once
 
 #include <set>
@@ -29,6 +32,7 @@ class Voters {
     bool can_relay = false;
     OriginId relay = {};  ///< 0: it answers directly
     Instant answered_directly_at = {};
+    Duration last_answer_took = Duration::max();
   };
   /// Time alone does not make a peer silent, because this node may have stood still itself.
   static constexpr std::uint32_t reminders_min = 3;
