@@ -1,7 +1,7 @@
 /// Says of each counter of a calendar limit whose it is: rule, period and caller. `starling usage` reads it.
 ///
 /// Unlike `NameBook` it forgets nothing while the counter may exist, and all nodes have all of it
-/// (`roster_exchange.hpp`). Rows are kept in the order of their arrival, so whoever has read up to a
+/// (`log_exchange.hpp`). Rows are kept in the order of their arrival, so whoever has read up to a
 /// *position*, a peer or the saved file, finds all that is new behind it. A row may lack the name, if it
 /// comes from a file without names. It then moves to the end when the name arrives.
 ///

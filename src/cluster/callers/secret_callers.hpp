@@ -1,7 +1,7 @@
 /// Lets operators name a caller by the fingerprint of its secret, although no node keeps the secret.
 ///
 /// The key of a counter is a hash of the whole secret, so it does not follow from the fingerprint. A node
-/// that sees the secret therefore leaves *clues*, which all nodes get and save (`clue_exchange.hpp`):
+/// that sees the secret therefore leaves *clues*, which all nodes get and save (`log_exchange.hpp`):
 ///
 /// | question                              | answer                                                |
 /// |---------------------------------------|-------------------------------------------------------|
@@ -14,6 +14,8 @@
 ///
 /// Only `resolve` reads a text as a fingerprint, and only requests of operators go through it. So a client
 /// that sends a fingerprint is a caller of its own.
+///
+/// To ask the peers about a fingerprint instead would fail once the node that saw the caller has restarted.
 #pragma once
 
 #include <starling/request.hpp>

@@ -82,10 +82,11 @@ Engine::Engine(EngineOptions options, RuleSet rules, Instant now)
       secrets_(options_.secret_keys, hash_, limiter_),
       overrides_({.self = options_.origin, .entries_max = options_.runtime_overrides_max}, options_.node_name,
                  hash_, membership_, gossip_.outbox(), limiter_, secrets_),
-      clue_exchange_(options_.origin, limiter_.callers().clues(), membership_, gossip_),
+      clue_exchange_(options_.origin, CluePages(limiter_.callers().clues()), membership_, gossip_.outbox()),
       roster_(Roster::bytes_per_counter * options_.counters_max),
       roster_writer_(roster_, counters_, limiter_, options_.secret_keys),
-      roster_exchange_(options_.origin, roster_, membership_, gossip_.outbox(), secrets_),
+      roster_exchange_(options_.origin, RosterPages(roster_, secrets_, options_.saves_names), membership_,
+                       gossip_.outbox()),
       usage_list_(options_.origin, roster_, counters_, limiter_, secrets_),
       top_(TopBoard::Options{.self = options_.origin,
                              .names_max = std::min<std::size_t>(names_max_default, options_.counters_max)},
@@ -180,7 +181,7 @@ Result<void> Engine::dispatch(const Endpoint& from, wire::Kind kind, std::size_t
     case wire::Kind::names_query: {
       const auto query = decoder_.names_query();
       if (!query) return tl::unexpected(query.error());
-      clue_exchange_.push(now, effects);
+      clue_exchange_.push(now, effects);  // a fingerprint is of no use to the peer without them
       return top_.exchange().on_query(**query, from, gossip_.outbox(), now, effects);
     }
     case wire::Kind::rules_page: {
@@ -202,7 +203,7 @@ Result<void> Engine::dispatch(const Endpoint& from, wire::Kind kind, std::size_t
       const auto names = decoder_.names();
       if (!names) return tl::unexpected(names.error());
       if (const auto& page = (*names)->clues)
-        return clue_exchange_.on_page(**names, *page, from.address, now, effects);
+        return clue_exchange_.on_page(**names, *page, from.address, now, wall, effects);
       if (const auto& page = (*names)->roster) {
         const auto taken = roster_exchange_.on_page(**names, *page, from.address, now, wall, effects);
         if (taken) update_state(now, wall, effects);
@@ -235,7 +236,7 @@ Result<void> Engine::on_heartbeat(const Endpoint& from, std::size_t bytes_count,
   // After the reply, which a new peer needs before it takes a question.
   if (heard->peer != nullptr) {
     membership_.ask_again(from, gossip_.catch_up().has_missed_holdings(heard->peer->origin));
-    clue_exchange_.on_heartbeat(*heard->peer, now, effects);
+    clue_exchange_.on_heartbeat(*heard->peer, (*heartbeat)->clues, now, effects);
     roster_exchange_.on_heartbeat(*heard->peer, (*heartbeat)->roster, now, effects);
     if (state() == EngineState::joining && (*heartbeat)->roster == 0 && keeps_roster())
       roster_writer_.note_older_node(wall);
@@ -268,8 +269,8 @@ void Engine::answer_aside(const Endpoint& to, const Membership::Heard& heard, st
 void Engine::send_composed(const Endpoint& to, std::size_t bytes_max, Instant now, Effects& effects) {
   gossip_.compose(heartbeat_.recipient, now, heartbeat_);
   for (OverrideSync* sync : overrides_.syncs()) sync->compose(heartbeat_);
-  clue_exchange_.compose(heartbeat_);
-  heartbeat_.roster = keeps_roster() ? roster_.end() + 1 : 0;
+  heartbeat_.clues = clue_exchange_.announcement();
+  heartbeat_.roster = keeps_roster() ? roster_exchange_.announcement() : 0;
   const std::span<const std::byte> datagram = gossip_.outbox().encoder().encode(heartbeat_);
   if (datagram.size() <= bytes_max)
     gossip_.outbox().send_encoded(datagram, to, Purpose::heartbeat, effects, Port::heartbeat);
@@ -471,6 +472,7 @@ void Engine::follow_leave(Instant now, WallTime wall, Effects& effects) {
   const bool is_needed = (gossip_.holds_others() || roster_.end() > 0) && membership_.has_only_joiners();
   const bool has_acks = gossip_.everything_acked();
   const bool told = has_acks && !strict_.has_waiting() && roster_exchange_.next_deadline() == never &&
+                    clue_exchange_.next_deadline() == never &&
                     overrides_.overrides().sync.everything_told() &&
                     overrides_.corrections().sync.everything_told();
   if ((is_needed || !told) && now < lifecycle_.deadline()) return;

@@ -15,8 +15,8 @@
 /// - `RuntimeOverrides` keeps and exchanges what operators change.
 /// - `StrictAdmission` asks the peers before a request passes a strict limit.
 /// - `TopBoard` finds the callers with the most hits.
-/// - `UsageList` lists all callers of calendar limits, by the `Roster` that `RosterExchange` shares.
-/// - `SecretCallers` finds callers by their fingerprints, with the clues that `ClueExchange` shares.
+/// - `UsageList` lists all callers of calendar limits, by the `Roster` that a `LogExchange` shares.
+/// - `SecretCallers` finds callers by their fingerprints, with the clues that another `LogExchange` shares.
 /// - `VitalsExchange` asks peers how they are doing, `RulesExchange` for the rules of an xDS server.
 #pragma once
 
@@ -33,9 +33,8 @@
 #include "base/effects.hpp"
 #include "base/random.hpp"
 #include "base/result.hpp"
-#include "callers/clue_exchange.hpp"
+#include "callers/log_exchange.hpp"
 #include "callers/roster.hpp"
-#include "callers/roster_exchange.hpp"
 #include "callers/roster_writer.hpp"
 #include "callers/secret_callers.hpp"
 #include "counter/counter_table.hpp"
@@ -315,10 +314,10 @@ class Engine {
   Gossip gossip_;
   SecretCallers secrets_;
   RuntimeOverrides overrides_;
-  ClueExchange clue_exchange_;
+  LogExchange<CluePages> clue_exchange_;
   Roster roster_;
   RosterWriter roster_writer_;
-  RosterExchange roster_exchange_;
+  LogExchange<RosterPages> roster_exchange_;
   UsageList usage_list_;
   TopBoard top_;
   StrictAdmission strict_;

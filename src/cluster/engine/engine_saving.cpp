@@ -9,7 +9,7 @@ bool Engine::save(std::size_t entries_max, const Gossip::Write& write) {
   overrides_.save(plain_encoder_, write);
   const bool has_all_clues = clue_exchange_.save(plain_encoder_, entries_max, wall_, write);
   roster_writer_.note_losses(wall_);
-  const bool has_roster = roster_exchange_.save(plain_encoder_, entries_max, options_.saves_names, write);
+  const bool has_roster = roster_exchange_.save(plain_encoder_, entries_max, wall_, write);
   return gossip_.save(plain_encoder_, entries_max, write) && has_all_clues && has_roster;
 }
 
@@ -76,8 +76,8 @@ Result<void> Engine::restore(std::span<const std::byte> saved, Instant now, Wall
     case wire::Kind::names: {
       const auto names = plain_decoder_.names();
       if (!names) return tl::unexpected(names.error());
-      if (const auto& page = (*names)->clues) clue_exchange_.take(*page);
-      if (const auto& page = (*names)->roster) roster_exchange_.take(*page, wall);
+      if (const auto& page = (*names)->clues) clue_exchange_.restore(*page, wall);
+      if (const auto& page = (*names)->roster) roster_exchange_.restore(*page, wall);
       return {};
     }
     default:

@@ -15,7 +15,6 @@ void Peer::on_heartbeat(const wire::Heartbeat& heard, Instant written, Instant n
     node_state = heard.state;
     rules_digest = heard.rules;
     region = heard.region;
-    clues = heard.clues;
     overdue = std::chrono::milliseconds(heard.overdue_ms);
     features = wire::features_of(heard);
     version = heard.version;  // not the highest one ever reported: one false value must not stay forever

@@ -98,7 +98,6 @@ struct Peer {
   std::uint32_t region = 0;       ///< as it reports (`regions.cpp`); 0: none
   std::uint16_t number_sent = 0;  ///< in our last heartbeat to it
   std::uint64_t installation = 0;  ///< as it reports; 0: none
-  std::uint64_t clues = 0;        ///< as in its last heartbeat
   std::uint32_t features = 0;     ///< likewise
   Duration overdue{};             ///< likewise
   bool was_listed = false;        ///< by DNS, at any time

@@ -1,0 +1,95 @@
+/// Copies a log of rows to all nodes and to the saved file. So each node answers an operator from its own
+/// memory, also when the node that saw a caller is gone. The logs are the clues (`clue_pages.hpp`) and the
+/// roster (`roster_pages.hpp`).
+///
+/// A node pushes its own new rows to its peers, without acks. Its heartbeats say where its log ends. A peer
+/// that has not read up to there asks for the rest, of one node at a time and in turn. That covers lost
+/// packets, joining nodes and the rows of dead nodes. A question has the digest of the asker's log, and
+/// between equal logs no row is sent. While all logs are empty, nothing is sent.
+#pragma once
+
+#include <cstdint>
+#include <map>
+
+#include "base/effects.hpp"
+#include "base/result.hpp"
+#include "callers/clue_pages.hpp"
+#include "callers/roster_pages.hpp"
+#include "gossip/gossip.hpp"
+#include "gossip/outbox.hpp"
+#include "membership/membership.hpp"
+#include "wire/codec.hpp"
+
+namespace starling {
+
+/// `Pages` converts between the rows of one log and the pages that datagrams carry.
+template <class Pages>
+class LogExchange {
+ public:
+  using Page = typename Pages::Page;
+
+  /// Between two pushes, so that new callers share packets.
+  static constexpr Duration push_interval = std::chrono::milliseconds(20);
+  static constexpr std::size_t datagrams_per_push_max = 64;  ///< but at least one to each peer
+  static constexpr std::size_t pages_per_answer_min = 16;    ///< more for a far peer
+  static constexpr Duration answer_awaited_for = std::chrono::milliseconds(500);
+  /// Before the next peer is read. While new callers come, digests differ, and all peers have the same rows.
+  static constexpr Duration pause_after_reading = std::chrono::milliseconds(100);
+
+  /// All referenced objects must outlive this one.
+  LogExchange(OriginId self, Pages pages, const Membership& membership, Outbox& outbox)
+      : self_(self), pages_(pages), membership_(membership), outbox_(outbox) {}
+
+  /// What this node's heartbeats say about the log. A node that keeps no such log says 0.
+  std::uint64_t announcement() const { return pages_.log().end() + 1; }
+  /// Asks a peer that has more, unless an answer is awaited.
+  void on_heartbeat(const Peer& peer, std::uint64_t announced, Instant now, Effects& effects);
+  /// Errors (state unchanged): unknown_sender.
+  Result<void> on_page(const wire::Names& message, const Page& page, const Address& from, Instant now,
+                       WallTime wall, Effects& effects);
+
+  /// True if this node has read the log of a peer that has joined, or those of all peers.
+  bool joined() const;
+  /// Grows while this node reads rows that a peer had when they met.
+  std::uint64_t steps_count() const { return steps_count_; }
+
+  /// Sends what is new. Call it at `next_deadline`, or earlier.
+  void push(Instant now, Effects& effects);
+  Instant next_deadline() const { return pushed_ < pages_.log().own_end() ? next_push_ : never; }
+
+  /// Writes about `rows_max` of the rows that are new since the last call. False if there are more.
+  bool save(wire::Encoder& encoder, std::size_t rows_max, WallTime wall, const Gossip::Write& write);
+  void save_anew() { saved_ = 0; }
+  void restore(const Page& page, WallTime wall) { pages_.take(page, wall); }
+
+ private:
+  using Position = std::uint64_t;
+  using Role = typename Page::Role;
+  /// Of the log of a peer.
+  struct Reading {
+    Position at = 0;
+    Position end = 0;
+    Position first_end = 0;
+    bool has_caught_up = false;  // answers have reached the end once
+  };
+
+  bool ask_if_behind(OriginId origin, const Reading& reading, Instant now, Effects& effects);
+  void answer(const Peer& peer, const Page& question, Instant now, Effects& effects);
+  void send(const Peer& peer, const Page& page, Instant now, Effects& effects);
+  wire::Names message_of(const Page& page, OriginId recipient) const;
+
+  OriginId self_;
+  Pages pages_;
+  const Membership& membership_;
+  Outbox& outbox_;
+  std::map<OriginId, Reading> readings_;  // of the peers that keep this log
+  OriginId asked_;                        // last
+  Position asked_from_ = 0;
+  Instant next_question_{};
+  std::uint64_t steps_count_ = 0;
+  Position pushed_ = 0;
+  Instant next_push_{};
+  Position saved_ = 0;
+};
+
+}  // namespace starling
