@@ -17,7 +17,7 @@
 #include "overrides/override_table.hpp"
 #include "rules/runtime_override.hpp"
 #include "strict/strict_counts.hpp"
-#include "usage/leases.hpp"
+#include "usage/call_totals.hpp"
 #include "wire/key_ring.hpp"
 
 namespace starling {

@@ -4,6 +4,7 @@
 #include <cmath>
 #include <utility>
 
+#include "sim/simulation.hpp"
 #include "sim/summary.hpp"
 
 namespace starling::sim {
@@ -51,6 +52,8 @@ CallExperiment::CallExperiment(const CallOptions& options) : options_(options), 
   simulation.engine.components_max = 100'000;
   simulation_ = std::make_unique<Simulation>(std::move(simulation));
 }
+
+CallExperiment::~CallExperiment() = default;
 
 Hits CallExperiment::draw_cost() {
   const double answer = std::exp(answer_log_mean + answer_log_deviation * normal(random_));

@@ -19,7 +19,6 @@
 #include "rules/rules.hpp"
 #include "sim/arrivals.hpp"
 #include "sim/experiment.hpp"
-#include "sim/simulation.hpp"
 
 namespace starling::sim {
 
@@ -72,6 +71,7 @@ struct CallResult {
 class CallExperiment {
  public:
   explicit CallExperiment(const CallOptions& options);
+  ~CallExperiment();
   /// Call it once. `on_progress`: as in `Experiment::run`.
   CallResult run(const std::function<void(double)>& on_progress = {});
 

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <cmath>
 
+#include "sim/simulation.hpp"
+
 namespace starling::sim {
 namespace {
 

@@ -12,10 +12,13 @@
 #include <string_view>
 #include <vector>
 
+#include "base/ids.hpp"
 #include "base/random.hpp"
-#include "sim/simulation.hpp"
+#include "sim/network.hpp"
 
 namespace starling::sim {
+
+class Simulation;
 
 class Convergence {
  public:

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/check.hpp"
+#include "sim/simulation.hpp"
 
 namespace starling::sim {
 namespace {
@@ -74,6 +75,8 @@ Experiment::Experiment(const ExperimentOptions& options) : options_(options) {
   simulation_ = std::make_unique<Simulation>(std::move(simulation));
   simulation_->network().set_regions(options_.regions);
 }
+
+Experiment::~Experiment() = default;
 
 void Experiment::start() {
   simulation_->start_all();

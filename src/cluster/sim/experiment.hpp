@@ -17,7 +17,7 @@
 #include "rules/rules.hpp"
 #include "sim/arrivals.hpp"
 #include "sim/convergence.hpp"
-#include "sim/simulation.hpp"
+#include "sim/ledger.hpp"
 #include "sim/summary.hpp"
 
 namespace starling::sim {
@@ -67,6 +67,7 @@ struct ExperimentResult {
 class Experiment {
  public:
   explicit Experiment(const ExperimentOptions& options);
+  ~Experiment();
 
   /// Runs the experiment; call it once. `on_progress` receives the completed share of the virtual time,
   /// from 0 to 1.

@@ -10,6 +10,7 @@
 #include <string_view>
 
 #include "usage/applied_limits.hpp"
+#include "usage/call_totals.hpp"
 #include "usage/lease.hpp"
 #include "usage/lease_marks.hpp"
 #include "usage/open_calls.hpp"
@@ -18,20 +19,6 @@
 #include "usage/usage.hpp"
 
 namespace starling {
-
-/// Totals since the start of the node.
-struct CallTotals {
-  std::uint64_t begun = 0;      ///< leases given out
-  std::uint64_t ended = 0;      ///< leases taken back here, from whichever node
-  std::uint64_t repeated = 0;   ///< leases that came once more
-  std::uint64_t unknown = 0;    ///< texts that are no leases
-  std::uint64_t expired = 0;    ///< calls of this node whose end was never reported
-  std::uint64_t uncounted = 0;  ///< costs for which the table of counters had no space
-  /// Calls that have ended here with a cost for all limits that wait for one, and reports without a lease.
-  std::uint64_t costs_known = 0;
-  std::uint64_t costs_unknown = 0;               ///< calls that have ended without such a cost
-  LimitUnit unknown_unit = LimitUnit::requests;  ///< of the last cost that was not known
-};
 
 class Leases {
  public:
