@@ -50,6 +50,18 @@ rules:
     when_isolated: learning
     algorithm: sliding_window
 )",
+    R"(
+admission: strict
+rules:
+  - name: per-principal
+    match: {principal: "*"}
+    limits: [{requests: 5, per: 1s}, {requests: 20, per: 1h}]
+  - name: path
+    match: {path: "/a*"}
+    limits: [{requests: 10, per: 10s}]
+    algorithm: sliding_window
+    when_isolated: deny
+)",
 };
 
 const RuleSet& rules(std::size_t which) {

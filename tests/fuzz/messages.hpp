@@ -14,6 +14,7 @@
 #include "rules/limit_window.hpp"
 #include "target.hpp"
 #include "wire/codec.hpp"
+#include "wire/features.hpp"
 
 namespace starling::fuzz {
 
@@ -108,6 +109,11 @@ inline wire::Heartbeat make_heartbeat(Input& input, const Scene& scene) {
   for (std::size_t left = input.below(wire::vacancies_per_heartbeat_max + 1); left > 0; --left)
     heartbeat.vacancies.push_back({.at = {.address = Address::v4(10, 0, 0, input.byte()), .port = 4291},
                                    .refuses = input.below(2) == 1});
+  if (input.done()) return heartbeat;
+  heartbeat.features = input.flag() ? wire::own_features : input.number32();
+  heartbeat.overdue_ms = input.number32();
+  heartbeat.clues = input.number();
+  heartbeat.roster = input.number();
   return heartbeat;
 }
 
@@ -238,6 +244,11 @@ inline wire::Claim make_claim(Input& input, const Scene& scene) {
                             .window_s = window_s,
                             .shape = static_cast<wire::Stake::Shape>(input.below(4))});
   }
+  const std::uint8_t form = input.byte();
+  if ((form & 1U) != 0) claim.relay_to = scene.origin(input);
+  if ((form & 2U) != 0) claim.relayed_from = scene.origin(input);
+  if ((form & 4U) != 0)
+    for (wire::Ceiling& ceiling : claim.ceilings) ceiling.refunded = input.number();
   return claim;
 }
 
@@ -251,7 +262,8 @@ inline std::span<const std::byte> encode_made(wire::Encoder& encoder, wire::Kind
       return encoder.encode(wire::Pull{.sender = scene.from(input),
                                        .recipient = scene.to(input),
                                        .origin = scene.origin(input),
-                                       .from = Version{input.number()}});
+                                       .from = Version{input.number()},
+                                       .packets = static_cast<std::uint16_t>(input.number())});
     case wire::Kind::heartbeat:
       return encoder.encode(make_heartbeat(input, scene));
     case wire::Kind::inquiry:

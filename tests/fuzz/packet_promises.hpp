@@ -77,7 +77,7 @@ inline void check_bounds(const wire::Claim& claim) {
     REQUIRE_THAT(stake.shape <= wire::Stake::Shape::at_once);
   }
   for (const wire::Ceiling& ceiling : claim.ceilings)
-    REQUIRE_THAT(std::max(ceiling.current, ceiling.previous) <= wire::claim_number_max);
+    REQUIRE_THAT(std::max({ceiling.current, ceiling.previous, ceiling.refunded}) <= wire::claim_number_max);
 }
 template <class Message>
 void check_bounds(const Message& message) {
