@@ -1,5 +1,5 @@
 # Optimised, because the simulator's run time matters more than its compile time.
-sim_tests_options = ['optimization=2']
+sim_tests_options = whole_folder + ['optimization=2']
 
 sim_tests = executable('sim_tests',
   'chaos_test.cpp',

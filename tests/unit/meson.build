@@ -50,7 +50,7 @@ foreach folder, layer_dep : unit_layers
   if unit_sources.length() > 0
     test('unit_' + layer,
       executable('unit_' + layer, unit_sources, dependencies: [layer_dep], link_whole: doctest_main,
-        cpp_args: unit_args, override_options: ['optimization=0']),
+        cpp_args: unit_args, override_options: whole_folder + ['optimization=0']),
       suite: 'unit', timeout: 300)
   endif
 endforeach

@@ -15,7 +15,7 @@ std::string visible(std::string_view text) {
   return out;
 }
 
-std::string json(std::string_view text) {
+std::string as_json(std::string_view text) {
   std::string out;
   append_visible_json_string(out, text);
   return out;
@@ -60,14 +60,14 @@ TEST_SUITE("base.visible_text") {
   }
 
   TEST_CASE("a JSON string says the same text, without the bytes themselves") {
-    CHECK(json("a\"b\\c\u202ed") == R"("a\"b\\c\u202ed")");
-    CHECK(json("\U000e0041") == R"("\udb40\udc41")");
-    CHECK(json("\x7f\u0085") == R"("\u007f\u0085")");
-    CHECK(json("\xff") == "\"\xEF\xBF\xBD\"");
-    CHECK(json("\u660e") == "\"\u660e\"");
+    CHECK(as_json("a\"b\\c\u202ed") == R"("a\"b\\c\u202ed")");
+    CHECK(as_json("\U000e0041") == R"("\udb40\udc41")");
+    CHECK(as_json("\x7f\u0085") == R"("\u007f\u0085")");
+    CHECK(as_json("\xff") == "\"\xEF\xBF\xBD\"");
+    CHECK(as_json("\u660e") == "\"\u660e\"");
     std::string plain;
     append_json_string(plain, "x\ny\"z");
-    CHECK(json("x\ny\"z") == plain);
+    CHECK(as_json("x\ny\"z") == plain);
   }
 }
 

@@ -12,7 +12,7 @@ namespace {
 
 using Kind = RuntimeOverride::Kind;
 
-Matcher equal(std::string key, std::string text) {
+Matcher exactly(std::string key, std::string text) {
   return {.key = std::move(key), .kind = Matcher::Kind::equal, .text = std::move(text)};
 }
 Matcher any(std::string key) {
@@ -30,11 +30,11 @@ struct ReachFixture {
     rules.rules.push_back(
         {.name = "each", .match = {any("principal")}, .limits = {{.requests = 1, .window_s = 1}}});
     rules.rules.push_back({.name = "beta",
-                           .match = {prefix("api_key", "beta-"), equal("path", "/login")},
+                           .match = {prefix("api_key", "beta-"), exactly("path", "/login")},
                            .exact = true,
                            .limits = {{.requests = 1, .window_s = 1}}});
     rules.rules.push_back(
-        {.name = "all", .match = {equal("path", "/")}, .limits = {{.requests = 1, .window_s = 1}}});
+        {.name = "all", .match = {exactly("path", "/")}, .limits = {{.requests = 1, .window_s = 1}}});
   }
   std::string obstacle(const RuntimeOverride& what) const {
     const std::string found = OverrideReach(rules, live).obstacle(what);
@@ -69,15 +69,15 @@ TEST_SUITE("admin.override_reach") {
   TEST_CASE("limits apply unless no request can match both the rule and the override") {
     const ReachFixture f;
     CHECK(f.limits_of("each", {}) == "");
-    CHECK(f.limits_of("each", {equal("principal", "alice"), equal("tier", "gold")}) == "");
-    CHECK(f.limits_of("beta", {equal("api_key", "beta-1")}) == "");
+    CHECK(f.limits_of("each", {exactly("principal", "alice"), exactly("tier", "gold")}) == "");
+    CHECK(f.limits_of("beta", {exactly("api_key", "beta-1")}) == "");
     CHECK(f.limits_of("beta", {prefix("api_key", "beta-1")}) == "");
     CHECK(f.limits_of("beta", {prefix("api_key", "b")}) == "");
     CHECK(f.limits_of("beta", {any("api_key"), prefix("path", "/lo")}) == "");
-    CHECK(contains(f.limits_of("beta", {equal("api_key", "alpha-1")}), "never \"alpha-1\""));
+    CHECK(contains(f.limits_of("beta", {exactly("api_key", "alpha-1")}), "never \"alpha-1\""));
     CHECK(contains(f.limits_of("beta", {prefix("api_key", "a")}), "never \"a*\""));
-    CHECK(contains(f.limits_of("beta", {equal("path", "/")}), "only \"/login\" for key \"path\""));
-    CHECK(contains(f.limits_of("beta", {equal("tier", "gold")}), "exact and has no key \"tier\""));
+    CHECK(contains(f.limits_of("beta", {exactly("path", "/")}), "only \"/login\" for key \"path\""));
+    CHECK(contains(f.limits_of("beta", {exactly("tier", "gold")}), "exact and has no key \"tier\""));
   }
 
   TEST_CASE("learning for all rules has no effect if every rule has its own setting") {
@@ -151,11 +151,11 @@ TEST_SUITE("admin.override_reach") {
   TEST_CASE("a principal and a match of its value alone are the same caller") {
     ReachFixture f;
     f.set({.kind = Kind::enforcing, .principal = "alice"});
-    CHECK(f.contradiction({.kind = Kind::ignoring, .match = {equal("principal", "alice")}}) != "");
-    CHECK(f.contradiction({.kind = Kind::ignoring, .match = {equal("tier", "alice")}}) == "");
+    CHECK(f.contradiction({.kind = Kind::ignoring, .match = {exactly("principal", "alice")}}) != "");
+    CHECK(f.contradiction({.kind = Kind::ignoring, .match = {exactly("tier", "alice")}}) == "");
     CHECK(f.contradiction({.kind = Kind::ignoring, .match = {prefix("principal", "alice")}}) == "");
     f.live.clear();
-    f.set({.kind = Kind::ignoring, .match = {equal("api_key", "beta-1")}});
+    f.set({.kind = Kind::ignoring, .match = {exactly("api_key", "beta-1")}});
     CHECK(f.obstacle({.kind = Kind::enforcing, .principal = "beta-1"}) != "");
     CHECK(f.contradiction({.kind = Kind::limits, .rule = "each"}) == "");
   }
@@ -164,12 +164,12 @@ TEST_SUITE("admin.override_reach") {
     ReachFixture f;
     CHECK(contains(f.obstacle({.kind = Kind::enforcing, .rule = "all", .principal = "alice"}),
                    "does not distinguish principals"));
-    CHECK(f.obstacle({.kind = Kind::enforcing, .rule = "all", .match = {equal("tier", "gold")}}) == "");
+    CHECK(f.obstacle({.kind = Kind::enforcing, .rule = "all", .match = {exactly("tier", "gold")}}) == "");
     CHECK(f.obstacle({.kind = Kind::ignoring, .principal = "alice"}) == "");
     f.rules.rules.erase(f.rules.rules.begin(), f.rules.rules.begin() + 2);
     CHECK(contains(f.obstacle({.kind = Kind::ignoring, .principal = "alice"}),
                    "none distinguishes principals"));
-    CHECK(f.obstacle({.kind = Kind::ignoring, .match = {equal("tier", "gold")}}) == "");
+    CHECK(f.obstacle({.kind = Kind::ignoring, .match = {exactly("tier", "gold")}}) == "");
   }
 }
 

@@ -24,7 +24,7 @@ struct Read {
   }
 };
 
-Read read(std::string_view first, std::string_view second = {}) {
+Read accepted(std::string_view first, std::string_view second = {}) {
   Read result;
   result.sound = read_accept(first, offers, result.welcomes) && read_accept(second, offers, result.welcomes);
   return result;
@@ -34,53 +34,53 @@ Read read(std::string_view first, std::string_view second = {}) {
 
 TEST_SUITE("check.accept") {
   TEST_CASE("types are matched without regard to case, and weighed") {
-    CHECK(read("application/json").qualities() == "1000 0 0 ");
-    CHECK(read("Application/Problem+JSON;Q=0.5, text/plain ; q=0.125").qualities() == "0 500 125 ");
-    CHECK(read("text/html, image/*").qualities() == "0 0 0 ");
-    CHECK(read("").qualities() == "0 0 0 ");
+    CHECK(accepted("application/json").qualities() == "1000 0 0 ");
+    CHECK(accepted("Application/Problem+JSON;Q=0.5, text/plain ; q=0.125").qualities() == "0 500 125 ");
+    CHECK(accepted("text/html, image/*").qualities() == "0 0 0 ");
+    CHECK(accepted("").qualities() == "0 0 0 ");
   }
 
   TEST_CASE("the most specific range counts, wherever it is in the list") {
-    CHECK(read("*/*").qualities() == "1000 1000 1000 ");
-    CHECK(read("application/json;q=0.1, application/*;q=0.2, */*;q=0.3").qualities() == "100 200 300 ");
-    CHECK(read("*/*;q=0.3, application/*;q=0.2, application/json;q=0.1").qualities() == "100 200 300 ");
-    CHECK(read("application/json;q=0, */*").qualities() == "0 1000 1000 ");
-    const Read all = read("text/*, application/json, */*");
+    CHECK(accepted("*/*").qualities() == "1000 1000 1000 ");
+    CHECK(accepted("application/json;q=0.1, application/*;q=0.2, */*;q=0.3").qualities() == "100 200 300 ");
+    CHECK(accepted("*/*;q=0.3, application/*;q=0.2, application/json;q=0.1").qualities() == "100 200 300 ");
+    CHECK(accepted("application/json;q=0, */*").qualities() == "0 1000 1000 ");
+    const Read all = accepted("text/*, application/json, */*");
     CHECK(all.welcomes == std::array{Welcome{1000, 3}, Welcome{1000, 1}, Welcome{1000, 2}});
   }
 
   TEST_CASE("of two equally specific ranges the one with the higher quality counts") {
-    CHECK(read("text/plain;q=0.3, text/plain;q=0.6, text/plain;q=0.1").qualities() == "0 0 600 ");
+    CHECK(accepted("text/plain;q=0.3, text/plain;q=0.6, text/plain;q=0.1").qualities() == "0 0 600 ");
   }
 
   TEST_CASE("several fields are one list") {
-    CHECK(read("*/*;q=0.1", "application/json").qualities() == "1000 100 100 ");
-    CHECK(read("application/json", "bad").qualities() == "malformed");
+    CHECK(accepted("*/*;q=0.1", "application/json").qualities() == "1000 100 100 ");
+    CHECK(accepted("application/json", "bad").qualities() == "malformed");
   }
 
   TEST_CASE("a range with parameters matches no type, except for charset=utf-8") {
-    CHECK(read("application/json;version=2, */*;q=0.1").qualities() == "100 100 100 ");
-    CHECK(read("application/json; charset=UTF-8;q=0.4").qualities() == "400 0 0 ");
-    CHECK(read("application/json;charset=\"utf-8\"").qualities() == "1000 0 0 ");
-    CHECK(read("application/json;charset=latin1").qualities() == "0 0 0 ");
-    CHECK(read("application/json;a=\"x\\\",;y\", text/plain").qualities() == "0 0 1000 ");
-    CHECK(read("text/plain;q=0.5;extension=1;flag;x=\"y\"").qualities() == "0 0 500 ");
+    CHECK(accepted("application/json;version=2, */*;q=0.1").qualities() == "100 100 100 ");
+    CHECK(accepted("application/json; charset=UTF-8;q=0.4").qualities() == "400 0 0 ");
+    CHECK(accepted("application/json;charset=\"utf-8\"").qualities() == "1000 0 0 ");
+    CHECK(accepted("application/json;charset=latin1").qualities() == "0 0 0 ");
+    CHECK(accepted("application/json;a=\"x\\\",;y\", text/plain").qualities() == "0 0 1000 ");
+    CHECK(accepted("text/plain;q=0.5;extension=1;flag;x=\"y\"").qualities() == "0 0 500 ");
   }
 
   TEST_CASE("empty elements and parameters are ignored") {
-    CHECK(read(", ,application/json,, text/plain;; q=0.5 ;,").qualities() == "1000 0 500 ");
+    CHECK(accepted(", ,application/json,, text/plain;; q=0.5 ;,").qualities() == "1000 0 500 ");
   }
 
   TEST_CASE("qualities from 0 to 1 with three digits, and nothing else") {
     for (const std::string_view q : {"0", "0.", "0.0", "0.000"})
-      CHECK(read("text/plain;q=" + std::string(q)).qualities() == "0 0 0 ");
+      CHECK(accepted("text/plain;q=" + std::string(q)).qualities() == "0 0 0 ");
     for (const std::string_view q : {"1", "1.", "1.0", "1.000"})
-      CHECK(read("text/plain;q=" + std::string(q)).qualities() == "0 0 1000 ");
-    CHECK(read("text/plain;q=0.007").qualities() == "0 0 7 ");
+      CHECK(accepted("text/plain;q=" + std::string(q)).qualities() == "0 0 1000 ");
+    CHECK(accepted("text/plain;q=0.007").qualities() == "0 0 7 ");
     for (const std::string_view q :
          {"", "2", "1.001", "1.1", "0.0000", "-0", "+1", ".5", "0,5", "1e0", "x", "0.x", "00", "\"1", "10"}) {
       CAPTURE(q);
-      CHECK(!read("text/plain;q=" + std::string(q)).sound);
+      CHECK(!accepted("text/plain;q=" + std::string(q)).sound);
     }
   }
 
@@ -90,7 +90,7 @@ TEST_SUITE("check.accept") {
           "a/b;c", "a/b;c=", "a/b;c=\"d", "a/b;c=\"d\\", "a/b@", "a/b;q", "a/b;=1", "\"a/b\"", "a//b",
           "a/b/c"}) {
       CAPTURE(value);
-      CHECK(!read(value).sound);
+      CHECK(!accepted(value).sound);
     }
   }
 
@@ -100,7 +100,7 @@ TEST_SUITE("check.accept") {
     for (int round = 0; round < 50'000; ++round) {
       std::string value;
       for (std::size_t left = random() % 24; left > 0; --left) value += alphabet[random() % alphabet.size()];
-      const Read result = read(value);
+      const Read result = accepted(value);
       for (const Welcome& welcome : result.welcomes)
         REQUIRE((welcome.quality >= 0 && welcome.quality <= 1000));
     }

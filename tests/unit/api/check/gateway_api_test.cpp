@@ -16,7 +16,7 @@ using namespace starling::http::testing;
 
 namespace {
 
-struct FakeService final : CheckService {
+struct FakeNode final : CheckService {
   bool allowed = true;
   bool broken = false;
   bool is_ready = true;
@@ -41,7 +41,7 @@ struct FakeService final : CheckService {
 constexpr std::string_view good = R"({"domain":"d","descriptors":[{"entries":[{"key":"k","value":"v"}]}]})";
 
 struct Gateway {
-  FakeService service;
+  FakeNode service;
   CheckApi check{service};
   RlsApi rls{service, HeaderFamilies()};
   GatewayApi api{service, check, rls};

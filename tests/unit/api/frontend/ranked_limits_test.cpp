@@ -20,7 +20,7 @@ LimitStatus open(std::string_view rule, std::uint64_t remaining) {
   return {.rule = rule, .remaining = remaining, .reset_ms = 1'000};
 }
 
-LimitStatus denying(std::string_view rule, std::uint64_t reset_ms) {
+LimitStatus spent(std::string_view rule, std::uint64_t reset_ms) {
   return {.rule = rule, .limit = 1, .reset_ms = reset_ms, .allowed = false, .denial = Denial::limit};
 }
 
@@ -28,7 +28,7 @@ LimitStatus denying(std::string_view rule, std::uint64_t reset_ms) {
 
 TEST_SUITE("frontend.ranked_limits") {
   TEST_CASE("what denies comes first, the longest wait before others, then what has least left") {
-    const std::vector<LimitStatus> limits{open("a", 7), denying("b", 5), open("c", 3), denying("d", 9),
+    const std::vector<LimitStatus> limits{open("a", 7), spent("b", 5), open("c", 3), spent("d", 9),
                                           open("e", 7)};
     CHECK(order({.allowed = false, .limits = limits, .tightest = &limits[3]}) == "dbcae");
   }
@@ -41,7 +41,7 @@ TEST_SUITE("frontend.ranked_limits") {
   }
 
   TEST_CASE("unlimited rules are left out, and a limit that only learns denies nothing") {
-    std::vector<LimitStatus> limits{open("a", 0), open("b", 5), denying("c", 60'000)};
+    std::vector<LimitStatus> limits{open("a", 0), open("b", 5), spent("c", 60'000)};
     limits[0].unlimited = true;
     limits[2].enforced = false;
     limits[2].remaining = 6;
@@ -97,8 +97,7 @@ TEST_SUITE("frontend.ranked_limits") {
   }
 
   TEST_CASE("of alternatives that deny, the decision says whose wait is told") {
-    std::vector<LimitStatus> limits{denying("month", 900'000'000), denying("hour", 5'000),
-                                    denying("never", 1)};
+    std::vector<LimitStatus> limits{spent("month", 900'000'000), spent("hour", 5'000), spent("never", 1)};
     limits[0].retry_after_max_s = 86'400;
     limits[2].denial = Denial::cost;
     Decision decision{.allowed = false, .limits = limits, .tightest = &limits[1]};

@@ -12,7 +12,7 @@ using namespace starling;
 
 namespace {
 
-LimitStatus limit(std::string_view rule, std::uint64_t descriptors, std::uint64_t remaining) {
+LimitStatus applying(std::string_view rule, std::uint64_t descriptors, std::uint64_t remaining) {
   return {.rule = rule,
           .descriptors = descriptors,
           .limit = 10,
@@ -23,7 +23,7 @@ LimitStatus limit(std::string_view rule, std::uint64_t descriptors, std::uint64_
 
 LimitStatus denying(std::string_view rule, std::uint64_t descriptors, std::uint64_t reset_ms,
                     bool enforced = true) {
-  LimitStatus status = limit(rule, descriptors, 1);
+  LimitStatus status = applying(rule, descriptors, 1);
   status.reset_ms = reset_ms;
   status.allowed = false;
   status.denial = Denial::limit;
@@ -33,7 +33,7 @@ LimitStatus denying(std::string_view rule, std::uint64_t descriptors, std::uint6
 
 TEST_SUITE("frontend.rls_answer") {
   TEST_CASE("a descriptor's status reports only its own limits: first those that deny, then the least left") {
-    const std::array limits{limit("wide", 0b0111, 9), limit("narrow", 0b0010, 3),
+    const std::array limits{applying("wide", 0b0111, 9), applying("narrow", 0b0010, 3),
                             denying("learns", 0b0100, 5'000, false), denying("soon", 0b1000, 1'000),
                             denying("late", 0b1000, 9'000)};
     RlsAnswer answer{HeaderFamilies()};
@@ -52,7 +52,7 @@ TEST_SUITE("frontend.rls_answer") {
 
   TEST_CASE(
       "the last descriptor's bit counts like the first's, and a descriptor without a bit has no limit") {
-    const std::array limits{limit("edge", std::uint64_t{1} << 63U | 1U, 4)};
+    const std::array limits{applying("edge", std::uint64_t{1} << 63U | 1U, 4)};
     RlsAnswer answer{HeaderFamilies()};
     answer.assign({.limits = limits, .tightest = limits.data()}, 64, {});
     REQUIRE(answer.statuses().size() == 64);

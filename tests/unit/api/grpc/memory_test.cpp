@@ -8,7 +8,7 @@ using namespace starling::grpc::testing;
 
 namespace {
 
-constexpr std::chrono::milliseconds soon{50};
+constexpr std::chrono::milliseconds shortly{50};
 
 }  // namespace
 
@@ -36,7 +36,7 @@ TEST_SUITE("grpc.memory") {
   }
 
   TEST_CASE("a client that does not finish its headers is closed, however it dribbles") {
-    Fixture fixture({.call_timeout = soon, .keepalive_timeout = soon});
+    Fixture fixture({.call_timeout = shortly, .keepalive_timeout = shortly});
     const std::string block = header_block(headers_for(echo_path)) + std::string("\0\x7f\x80\x7f", 4);
     const auto unfinished = [&](std::string_view before) {
       const auto socket = fixture.connect_raw();

@@ -20,7 +20,7 @@ std::string framed(const std::string& text, char flag = 0) {
   return out + text;
 }
 
-State read(std::string_view bytes) {
+State state_of(std::string_view bytes) {
   return MessageReader().take(bytes, bytes_max);
 }
 
@@ -57,15 +57,15 @@ TEST_SUITE("grpc.message_reader") {
   }
 
   TEST_CASE("an empty message is a message") {
-    CHECK(read(framed("")) == State::whole);
-    CHECK(read("") == State::empty);
-    CHECK(read(framed("").substr(0, 4)) == State::partial);
+    CHECK(state_of(framed("")) == State::whole);
+    CHECK(state_of("") == State::empty);
+    CHECK(state_of(framed("").substr(0, 4)) == State::partial);
   }
 
   TEST_CASE("a byte after the message is one too many, in the same piece or the next") {
-    CHECK(read(framed("a") + '\0') == State::too_many);
-    CHECK(read(framed("") + '\0') == State::too_many);
-    CHECK(read(framed("a") + framed("b")) == State::too_many);
+    CHECK(state_of(framed("a") + '\0') == State::too_many);
+    CHECK(state_of(framed("") + '\0') == State::too_many);
+    CHECK(state_of(framed("a") + framed("b")) == State::too_many);
     MessageReader reader;
     reader.take(framed("a"), bytes_max);
     CHECK(reader.take({}, bytes_max) == State::whole);
@@ -74,15 +74,15 @@ TEST_SUITE("grpc.message_reader") {
   }
 
   TEST_CASE("what cannot become a message is known by its prefix, and nothing is kept") {
-    CHECK(read(framed("a", 1).substr(0, 5)) == State::compressed);
-    CHECK(read(framed("a", 2)) == State::bad_flag);
-    CHECK(read(framed("a", '\xff')) == State::bad_flag);
-    CHECK(read(framed(std::string(bytes_max, 'a'))) == State::whole);
+    CHECK(state_of(framed("a", 1).substr(0, 5)) == State::compressed);
+    CHECK(state_of(framed("a", 2)) == State::bad_flag);
+    CHECK(state_of(framed("a", '\xff')) == State::bad_flag);
+    CHECK(state_of(framed(std::string(bytes_max, 'a'))) == State::whole);
     MessageReader reader;
     CHECK(reader.take(framed(std::string(bytes_max + 1, 'a')), bytes_max) == State::too_large);
     CHECK(reader.length() == bytes_max + 1);
     CHECK(reader.buffered_bytes() == 0);
-    CHECK(read(std::string("\0\xff\xff\xff\xff", 5)) == State::too_large);
+    CHECK(state_of(std::string("\0\xff\xff\xff\xff", 5)) == State::too_large);
   }
 
   TEST_CASE("after a reset it reads another message, and keeps no large buffer") {

@@ -40,7 +40,7 @@ struct Outcome {
   std::string reply;
 };
 
-struct Method {
+struct RlsMethod {
   FakeService service;
   grpc::RateLimitService method{service, HeaderFamilies()};
 
@@ -53,11 +53,11 @@ struct Method {
 
 TEST_SUITE("grpc.rate_limit_service") {
   TEST_CASE("its name is the one that Envoy calls") {
-    CHECK(Method().method.path() == "/envoy.service.ratelimit.v3.RateLimitService/ShouldRateLimit");
+    CHECK(RlsMethod().method.path() == "/envoy.service.ratelimit.v3.RateLimitService/ShouldRateLimit");
   }
 
   TEST_CASE("a decision is the reply, either way") {
-    Method method;
+    RlsMethod method;
     const std::string limit = bytes(2, number(1, 5) + number(2, 2) + bytes(3, "each"));
     const Outcome allowed = method.call(plain_request());
     CHECK(allowed.code == grpc::Code::ok);
@@ -73,7 +73,7 @@ TEST_SUITE("grpc.rate_limit_service") {
   }
 
   TEST_CASE("what asks nothing is invalid and is not decided") {
-    Method method;
+    RlsMethod method;
     const std::string huge = plain_request(bytes(9, std::string(rls_message_bytes_max, 'x')));
     for (const std::string& request : {std::string(), bytes(1, "test"), std::string("\x0a"), huge}) {
       const Outcome outcome = method.call(request);
@@ -86,7 +86,7 @@ TEST_SUITE("grpc.rate_limit_service") {
   }
 
   TEST_CASE("if deciding fails, the gateway is told so and the node is, too") {
-    Method method;
+    RlsMethod method;
     for (const int broken : {1, 2}) {
       method.service.broken = broken;
       const Outcome outcome = method.call(plain_request());

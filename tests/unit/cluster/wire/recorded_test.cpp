@@ -26,7 +26,7 @@ Packet read_hex(const std::string& name) {
 }
 
 /// Messages stand in their variant in the order of their kinds.
-Kind kind_of(const Recorded& recorded) {
+Kind kind_in(const Recorded& recorded) {
   return all_kinds[recorded.message.index()];
 }
 
@@ -60,7 +60,7 @@ auto read_as(const Names&, Decoder& decoder) {
 
 void check_reads_as(Decoder& decoder, const Packet& bytes, const Recorded& recorded) {
   CAPTURE(recorded.name);
-  const Kind kind = kind_of(recorded);
+  const Kind kind = kind_in(recorded);
   REQUIRE(decoder.open(bytes, port_of(kind)) == kind);
   std::visit(
       [&](const auto& message) {
@@ -125,10 +125,10 @@ TEST_SUITE("wire.recorded") {
     Voice voice(sealed_sender);
     for (const Recorded& recorded : recorded_sealed()) {
       CAPTURE(recorded.name);
-      const std::string folder = static_cast<int>(kind_of(recorded)) <= 3 ? "first/" : "0.1.0/";
+      const std::string folder = static_cast<int>(kind_in(recorded)) <= 3 ? "first/" : "0.1.0/";
       const Packet plain = read_hex(folder + recorded.name);
       Packet sealed(plain.size() + seal_bytes);
-      CHECK(voice.sealer.seal(kind_of(recorded), std::span(plain).subspan(header_bytes), sealed) ==
+      CHECK(voice.sealer.seal(kind_in(recorded), std::span(plain).subspan(header_bytes), sealed) ==
             sealed.size());
       CHECK(sealed == read_hex("0.1.0/sealed/" + recorded.name));
     }

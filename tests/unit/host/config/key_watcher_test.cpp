@@ -28,9 +28,9 @@ void write_secret(const fs::path& path, const std::string& text) {
   REQUIRE(chmod(path.c_str(), 0600) == 0);
 }
 
-class World final : private KeyWatcher::Listener {
+class KeyWorld final : private KeyWatcher::Listener {
  public:
-  World() {
+  KeyWorld() {
     auto waker = std::make_unique<uv_timer_t>();
     uv_timer_init(loop.get(), waker.get());
     waker_ = adopt(std::move(waker), this);
@@ -90,7 +90,7 @@ TEST_SUITE("config.key_watcher") {
     const std::string first = new_line();
     const std::string second = new_line();
     write_secret(at / "keys", first);
-    World world;
+    KeyWorld world;
     world.start(at / "keys");
     CHECK(world.rings.empty());
     write_secret(at / "keys", first + second);
@@ -112,7 +112,7 @@ TEST_SUITE("config.key_watcher") {
     };
     mount(0);
     fs::create_symlink("..data/keys", at / "keys");
-    World world;
+    KeyWorld world;
     world.start(at / "keys");
     for (const int version : {1, 2}) {
       mount(version);
@@ -124,7 +124,7 @@ TEST_SUITE("config.key_watcher") {
     const ScratchDirectory at;
     const std::string line = new_line();
     write_secret(at / "keys", line);
-    World world;
+    KeyWorld world;
     world.start(at / "keys");
     write_secret(at / "keys", "nonsense\n");
     CHECK(world.await_problem(":1: expected a key"));
@@ -140,7 +140,7 @@ TEST_SUITE("config.key_watcher") {
     const ScratchDirectory at;
     const std::string line = new_line();
     write_secret(at / "keys", line);
-    World world;
+    KeyWorld world;
     world.start(at / "keys");
     REQUIRE(chmod((at / "keys").c_str(), 0644) == 0);
     world.watcher->look_now();
@@ -153,7 +153,7 @@ TEST_SUITE("config.key_watcher") {
   TEST_CASE("the watcher may go while it tells, and while it looks") {
     const ScratchDirectory at;
     write_secret(at / "keys", new_line());
-    World world;
+    KeyWorld world;
     world.start(at / "keys");
     world.on_news = [&] { world.watcher.reset(); };
     write_secret(at / "keys", new_line());

@@ -19,7 +19,7 @@ namespace {
 const std::string three_a_year =
     "rules: [{name: x, match: {principal: '*'}, limits: [{requests: 3, per: 366d}]}]\n";
 
-NodeOptions alone() {
+NodeOptions solitary() {
   return {.bind = "127.0.0.1",
           .sync_port = 0,
           .heartbeat_port = 0,
@@ -27,7 +27,7 @@ NodeOptions alone() {
           .settings = {{"max-counters", "1000"}}};
 }
 
-Decision ask(Node& node) {
+Decision ask_once(Node& node) {
   static const Entry entry{"principal", "alice"};
   static const Descriptor descriptor{.entries = {&entry, 1}};
   return node.decide({.descriptors = {&descriptor, 1}});
@@ -76,7 +76,7 @@ TEST_SUITE("embed.node_misuse") {
       for (int moment = 0; moment < 4; ++moment) {
         CAPTURE(moment);
         Program program;
-        NodeOptions options = alone();
+        NodeOptions options = solitary();
         if (with_neighbors) {
           options.neighborhood = "127.0.0.1:9,nowhere.invalid";
           options.heartbeat_port = 24293;
@@ -87,7 +87,7 @@ TEST_SUITE("embed.node_misuse") {
         REQUIRE_FALSE(node->start());
         for (int i = 0; i < 3; ++i) uv_run(program.loop.get(), UV_RUN_NOWAIT);
         program.close_all(true);
-        ask(*node);
+        ask_once(*node);
         node->resolve_now();
         if (moment == 0) node.reset();  // while they close
         if (moment == 1) uv_run(program.loop.get(), UV_RUN_NOWAIT);
@@ -105,7 +105,7 @@ TEST_SUITE("embed.node_misuse") {
     for (int turns = -1; turns < 6; ++turns) {
       CAPTURE(turns);
       Program program;
-      Node node(program.loop.get(), alone());
+      Node node(program.loop.get(), solitary());
       REQUIRE_FALSE(node.start());
       bool told = false;
       if (turns < 0) program.close_all();
@@ -131,12 +131,12 @@ TEST_SUITE("embed.node_misuse") {
       std::signal(SIGABRT, SIG_DFL);  // doctest's handler would report it as a failure
       uv_loop_t loop;
       uv_loop_init(&loop);
-      Node node(&loop, alone());
+      Node node(&loop, solitary());
       if (node.start()) _exit(1);
-      ask(node);
+      ask_once(node);
       uv_run(&loop, UV_RUN_NOWAIT);
-      std::thread([&] { ask(node); }).join();  // the loop may still move there
-      ask(node);
+      std::thread([&] { ask_once(node); }).join();  // the loop may still move there
+      ask_once(node);
       _exit(2);
     }
     close(pipe_ends[1]);
@@ -152,14 +152,14 @@ TEST_SUITE("embed.node_misuse") {
   TEST_CASE("a child process says that it counts as the same node") {
     Program program;
     std::vector<std::string> lines;
-    NodeOptions options = alone();
+    NodeOptions options = solitary();
     options.log_level = LogLevel::warn;
     options.log = [&](LogLevel, std::string_view line) { lines.emplace_back(line); };
     Node node(program.loop.get(), options);
     REQUIRE_FALSE(node.start());
     const pid_t child = fork();
     if (child == 0) {
-      for (int i = 0; i < 3; ++i) ask(node);
+      for (int i = 0; i < 3; ++i) ask_once(node);
       const auto is_told = [](const std::string& text) {
         return text.starts_with("this process is a fork of ");
       };
@@ -169,7 +169,7 @@ TEST_SUITE("embed.node_misuse") {
                 : 1);
     }
     CHECK(end_of(child) == 7);
-    ask(node);
+    ask_once(node);
     CHECK(lines.empty());
     CHECK(node.status().advice.empty());
     node.stop(nullptr);
@@ -180,7 +180,7 @@ TEST_SUITE("embed.node_misuse") {
     Program program;
     std::vector<std::string> lines;
     const auto member = [&](const char* address, std::string rules) {
-      NodeOptions options = alone();
+      NodeOptions options = solitary();
       options.neighborhood = "127.76.8.3,127.76.8.4";
       options.bind = options.node_name = address;
       options.heartbeat_port = 24292;

@@ -11,7 +11,7 @@ namespace {
 
 using std::chrono::seconds;
 
-constexpr Instant start{std::chrono::hours(5)};
+constexpr Instant begun{std::chrono::hours(5)};
 
 PeerView peer(std::uint64_t rules, std::string_view state = "alive") {
   PeerView view;
@@ -35,15 +35,15 @@ TEST_SUITE("health.differing_rules") {
     DifferingRules rules;
     const std::vector<PeerView> same{peer(1), peer(0)};
     const std::vector<PeerView> different{peer(1), peer(2)};
-    rules.look(same, 1, start);
-    CHECK_FALSE(rules.lasted(start));
-    rules.look(different, 1, start);
-    rules.look(different, 1, start + seconds(1));
-    CHECK(rules.lasted(start + seconds(5)) == seconds(5));
-    rules.look(same, 1, start + seconds(6));
-    CHECK_FALSE(rules.lasted(start + seconds(6)));
-    rules.look(same, 2, start + seconds(7));  // now it is this node that has other rules
-    CHECK(rules.lasted(start + seconds(7)) == seconds(0));
+    rules.look(same, 1, begun);
+    CHECK_FALSE(rules.lasted(begun));
+    rules.look(different, 1, begun);
+    rules.look(different, 1, begun + seconds(1));
+    CHECK(rules.lasted(begun + seconds(5)) == seconds(5));
+    rules.look(same, 1, begun + seconds(6));
+    CHECK_FALSE(rules.lasted(begun + seconds(6)));
+    rules.look(same, 2, begun + seconds(7));  // now it is this node that has other rules
+    CHECK(rules.lasted(begun + seconds(7)) == seconds(0));
   }
 }
 

@@ -13,7 +13,7 @@ namespace {
 constexpr wire::KeyId one{0x11111111};
 constexpr wire::KeyId two{0x22222222};
 
-PeerView peer(std::string name, std::optional<wire::KeyId> key) {
+PeerView keyed_peer(std::string name, std::optional<wire::KeyId> key) {
   PeerView view;
   view.name = std::move(name);
   view.state = "alive";
@@ -28,7 +28,7 @@ NodeStatus sealed() {
   status.keys.file = "/etc/keys";
   status.counts.keys.ids = {one};
   status.counts.keys.plain = wire::PlainPackets::refused;
-  status.peers = {peer("n2", one), peer("n3", one)};
+  status.peers = {keyed_peer("n2", one), keyed_peer("n3", one)};
   status.listeners.sync.port = 4290;
   status.listeners.heartbeat.port = 4291;
   return status;
@@ -47,7 +47,7 @@ Said said(const NodeStatus& status) {
   return all;
 }
 
-Advice only(const NodeStatus& status) {
+Advice sole(const NodeStatus& status) {
   const Said all = said(status);
   REQUIRE(all.out.size() == 1);
   CHECK(all.notes.empty());
@@ -55,7 +55,7 @@ Advice only(const NodeStatus& status) {
   return all.out[0];
 }
 
-bool contains(const std::string& text, std::string_view part) {
+bool mentions(const std::string& text, std::string_view part) {
   return text.find(part) != std::string::npos;
 }
 
@@ -66,7 +66,7 @@ TEST_SUITE("health.key_advice") {
     CHECK(said(sealed()).out.empty());
     CHECK(said(sealed()).notes.empty());
     NodeStatus open;
-    open.peers = {peer("n2", std::nullopt)};
+    open.peers = {keyed_peer("n2", std::nullopt)};
     CHECK(said(open).out.empty());
     CHECK(said(open).notes.empty());
   }
@@ -74,36 +74,36 @@ TEST_SUITE("health.key_advice") {
   TEST_CASE("a refused file says what holds meanwhile") {
     NodeStatus status = sealed();
     status.keys.error = "/etc/keys:3: expected a key";
-    CHECK(only(status).code == "key_file_refused");
-    CHECK(contains(only(status).text, "in force (11111111): /etc/keys:3: expected a key. Fix the file"));
+    CHECK(sole(status).code == "key_file_refused");
+    CHECK(mentions(sole(status).text, "in force (11111111): /etc/keys:3: expected a key. Fix the file"));
   }
 
   TEST_CASE("a change from plain to sealed is told until it is finished, and who has to go on") {
     NodeStatus status = sealed();
     status.counts.keys.plain = wire::PlainPackets::sent;
-    CHECK(only(status).code == "plain_sent");
+    CHECK(sole(status).code == "plain_sent");
     status.counts.keys.plain = wire::PlainPackets::accepted;
     status.peers[1].key.reset();
-    CHECK(only(status).code == "plain_accepted");
-    CHECK(contains(only(status).text, "1 peer(s) send them (n3)"));
+    CHECK(sole(status).code == "plain_accepted");
+    CHECK(mentions(sole(status).text, "1 peer(s) send them (n3)"));
     status.peers[1].state = "dead";  // it sends nothing any more
-    CHECK(contains(only(status).text, "no peer sends them"));
+    CHECK(mentions(sole(status).text, "no peer sends them"));
   }
 
   TEST_CASE("an old key that nobody seals with is a note; one that is used is not, nor is the first") {
     NodeStatus status = sealed();
     status.counts.keys.ids = {two, one};
     CHECK(said(status).notes.empty());  // both peers still seal with the old one
-    status.peers = {peer("n2", two), peer("n3", two)};
+    status.peers = {keyed_peer("n2", two), keyed_peer("n3", two)};
     const Said all = said(status);
     CHECK(all.out.empty());
     REQUIRE(all.notes.size() == 1);
     CHECK(all.notes[0].code == "keys_unused");
     CHECK(all.notes[0].is_note);
-    CHECK(contains(all.notes[0].text, "No peer seals with key 11111111"));
-    CHECK(contains(all.notes[0].text, "If it is an old key, remove it"));
-    CHECK(contains(all.notes[0].text, "If it is a new key"));  // who has done the first step must not undo it
-    status.peers = {peer("n2", one), peer("n3", two)};
+    CHECK(mentions(all.notes[0].text, "No peer seals with key 11111111"));
+    CHECK(mentions(all.notes[0].text, "If it is an old key, remove it"));
+    CHECK(mentions(all.notes[0].text, "If it is a new key"));  // who has done the first step must not undo it
+    status.peers = {keyed_peer("n2", one), keyed_peer("n3", two)};
     CHECK(said(status).notes.empty());
   }
 

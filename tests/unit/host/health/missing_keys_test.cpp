@@ -9,7 +9,7 @@
 namespace starling {
 namespace {
 
-Rule rule(std::string name, std::vector<std::string> keys, std::string domain = {}) {
+Rule named_rule(std::string name, std::vector<std::string> keys, std::string domain = {}) {
   Rule rule{.name = std::move(name), .domain = std::move(domain), .limits = {{.requests = 1}}};
   for (std::string& key : keys) rule.match.push_back({.key = std::move(key), .kind = Matcher::Kind::any});
   return rule;
@@ -26,10 +26,11 @@ void bring(MissingKeys& keys, std::string_view key) {
 }
 
 TEST_SUITE("health.missing_keys") {
-  const RuleSet rules{.domain = "gateway",
-                      .rules = {rule("each", {"client_ip"}), rule("login", {"client_ip", "path"}),
-                                rule("gold", {"plan"}, "gateway"), rule("silver", {"plan", "path"}),
-                                rule("envoy", {"remote_address"}, "envoy")}};
+  const RuleSet rules{
+      .domain = "gateway",
+      .rules = {named_rule("each", {"client_ip"}), named_rule("login", {"client_ip", "path"}),
+                named_rule("gold", {"plan"}, "gateway"), named_rule("silver", {"plan", "path"}),
+                named_rule("envoy", {"remote_address"}, "envoy")}};
 
   TEST_CASE("what the map lacks is told with the rules that ask for it") {
     MissingKeys keys;
@@ -40,7 +41,7 @@ TEST_SUITE("health.missing_keys") {
   }
 
   TEST_CASE("a key that only tells callers apart is asked for as well") {
-    RuleSet set{.rules = {rule("each", {"path"})}};
+    RuleSet set{.rules = {named_rule("each", {"path"})}};
     set.rules[0].by = {"path", "user"};
     MissingKeys keys;
     keys.on_rules(set, attributes("path=@path"));
@@ -69,7 +70,7 @@ TEST_SUITE("health.missing_keys") {
 
   TEST_CASE("of many keys a few are looked for") {
     RuleSet many;
-    for (int i = 0; i < 100; ++i) many.rules.push_back(rule("r", {"key" + std::to_string(i)}));
+    for (int i = 0; i < 100; ++i) many.rules.push_back(named_rule("r", {"key" + std::to_string(i)}));
     MissingKeys keys;
     keys.on_rules(many, attributes("client_ip"));
     CHECK(keys.keys().size() == MissingKeys::keys_max);

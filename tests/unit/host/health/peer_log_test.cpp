@@ -14,7 +14,7 @@ namespace {
 
 using std::chrono::seconds;
 
-struct Bench {
+struct PeerBench {
   struct Sink final : LogSink {
     explicit Sink(std::vector<std::string>& to) : lines(to) {}
     void take(const LogRecord& record) override {
@@ -43,7 +43,7 @@ struct Bench {
 
 TEST_SUITE("health.peer_log") {
   TEST_CASE("each change has a line, of however many peers") {
-    Bench bench;
+    PeerBench bench;
     for (std::uint16_t peer = 1; peer <= 300; ++peer) bench.say(peer, "peer alive");
     REQUIRE(bench.lines.size() == 300);
     CHECK(bench.lines[1] == "peer alive peer=n2 address=10.0.0.1:2 origin=00000000000000aa");
@@ -53,7 +53,7 @@ TEST_SUITE("health.peer_log") {
   }
 
   TEST_CASE("a peer that flaps has a few lines a minute and a sum, the others all of theirs") {
-    Bench bench;
+    PeerBench bench;
     for (int i = 0; i < 1000; ++i) {
       bench.say(1, i % 2 == 0 ? "peer alive" : "peer dead", std::to_string(i));  // each life another origin
       bench.now += std::chrono::milliseconds(10);
@@ -75,7 +75,7 @@ TEST_SUITE("health.peer_log") {
   }
 
   TEST_CASE("the sum does not wait for the next quiet minute") {
-    Bench bench;
+    PeerBench bench;
     for (int i = 0; i < 20'000; ++i) {
       bench.say(1, "peer alive");
       bench.now += std::chrono::milliseconds(10);
@@ -84,7 +84,7 @@ TEST_SUITE("health.peer_log") {
   }
 
   TEST_CASE("more addresses than there is room for are summed") {
-    Bench bench;
+    PeerBench bench;
     for (std::uint16_t round = 0; round < 10; ++round)
       for (std::uint16_t peer = 1; peer <= 2 * PeerLog::addresses_max; ++peer) bench.say(peer, "peer alive");
     const std::size_t lines = PeerLog::addresses_max * PeerLog::lines_per_address_max;

@@ -21,7 +21,7 @@ std::string resource(std::string_view kind, std::string_view name, std::string_v
       kind, name, space, plugins);
 }
 
-std::string plugin(std::string_view name, std::string_view space, int minute) {
+std::string resource(std::string_view name, std::string_view space, int minute) {
   return fmt::format(
       "---\napiVersion: v1\nkind: KongPlugin\nmetadata: {{name: {}, namespace: {}}}\nplugin: rate-limiting\n"
       "config: {{minute: {}, limit_by: ip}}\n",
@@ -49,7 +49,7 @@ using Attached = std::vector<std::string>;
 TEST_SUITE("import.kong_resources") {
   TEST_CASE("routes and services have the names that Kong's ingress controller gives them") {
     const auto to = [](std::string_view kind) {
-      return attached(plugin("p", "shop", 5) + resource(kind, "web", "shop", "p"));
+      return attached(resource("p", "shop", 5) + resource(kind, "web", "shop", "p"));
     };
     CHECK(to("Ingress") == Attached{"route:shop.web.*"});
     CHECK(to("Service") == Attached{"service:shop.web.*"});
@@ -61,14 +61,14 @@ TEST_SUITE("import.kong_resources") {
   }
 
   TEST_CASE("a plugin belongs to its namespace, unless the annotation names another") {
-    const std::string both = plugin("p", "a", 1) + plugin("p", "b", 2);
+    const std::string both = resource("p", "a", 1) + resource("p", "b", 2);
     CHECK(attached(both + resource("Ingress", "x", "a", "p")) == Attached{"learning", "route:a.x.*"});
     CHECK(attached(both + resource("Ingress", "x", "a", "other, b:p")) ==
           Attached{"learning", "route:a.x.*"});
   }
 
   TEST_CASE("a plugin of a consumer and a route applies to that consumer on that route") {
-    CHECK(attached(plugin("p", "a", 1) + resource("Ingress", "x", "a", "p") +
+    CHECK(attached(resource("p", "a", 1) + resource("Ingress", "x", "a", "p") +
                    resource("Service", "s", "a", "p") + resource("KongConsumer", "bob", "a", "p")) ==
           Attached{"consumer:bob route:a.x.*", "consumer:bob service:a.s.*"});
   }
@@ -93,7 +93,7 @@ TEST_SUITE("import.kong_resources") {
   TEST_CASE("with one backend the name of a route has its service, so that another Ingress does not fit") {
     const std::string paths =
         "spec: {rules: [{host: a.example, http: {paths: [{path: /, backend: {service: {name: front}}}]}}]}\n";
-    CHECK(attached(plugin("p", "a", 1) + resource("Ingress", "x", "a", "p") + paths) ==
+    CHECK(attached(resource("p", "a", 1) + resource("Ingress", "x", "a", "p") + paths) ==
           Attached{"route:a.x.front.*"});
   }
 
@@ -102,7 +102,7 @@ TEST_SUITE("import.kong_resources") {
                 {"2:1 not carried over: the plugin \"gone\", which this resource uses",
                  "2:1 note: no active rate limiting plugin", "0:0 expected limits that rules can express"});
     const Imported patched =
-        import_good(ImportFrom::kong, plugin("p", "a", 1) + "configPatches: [{path: /minute}]\n" +
+        import_good(ImportFrom::kong, resource("p", "a", 1) + "configPatches: [{path: /minute}]\n" +
                                           resource("Ingress", "x", "a", "p"));
     CHECK(loses_something(patched));
   }
