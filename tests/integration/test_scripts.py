@@ -66,6 +66,7 @@ class Explains(unittest.TestCase):
         for name, *arguments in (
                 ("build", "--bogus"), ("build", "--jobs"), ("build", "--jobs", "0"), ("build", "--type", "fast"),
                 ("install-deps", "--for", "fun"), ("install-deps", "--bogus"), ("test", "--dir"),
+                ("test", "--only"), ("test", "--only", "limits"), ("test", "--only", ""), ("build", "--target"),
                 ("demo", "--bogus"), ("demo", "--limit", "5"), ("demo", "--limit", "0/5s"), ("demo", "--load", "1"),
                 ("demo", "--seconds", "1"), ("demo", "--seconds"), ("demo", "--gateway"), ("demo", "--gateway", "apache"),
                 ("simulate-nightly", "--bogus"), ("simulate-nightly", "--minutes"), ("simulate-nightly", "--minutes", "x"),
