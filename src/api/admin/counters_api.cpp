@@ -183,10 +183,10 @@ void CountersApi::set(const http::RequestView& request, http::Response& response
   }
   if (*corrected == 0) {
     response.set_message(
-        404, fmt::format(
-                 "rule {} has no limit per {} for this caller; `match` must have what its requests have{}",
-                 in_quotes(change->rule), change->window_s ? format_limit_window(*change->window_s) : "time",
-                 change->window_s ? ", and `per` what the rule has" : ""));
+        404, fmt::format("rule {} has no limit per {} for this caller; give all keys of the rule's `match`{}",
+                         in_quotes(change->rule),
+                         change->window_s ? format_limit_window(*change->window_s) : "time",
+                         change->window_s ? ", and a `per` that the rule has" : ""));
     return;
   }
   tell(about, response);
