@@ -34,6 +34,7 @@ foreach theme : [
   'http_hostile',
   'second_tries',
   'settings',
+  'manual',
   'reload',
   'edits',
   'keys',
@@ -83,6 +84,7 @@ foreach part : ['Settings', 'Wires', 'Machines', 'Overload']
     depends: [starling_exe, starling_dynamic],
     suite: 'integration',
     timeout: 400,
+    priority: part == 'Overload' ? 1 : 0,  # what runs alone goes first, where it waits for no long test to end
     is_parallel: part != 'Overload')  # a node that has to share its CPU is starved, not overloaded
 endforeach
 
@@ -198,4 +200,5 @@ test('install',
   depends: [starling_exe, starling_lib],
   suite: 'integration',
   timeout: 240,
+  priority: 1,
   is_parallel: false)

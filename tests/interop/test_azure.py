@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The rules that docs/moving.md gives for API Management and for nginx, with requests as policy.xml sends them.
+"""The rules that docs/other-limiters.md gives for API Management and for nginx, with requests as policy.xml sends them.
 
 API Management itself cannot run here, so the expressions in its policy are not tested."""
 
@@ -71,7 +71,7 @@ class Azure(Moved):
 
 class Nginx(ClusterCase):
     def start(self, directive):
-        manual = (gateways.parents[1] / "docs/moving.md").read_text()
+        manual = (gateways.parents[1] / "docs/other-limiters.md").read_text()
         keys = re.search(rf"^\| `{directive}.*?` \| `(.*?)`", manual, re.MULTILINE)[1]
         return self.node(1, config=self.rules(f'rules: [{{name: r, match: {{client_ip: "*"}}, {keys}}}]')).wait_ready()
 

@@ -1,4 +1,4 @@
-"""The sum of one limit at one moment, and what a check is told about it (docs/budgets.md, "Why a request is denied")."""
+"""The sum of one limit at one moment, and what a check is told about it (docs/asking.md, "Why a request is denied")."""
 
 from typing import NamedTuple
 

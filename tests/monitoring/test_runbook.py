@@ -71,7 +71,7 @@ class Words(unittest.TestCase):
         selected = re.findall(r'starling_advice{[^}]*code=~?"([^"]+)"', alerts_file.read_text(encoding="utf-8"))
         self.assertTrue(selected)
         for code in "|".join(selected).split("|"):
-            self.assertIn(f"`{code}`", (tree / "docs/troubleshooting.md").read_text(encoding="utf-8"))
+            self.assertIn(f"`{code}`", (tree / "docs/advice.md").read_text(encoding="utf-8"))
 
     def test_no_command_escapes_the_tests(self):
         self.assertNotRegex(re.sub(r"`[^`]+`", "", runbook()), r"\b(kubectl|starling|curl|helm|sysctl|netstat|chronyc) ")

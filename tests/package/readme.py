@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Follows README to the letter on bare machines, up to the 429: `readme.py BASES [unittest arguments]`.
+"""Follows docs/first-limit.md to the letter on bare machines, up to the 429: `readme.py BASES [unittest arguments]`.
 
 Each machine builds the last commit. `scripts/check readme` calls this file. Needs root, and the network for Debian's packages.
 """
@@ -39,8 +39,8 @@ class Readme(unittest.TestCase):
                                f"cd starling; {{ {line}\n}} >~/said 2>&1; code=$?; cat ~/said; exit $code",
                                is_online="apt-get" in line or "install-deps" in line, timeout_s=3600).stdout.strip()
 
-        text = machine.shell("cat /home/reader/starling/README.md")
-        *steps, last, expected = commands(text, "## Install", "Now a node runs") + commands(text, "## Limit requests", "Six times 200")
+        text = machine.shell("cat /home/reader/starling/docs/first-limit.md")
+        *steps, last, expected = commands(text, "**1.", "If all six pass")
         for line in steps:
             enter(line)
         # A reader takes a moment between two lines, and repeats the last one if a minute ends in between.

@@ -6,7 +6,7 @@ Usage: links.py TREE
 Checks every relative link and #anchor in Markdown, with GitHub's rules for anchors. In Markdown, comments and docstrings it also
 checks text that looks like a path of this repository:
 
-    docs/rules.md, docs/operating.md#keys    pages, also outside comments, because messages and manifests refer to them
+    docs/rules.md, docs/securing.md#encrypt-gossip    pages, also outside comments, because messages and manifests refer to them
     gossip/egress.hpp, egress.hpp            names of sources and pages, with any number of their folders
     scripts/test, tests/unit                 paths that begin with a folder at the top of the tree
     `limiter/limiter`                        in backticks, without .hpp, .cpp or _test.cpp, if the first part is a folder's name

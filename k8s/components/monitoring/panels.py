@@ -48,7 +48,7 @@ ROWS = [
         graph("Things to do", "Things to do that `starling status` lists on each node. `starling doctor` names the next one.", "none",
               (f"max {NODE} (starling_things_to_do{{}})", NODE_LEGEND), width=12),
         graph("Advice by code", "Nodes that report each thing to do or note. `starling nodes` shows which have something to do; "
-              "docs/troubleshooting.md explains the codes.", "none",
+              "docs/advice.md explains the codes.", "none",
               ("sum by (code, kind) (starling_advice{})", "{{code}} ({{kind}})"), width=12),
     ]),
     ("Decisions", [

@@ -14,7 +14,7 @@ local usage = {}
 
 local byte, find, sub, floor, ceil, max = string.byte, string.find, string.sub, math.floor, math.ceil, math.max
 
--- For estimates. docs/models.md has their error.
+-- For estimates. docs/models.md explains them.
 local bytes_per_token = 4
 local single_token_bytes_max = 6 -- if events have no more text than this on average, the server sends each token by itself
 

@@ -1,4 +1,4 @@
-# Limits of Azure API Management as rules for policy.xml. Keep those that you have; docs/moving.md explains them.
+# Limits of Azure API Management as rules for policy.xml. Keep those that you have; docs/other-limiters.md explains them.
 rules:
   # <rate-limit-by-key calls="10" renewal-period="60" counter-key="@(context.Subscription.Id)" />
   - name: rate

@@ -29,7 +29,7 @@ extracted = (
     ("latency", "p99 until an idle peer has a count, on loopback", r"nodes idle, p99 \|.*?\| (.*?) \|()"),
     ("memory", "resident memory of an empty node", r"beyond\sthe\s(\S+\sMiB)()"),
     ("memory", "each of a million counters, counted on three nodes", "3 origins, 1,000,000 counters" + _cells),
-    ("idle", "CPU of an idle node with 100 peers, of a core", "100 live peers, of a core" + _cells),
+    ("idle", "share of a core that an idle node with 100 peers uses", "100 live peers, of a core" + _cells),
 )
 
 
@@ -97,7 +97,8 @@ def extract(record):
         return found
 
     def conditions(step):
-        return find(step, r"(?s)`scripts/bench .*?(?=\n\n)")[0].replace("\n", " ")
+        line = find(step, r"(?s)`scripts/bench .*?(?=\n\n)")[0].replace("\n", " ")
+        return re.sub(r" of [\d-]+[^,]*(?=, built)|; measured [^.]*", "", line)  # the record keeps the story of the run
     rows = ["| what | Starling | others, in the same run | step |", "|---|---|---|---|"]
     for step, title, pattern in extracted:
         ours, others = zip(*find(step, pattern), strict=True)

@@ -22,7 +22,7 @@ KEYS_PER_BATCH = 500
 GUESSES = 30
 ANSWER_S_MAX = 30.0
 ROUNDS_AFTER = 3
-MEMORY_MIB_MAX = 180  # docs/how-it-works.md, for the default --max-counters
+MEMORY_MIB_MAX = 180  # docs/sizing.md, for the default --max-counters
 
 
 @dataclasses.dataclass(frozen=True)

@@ -1,7 +1,7 @@
 /// The last rules of the xDS server in `--state-dir`, for a start while the server and all neighbors are
 /// away.
 ///
-/// docs/saved-counts.md has the format. The functions block.
+/// protocol/README.md has the format. The functions block.
 #pragma once
 
 #include <string>

@@ -400,8 +400,8 @@ constexpr std::array specs{
                 "after a stop of all nodes. Secrets are saved only as fingerprints",
                 read_state_names},
     SettingSpec{"max-counters", "", "STARLING_MAX_COUNTERS", "N", "1000000",
-                "Counters that all rules share; a counter is one principal in one window of one limit. Each "
-                "rule also has a reserve",
+                "Counters that all rules share; a caller takes two or three for each limit. Each rule also "
+                "has a reserve",
                 read_max_counters},
     SettingSpec{"max-overrides", "", "STARLING_MAX_OVERRIDES", "N", "10000",
                 "Maximum number of runtime overrides for callers; as many again may be set for whole rules",

@@ -13,7 +13,7 @@
 namespace starling {
 
 struct Advice {
-  std::string_view code;  ///< stable, snake_case, for programs; docs/troubleshooting.md lists all codes
+  std::string_view code;  ///< stable, snake_case, for programs; docs/advice.md lists all codes
   std::string text;       ///< one line
   bool is_note = false;   ///< good to know; nothing is wrong
 };

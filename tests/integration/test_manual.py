@@ -1,0 +1,103 @@
+#!/usr/bin/env python3
+"""The manual names everything that the product offers, its examples work, and it stays short.
+
+test_settings.py does this for the flags of a node, test_metrics.py for the metrics, and tests/purity/links.py for the links.
+"""
+
+import pathlib
+import re
+import subprocess
+
+from harness import ClusterCase, long_window, main
+
+tree = pathlib.Path(__file__).resolve().parents[2]
+pages = {path.stem: path.read_text(encoding="utf-8") for path in [tree / "README.md", *sorted(tree.glob("docs/*.md"))]}
+
+
+def sources(*patterns):
+    return "".join(path.read_text(encoding="utf-8") for pattern in patterns for path in tree.glob("src/" + pattern))
+
+
+def words(*names):
+    return sum(len(pages[name].split()) for name in names)
+
+
+def linked(text):
+    return set(re.findall(r"\(docs/([\w-]+)\.md", text))
+
+
+def rules_files(name):
+    return [block for block in re.findall(r"(?s)```yaml\n(.*?)```", pages[name]) if re.search(r"(?m)^rules:", block)]
+
+
+class Names(ClusterCase):
+    def assert_documented(self, found, *names):
+        """Each must be a word of some `code` on these pages."""
+        prose = re.sub(r"(?s)```.*?```", "", "".join(pages[name] for name in names))
+        written = set(re.findall(r"[\w/]+", " ".join(re.findall(r"`([^`]+)`", prose))))
+        self.assertGreater(len(found), 10, "this test no longer finds the product's names")
+        self.assertEqual(sorted(set(found) - written), [], f"not in {names}")
+
+    def test_every_key_of_the_rules_file_is_documented(self):
+        unknown = "{zzzz: 1, prices: {usd: {m: {zzzz: 1}}}, rules: [{zzzz: 1, limits: [{zzzz: 1}], overrides: [{zzzz: 1}]}]}"
+        lists = re.findall(r"expected one of: (.*)", self.starling("config", "validate", self.rules(unknown)).stderr)
+        self.assertEqual(len(lists), unknown.count("zzzz"))
+        self.assert_documented(", ".join(lists).split(", "), "rules", "budgets")
+
+    def test_every_command_is_documented(self):
+        self.assert_documented(re.findall(r"(?m)^  ([a-z]+)  +[A-Z]", self.starling("help").stdout), "operating")
+
+    def test_every_route_is_documented(self):
+        routes = re.findall(r'path [=!]?= "(/[\w/]*)"', sources("api/admin/*pp", "api/check/*_api.*pp"))
+        self.assert_documented(routes, "asking", "operating")
+
+    def test_the_advice_codes_are_those_of_the_product(self):
+        advice, doctor = sources("host/health/*advice*.cpp"), sources("cli/doctor.cpp")
+        codes = re.findall(r'"([a-z]+(?:_[a-z]+)+)"', advice)
+        codes += re.findall(r'(?:\.code = |\b(?:add|note|cause)\(\s*)"([a-z]+)"', advice)
+        codes += re.findall(r'(?m)^ +"([a-z_]+)"\);', doctor)
+        self.assert_documented(codes, "advice")
+        listed = re.findall(r"`(\w+)`", " ".join(re.findall(r"(?m)^\| (`.*?) \|", pages["advice"])))
+        everything = sources("host/health/*pp", "base/result.hpp") + doctor
+        self.assertEqual([code for code in listed if f'"{code}"' not in everything], [])
+
+
+class Examples(ClusterCase):
+    def run_curl_of(self, name, nodes_count):
+        """Only the addresses and the window differ from the page, so that no window ends during the test."""
+        self.cluster(nodes_count, config=self.rules(re.sub(r"per: \w+", f"per: {long_window()[0]}", rules_files(name)[0])))
+        command, output = re.search(r"(?m)^    (.*curl .*)\n\n((?:    .*\n)+)", pages[name]).groups()
+        command = command.replace("127.0.0.", self.subnet.host(1).removesuffix("1")).replace("curl ", "curl --noproxy '*' ")
+        done = subprocess.run(["bash", "-c", command], capture_output=True, text=True, timeout=60, check=True)
+        self.assertEqual(done.stdout.split(), output.split(), done.stderr)
+
+    def test_the_first_screen_reaches_the_429(self):
+        self.run_curl_of("README", 1)
+
+    def test_the_guide_to_exact_limits_passes_five_of_thirty(self):
+        self.run_curl_of("strict", 3)
+
+    def test_every_rules_file_is_valid_without_a_warning(self):
+        for name in pages:
+            for text in rules_files(name):
+                done = self.starling("config", "validate", self.rules(text))
+                self.assertEqual(done.returncode, 0, f"{name}: {done.stderr}")
+                self.assertNotIn("warning", done.stdout + done.stderr, name)
+
+
+class Shape(ClusterCase):
+    def test_the_map_has_every_page(self):
+        self.assertEqual(linked(pages["README"].partition("## Manual")[2]), set(pages) - {"README"})
+
+    def test_the_manual_stays_short(self):
+        self.assertLessEqual(words(*pages), 28_000)
+        self.assertLessEqual(words("README", "first-limit", "concepts"), 1_500)
+        for guide in linked(re.search(r"(?s)\| Guides .*?\n\n", pages["README"])[0]) - {"recipes"}:
+            self.assertLessEqual(words(guide), 1_100, guide)
+
+    def test_only_the_page_on_upgrades_names_versions(self):
+        self.assertEqual([name for name, text in pages.items() if re.search(r"(?<![\w.:])0\.\d\.\d\b", text)], ["upgrading"])
+
+
+if __name__ == "__main__":
+    main()
