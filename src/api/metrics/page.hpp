@@ -1,4 +1,6 @@
 /// Builds the `/metrics` page in the text format of Prometheus, version 0.0.4.
+///
+/// Values are read when Prometheus asks, and not kept in a registry. So they cost requests nothing.
 #pragma once
 
 #include <string>

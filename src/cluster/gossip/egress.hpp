@@ -13,6 +13,8 @@
 /// for dead.
 ///
 /// For what happens without such an order see valkey#2277 and consul#5567.
+///
+/// A separate limit for each purpose would either waste bandwidth or add up to no limit.
 #pragma once
 
 #include <algorithm>

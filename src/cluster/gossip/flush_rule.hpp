@@ -6,6 +6,9 @@
 /// shrink as the limit comes near. The number of packets per window is O(log limit), whatever the request
 /// rate.
 ///
+/// The rule is applied again when hits of peers arrive, because they can bring the limit near. Above the
+/// limit of a rule in learning mode, hits wait for the periodic flush: no decision depends on them.
+///
 /// Source: Cormode, Muthukrishnan, Yi, "Algorithms for distributed functional monitoring" (2008).
 #pragma once
 

@@ -3,6 +3,10 @@
 ///
 /// This is a ring of lists, one for each of the next flushes. A flush takes its own list. If that is short,
 /// it also takes counters from the following lists, so that nothing waits while there is capacity.
+///
+/// With thousands of callers far from their limits, this saves most of the bytes. More than 16 flushes would
+/// take a cluster too long to agree after a fault. A killed node loses these hits: for each caller, less than
+/// a sixteenth of its share of what remains.
 #pragma once
 
 #include <algorithm>

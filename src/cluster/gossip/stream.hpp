@@ -1,4 +1,7 @@
 /// The state between this node and one peer: our versions on their way to it, its acks, and our acks to it.
+///
+/// Acks of periodic deltas wait for the next heartbeat. A packet for each would be a large part of all
+/// packets.
 #pragma once
 
 #include <cstdint>

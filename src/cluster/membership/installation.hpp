@@ -9,6 +9,9 @@
 /// one is accepted if there is a sign that cannot be a remnant of its address's former pod. It is enough that
 /// one of the two nodes has such a sign. Nodes outside of Kubernetes, and those of 0.2.0, name nothing and
 /// meet all others. Source of the accident: grafana/mimir#6187.
+///
+/// The cluster name cannot do this job. Counter keys and saved files depend on it, so a running cluster
+/// cannot change it.
 #pragma once
 
 #include <cstdint>

@@ -3,6 +3,8 @@
 /// Receives many datagrams per system call (recvmmsg) into one buffer that is reused. Sends immediately.
 /// Datagrams that the kernel does not accept at once are queued up to a bound; beyond it they are dropped and
 /// counted. Gossip repeats lost data, and old counts in a long queue are of no use.
+///
+/// sendmmsg would save nothing, because nearly all of the time is the path through the kernel.
 #pragma once
 
 #include <uv.h>

@@ -7,6 +7,9 @@
 /// The thread writes in small pieces and without holding the lock. So `close` can distinguish a slow reader,
 /// for which it waits, from an output that is not read at all. A thread that never returns from `write` is
 /// detached; it shares ownership of all data that it uses.
+///
+/// spdlog does not fit. It blocks at exit if stderr is not read, so Kubernetes would kill the node before it
+/// has left. It also has no fields, and does not count dropped lines separately.
 #pragma once
 
 #include <chrono>

@@ -3,6 +3,9 @@
 /// Inputs (datagrams, requests) only change the state of the engine. Before the loop sleeps, the driver does
 /// the work that is due and sets one timer to the engine's next deadline. So all counts that became urgent in
 /// one loop iteration share packets.
+///
+/// One iteration answers all connections that have sent something. If the counts of peers waited for its end,
+/// over-admission would grow with the load. So `catch_up` serves the peers between decisions.
 #pragma once
 
 #include <cstdint>

@@ -3,6 +3,8 @@
 /// Each flooded rule gets a small table that keeps the counters with the most requests
 /// (`heavy_hitters.hpp`). A row has only the hits of its own caller, so nobody is denied for the hits of
 /// others. These counts stay on this node, so a heavy caller gets its limit once on each node.
+///
+/// Real counters for these callers would need space that a flood can fill.
 #pragma once
 
 #include <array>

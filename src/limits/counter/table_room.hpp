@@ -6,6 +6,10 @@
 ///   calls and this node's own numbers always fit. The numbers of further nodes may take an eighth more.
 /// - Marks of calls grow with the rate of calls, not with callers, and have a bound of their own. The table
 ///   evicts the oldest before it is reached.
+///
+/// Reserves come on top of the maximum, or they would lower what one rule can hold. Marks are never refused,
+/// because a refused mark would keep an ended call running. An evicted one only lets a late repeat count
+/// again.
 #pragma once
 
 #include <cstddef>

@@ -1,4 +1,8 @@
 /// A window of time, aligned to the epoch: [id * length, (id + 1) * length).
+///
+/// Old windows are accepted by the clock. To accept this window and its two neighbors by id would keep the
+/// counters of a day for three days. The previous calendar period stays in the table too: an archive of final
+/// sums would be smaller, but would need its own repair and file, and would miss late costs.
 #pragma once
 
 #include <algorithm>

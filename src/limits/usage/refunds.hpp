@@ -9,6 +9,9 @@
 /// A caller gets no more back than was counted, or the next requests would be free. But a refund can arrive
 /// before its charge, which other nodes may send seconds later. So what is too much waits, and is booked
 /// against what arrives from them.
+///
+/// Refunds are bounded, but charges are not clamped to the limit. Such a clamp would lift the limit as soon
+/// as more than the limit is given back.
 #pragma once
 
 #include <absl/container/flat_hash_map.h>
