@@ -3,6 +3,7 @@
 #include <doctest/doctest.h>
 
 #include <set>
+#include <type_traits>
 
 #include "../engine/net.hpp"
 
@@ -15,7 +16,7 @@ RuleSet monthly_limit() {
   return rules;
 }
 
-/// Each caller is a secret under a calendar limit, so it adds rows to both logs.
+/// Each caller is a secret, so it has clues. Only under a calendar limit is it in the roster too.
 template <class Pages>
 struct LogNet : Net {
   using Page = typename Pages::Page;
@@ -24,7 +25,8 @@ struct LogNet : Net {
   wire::Decoder decoder{KeyedHash("starling").cluster_tag()};
   int callers_count = 0;
 
-  explicit LogNet(std::size_t nodes_count) : Net(monthly_limit()) {
+  explicit LogNet(std::size_t nodes_count)
+      : Net(std::is_same_v<Pages, RosterPages> ? monthly_limit() : one_limit(1000, 3600)) {
     for (std::size_t i = 0; i < nodes_count; ++i) {
       EngineOptions options = options_for(OriginId{i + 1});
       options.secret_keys.add("principal");
@@ -100,6 +102,9 @@ TEST_SUITE("callers.log_exchange") {
 
   TEST_CASE_TEMPLATE("a node pushes all its rows before it leaves", Pages, CluePages, RosterPages) {
     LogNet<Pages> net(3);
+    net.on_page = [](const auto& page, std::size_t, std::size_t) {
+      return page.role == Pages::Page::Role::push;
+    };
     net.add_callers(0, 8000);
     Engine& leaver = *net.sides[0].engine;
     leaver.begin_leave(net.now, net.sides[0]);
