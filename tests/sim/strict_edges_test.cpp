@@ -63,6 +63,16 @@ TEST_SUITE("sim.strict") {
     }
   }
 
+  TEST_CASE("both sides of a cut count what they deny for a missing node") {
+    EdgeCluster cluster(edge_options(1, 3, 5, WhenIsolated::deny));
+    settle(cluster);
+    cluster.network().partition(Groups{{0, 1}, {2}});
+    cluster.pass(seconds(5));
+    CHECK(cluster.burst(cluster.all(), 7, "a") == 0);
+    for (const NodeIndex node : cluster.all())
+      CHECK(cluster.engine(node).counts().strict.denied_missing == 7);
+  }
+
   TEST_CASE("claims go around a broken link") {
     for (const WhenIsolated isolated : {WhenIsolated::local, WhenIsolated::deny}) {
       for (const bool is_one_way : {false, true}) {

@@ -18,6 +18,14 @@ void add_wants(const std::vector<Want>& more, std::map<CounterId, Want>& wants) 
   }
 }
 
+bool is_denied_as_isolated(const AppliedLimits& applied) {
+  for (std::size_t i = 0; i < applied.count; ++i)
+    if (applied.statuses[i].denial == Denial::isolated && applied.statuses[i].enforced &&
+        applied.claims[i].rule->admission == Admission::strict)
+      return true;
+  return false;
+}
+
 }  // namespace
 
 StrictAdmission::StrictAdmission(Duration wait_max, Limiter& limiter, const CounterTable& counters,
@@ -119,8 +127,9 @@ StrictAdmission::Verdict StrictAdmission::examine(bool is_last, const ClusterSta
   // A single node looks isolated from the moment when DNS lists a second one.
   ClusterState hoped = around;
   hoped.isolated = around.isolated && !voters_.is_awaiting(around.now);
-  if (!limiter_.would_pass(hoped, counters_)) return Verdict::denied;
   AppliedLimits& applied = limiter_.applied();
+  if (!limiter_.would_pass(hoped, counters_))
+    return hoped.isolated && is_denied_as_isolated(applied) ? Verdict::misses_node : Verdict::denied;
   bool may_be_proved = false;
   bool has_veto = false;
   for (std::size_t i = 0; i < applied.count; ++i) {
