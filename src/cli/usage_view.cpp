@@ -83,8 +83,8 @@ std::vector<std::string> UsageView::warnings() const {
   for (const Json& gap : gaps_) lines.push_back("the list is incomplete: " + text_of(gap, "text"));
   if (unnamed_ > 0)
     lines.push_back(fmt::format(
-        "rows without a name: {}; version 0.2.0 has counted them, or all nodes have stopped without "
-        "--state-names on",
+        "rows without a name: {}; either the names are still on their way, or the nodes that knew them "
+        "have stopped without --state-names on",
         unnamed_));
   return lines;
 }

@@ -12,8 +12,7 @@ wire::Names LogExchange<Pages>::message_of(const Page& page, OriginId recipient)
 }
 
 template <class Pages>
-void LogExchange<Pages>::send(const Peer& peer, const Page& page, Instant now, Effects& effects) {
-  if (!outbox_.may_send(Purpose::repair, now)) return;  // repaired like a lost packet
+void LogExchange<Pages>::send(const Peer& peer, const Page& page, Effects& effects) {
   outbox_.send(message_of(page, peer.origin), peer.sync, Purpose::repair, effects);
 }
 
@@ -25,19 +24,26 @@ bool LogExchange<Pages>::ask_if_behind(OriginId origin, const Reading& reading, 
   asked_ = origin;
   asked_from_ = reading.at;
   next_question_ = now + answer_awaited_for;
-  send(*peer, {.role = Role::question, .from = reading.at, .digest = pages_.log().digest()}, now, effects);
+  if (outbox_.may_send(Purpose::repair, now))  // else it is repeated like a lost one
+    send(*peer, {.role = Role::question, .from = reading.at, .digest = pages_.log().digest()}, effects);
   return true;
 }
 
 template <class Pages>
 void LogExchange<Pages>::on_heartbeat(const Peer& peer, std::uint64_t announced, Instant now,
                                       Effects& effects) {
+  const auto is_forgotten = [&](const auto& item) { return membership_.find(item.first) == nullptr; };
+  if (readings_.size() > membership_.peers().size()) std::erase_if(readings_, is_forgotten);
+  if (answers_.size() > membership_.peers().size()) std::erase_if(answers_, is_forgotten);
   if (announced == 0) return;
   Reading& reading = readings_.try_emplace(peer.origin, Reading{.first_end = announced - 1}).first->second;
   reading.end = announced - 1;
-  if (readings_.size() > membership_.peers().size())
-    std::erase_if(readings_, [&](const auto& item) { return membership_.find(item.first) == nullptr; });
   if (reading.at >= reading.end || now < next_question_) return;
+  // A first reading stays with its peer while it advances. Another peer would send the same rows again.
+  if (const auto last = readings_.find(asked_); last != readings_.end() && last->second.at > asked_from_ &&
+                                                last->second.at < last->second.first_end &&
+                                                ask_if_behind(asked_, last->second, now, effects))
+    return;
   // In turn, so that neither a mute peer nor a busy one holds up the others.
   auto next = readings_.upper_bound(asked_);
   for (std::size_t i = 0; i < readings_.size(); ++i, ++next) {
@@ -60,18 +66,37 @@ bool LogExchange<Pages>::joined() const {
 
 template <class Pages>
 void LogExchange<Pages>::answer(const Peer& peer, const Page& question, Instant now, Effects& effects) {
-  if (question.digest == pages_.log().digest())
-    return send(peer, {.role = Pages::last_part, .from = question.from, .to = pages_.log().end()}, now,
-                effects);
-  const std::size_t pages_max = TransferWindow::most_for(peer, pages_per_answer_min);
-  Position from = question.from;
-  for (std::size_t count = 1;; ++count) {
-    Page page = pages_.all_from(from);
-    from = page.to;
-    page.role = count == pages_max || from == pages_.log().end() ? Pages::last_part : Pages::part;
-    send(peer, page, now, effects);
-    if (page.role == Pages::last_part) return;
+  Answer& open = answers_[peer.origin];
+  const bool has_all = question.digest == pages_.log().digest();
+  open = {.sent_to = question.from,
+          .pages_left = has_all ? 0 : TransferWindow::most_for(peer, pages_per_answer_min)};
+  if (has_all && outbox_.may_send(Purpose::repair, now))
+    send(peer, {.role = Pages::last_part, .from = question.from, .to = pages_.log().end()}, effects);
+  continue_answer(peer, open, Purpose::repair, now, effects);
+}
+
+template <class Pages>
+void LogExchange<Pages>::continue_answer(const Peer& peer, Answer& open, Purpose priority, Instant now,
+                                         Effects& effects) {
+  while (open.pages_left > 0 && outbox_.may_send(priority, now)) {
+    Page page = pages_.all_from(open.sent_to);
+    open.sent_to = page.to;
+    page.role = --open.pages_left == 0 || page.to == pages_.log().end() ? Pages::last_part : Pages::part;
+    if (page.role == Pages::last_part) open.pages_left = 0;
+    send(peer, page, effects);
   }
+  if (open.pages_left > 0) next_answer_ = outbox_.next(Purpose::lazy);
+}
+
+template <class Pages>
+void LogExchange<Pages>::on_tick(Instant now, Effects& effects) {
+  if (next_answer_ <= now) {
+    next_answer_ = never;
+    for (auto& [origin, open] : answers_)
+      if (const Peer* peer = membership_.find(origin); peer != nullptr && peer->live())
+        continue_answer(*peer, open, Purpose::lazy, now, effects);
+  }
+  if (next_push_ <= now) push(now, effects);
 }
 
 template <class Pages>
@@ -102,15 +127,16 @@ Result<void> LogExchange<Pages>::on_page(const wire::Names& message, const Page&
 template <class Pages>
 void LogExchange<Pages>::push(Instant now, Effects& effects) {
   if (readings_.empty()) pushed_ = pages_.log().own_end();
-  for (std::size_t sent = 0; sent < datagrams_per_push_max && pushed_ < pages_.log().own_end();
-       sent += readings_.size()) {
+  for (std::size_t sent = 0; sent < datagrams_per_push_max && !has_pushed_all(); sent += readings_.size()) {
+    next_push_ = now + push_interval;
+    if (!outbox_.may_send(Purpose::lazy, now)) return;
     const Page page = pages_.own_from(pushed_);
     pushed_ = page.to;
-    next_push_ = now + push_interval;
     if (Pages::is_empty(page)) continue;
     for (const auto& [origin, reading] : readings_)
-      if (const Peer* peer = membership_.find(origin); peer != nullptr && peer->live())
-        send(*peer, page, now, effects);
+      if (const Peer* peer = membership_.find(origin);
+          peer != nullptr && peer->live() && answers_[origin].sent_to < page.to)
+        send(*peer, page, effects);
   }
 }
 

@@ -6,8 +6,12 @@
 /// that has not read up to there asks for the rest, of one node at a time and in turn. That covers lost
 /// packets, joining nodes and the rows of dead nodes. A question has the digest of the asker's log, and
 /// between equal logs no row is sent. While all logs are empty, nothing is sent.
+///
+/// Pages that the egress limit holds back wait. They go on when the periodic flush would, and after it,
+/// because counts matter more.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 
@@ -53,9 +57,12 @@ class LogExchange {
   /// Grows while this node reads rows that a peer had when they met.
   std::uint64_t steps_count() const { return steps_count_; }
 
-  /// Sends what is new. Call it at `next_deadline`, or earlier.
+  /// Call it at `next_deadline`, after `Gossip::on_tick`.
+  void on_tick(Instant now, Effects& effects);
+  /// Sends what is new, without waiting for `push_interval`.
   void push(Instant now, Effects& effects);
-  Instant next_deadline() const { return pushed_ < pages_.log().own_end() ? next_push_ : never; }
+  bool has_pushed_all() const { return pushed_ >= pages_.log().own_end(); }
+  Instant next_deadline() const { return std::min(has_pushed_all() ? never : next_push_, next_answer_); }
 
   /// Writes about `rows_max` of the rows that are new since the last call. False if there are more.
   bool save(wire::Encoder& encoder, std::size_t rows_max, WallTime wall, const Gossip::Write& write);
@@ -72,10 +79,17 @@ class LogExchange {
     Position first_end = 0;
     bool has_caught_up = false;  // answers have reached the end once
   };
+  /// To the last question of a peer.
+  struct Answer {
+    Position sent_to = 0;
+    std::size_t pages_left = 0;
+  };
 
   bool ask_if_behind(OriginId origin, const Reading& reading, Instant now, Effects& effects);
   void answer(const Peer& peer, const Page& question, Instant now, Effects& effects);
-  void send(const Peer& peer, const Page& page, Instant now, Effects& effects);
+  /// Sends pages while the egress limit has room for `priority`.
+  void continue_answer(const Peer& peer, Answer& open, Purpose priority, Instant now, Effects& effects);
+  void send(const Peer& peer, const Page& page, Effects& effects);
   wire::Names message_of(const Page& page, OriginId recipient) const;
 
   OriginId self_;
@@ -87,6 +101,8 @@ class LogExchange {
   Position asked_from_ = 0;
   Instant next_question_{};
   std::uint64_t steps_count_ = 0;
+  std::map<OriginId, Answer> answers_;
+  Instant next_answer_ = never;
   Position pushed_ = 0;
   Instant next_push_{};
   Position saved_ = 0;

@@ -236,8 +236,12 @@ Result<void> Engine::on_heartbeat(const Endpoint& from, std::size_t bytes_count,
   // After the reply, which a new peer needs before it takes a question.
   if (heard->peer != nullptr) {
     membership_.ask_again(from, gossip_.catch_up().has_missed_holdings(heard->peer->origin));
-    clue_exchange_.on_heartbeat(*heard->peer, (*heartbeat)->clues, now, effects);
-    roster_exchange_.on_heartbeat(*heard->peer, (*heartbeat)->roster, now, effects);
+    // A joining peer's logs are partial copies of ours. Until it is ready, they count as empty.
+    const bool is_copying =
+        heard->peer->node_state == wire::NodeState::joining && state() != EngineState::joining;
+    const auto announced = [&](std::uint64_t told) { return is_copying && told > 1 ? 1 : told; };
+    clue_exchange_.on_heartbeat(*heard->peer, announced((*heartbeat)->clues), now, effects);
+    roster_exchange_.on_heartbeat(*heard->peer, announced((*heartbeat)->roster), now, effects);
     if (state() == EngineState::joining && (*heartbeat)->roster == 0 && keeps_roster())
       roster_writer_.note_older_node(wall);
   }
@@ -363,9 +367,9 @@ void Engine::on_tick(Instant now, WallTime wall, Effects& effects) {
     if (at != nullptr && now - at->last_heartbeat >= greeting_interval_min)
       send_heartbeat(peer->heartbeat, wire::datagram_bytes_max, now, wall, effects);
   }
-  if (clue_exchange_.next_deadline() <= now) clue_exchange_.push(now, effects);
-  if (roster_exchange_.next_deadline() <= now) roster_exchange_.push(now, effects);
   gossip_.on_tick(now, effects);
+  if (roster_exchange_.next_deadline() <= now) roster_exchange_.on_tick(now, effects);
+  if (clue_exchange_.next_deadline() <= now) clue_exchange_.on_tick(now, effects);
   for (OverrideSync* sync : overrides_.syncs()) sync->on_tick(now, effects);
   const WallTime ended_by = expiry_clock_.at(now, wall);
   if (next_expiry_check_ <= now) {
@@ -457,8 +461,8 @@ void Engine::follow_join(Instant now, WallTime wall, Effects& effects) {
   const bool has_roster = has_counts && roster_exchange_.joined();
   lifecycle_.follow_counts(!has_roster, catch_up.steps_count() + roster_exchange_.steps_count(), now);
   const bool complete =
-      has_counts && membership_.everybody_listed_is_here() && overrides_.overrides().sync.joined();
-  const bool may_begin = complete && has_roster && !lacks_voter(membership_, limiter_.rules());
+      has_roster && membership_.everybody_listed_is_here() && overrides_.overrides().sync.joined();
+  const bool may_begin = complete && !lacks_voter(membership_, limiter_.rules());
   if (!may_begin && now < lifecycle_.deadline()) return;
   lifecycle_.on_ready();
   strict_.on_ready();
@@ -471,9 +475,8 @@ void Engine::follow_leave(Instant now, WallTime wall, Effects& effects) {
   // Acks cover only this node's own counts.
   const bool is_needed = (gossip_.holds_others() || roster_.end() > 0) && membership_.has_only_joiners();
   const bool has_acks = gossip_.everything_acked();
-  const bool told = has_acks && !strict_.has_waiting() && roster_exchange_.next_deadline() == never &&
-                    clue_exchange_.next_deadline() == never &&
-                    overrides_.overrides().sync.everything_told() &&
+  const bool told = has_acks && !strict_.has_waiting() && roster_exchange_.has_pushed_all() &&
+                    clue_exchange_.has_pushed_all() && overrides_.overrides().sync.everything_told() &&
                     overrides_.corrections().sync.everything_told();
   if ((is_needed || !told) && now < lifecycle_.deadline()) return;
   if (is_needed || (!has_acks && membership_.has_only_joiners()))
@@ -531,6 +534,7 @@ EngineCounts Engine::counts() const {
   counts.egress_limited_lately = gossip_.outbox().limited_lately(ticked_at_);
   counts.gossip = gossip_.counts();
   counts.lacks_counts = gossip_.catch_up().lacks_counts();
+  if (state() == EngineState::joining && !roster_exchange_.joined()) counts.names_received = roster_.end();
   counts.counters_refused += counters_.refused_count();
   counts.table = counters_.use();
   counts.counters_used = counts.table.counters;

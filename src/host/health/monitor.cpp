@@ -148,9 +148,10 @@ void Monitor::log_join(const NodeStatus& status, Instant now) {
     log_->info(
         {{"host", settings_.neighborhood_host}},
         "not ready: no peer answers, and DNS does not list this node; waiting up to --unlisted-timeout");
-  if (!status.counts.lacks_counts || now < next_progress_line_) return;
+  const std::string progress = join_progress(status);
+  if (progress.empty() || now < next_progress_line_) return;
   next_progress_line_ = now + std::chrono::seconds(5);
-  log_->info("not ready: receiving the counts of the peers; {}", join_progress(status));
+  log_->info("not ready: {}", progress);
 }
 
 NodeStatus Monitor::status(const SavedCounts& saved) const {

@@ -15,14 +15,18 @@ std::size_t count_state(const NodeStatus& status, std::string_view state) {
 }  // namespace
 
 std::string join_progress(const NodeStatus& status) {
+  if (!status.counts.lacks_counts && status.counts.names_received)
+    return fmt::format("receiving the names of callers for `starling usage`; {} are here",
+                       *status.counts.names_received);
+  if (!status.counts.lacks_counts) return {};
   const std::uint64_t here = status.counts.counters_used;
   std::uint64_t most = 0;
   for (const PeerView& peer : status.peers)
     if (peer.figures && peer.node_state != EngineState::joining)
       most = std::max(most, peer.figures->counters);
   // A counter has a count of each node, so the first number can be complete before the transfer is.
-  return fmt::format("{}{} counters are here, from {} counts received", here,
-                     most == 0 ? "" : fmt::format(" of about {}", std::max(most, here)),
+  return fmt::format("receiving the counts of the peers; {}{} counters are here, from {} counts received",
+                     here, most == 0 ? "" : fmt::format(" of about {}", std::max(most, here)),
                      status.counts.gossip.entries_received);
 }
 
@@ -43,8 +47,9 @@ std::string not_ready_reason(const NodeStatus& status) {
   if (status.waits_for_dns)
     return fmt::format("joining: no peer answers, and {} does not list this node yet",
                        status.neighborhood.host);
-  if (status.counts.lacks_counts && status.counts.gossip.entries_received > 0)
-    return fmt::format("joining: receiving the counts of the peers; {}", join_progress(status));
+  if (const std::string progress = join_progress(status);
+      !progress.empty() && status.counts.gossip.entries_received > 0)
+    return "joining: " + progress;
   const std::size_t alive = count_state(status, "alive");
   return fmt::format("joining: waiting for the counts of {} peer(s), {} address(es) have not answered yet",
                      alive, count_state(status, "candidate"));

@@ -135,7 +135,7 @@ struct NodeStatus {
   bool ready() const { return state == EngineState::ready; }
 };
 
-/// How many of the peers' counts have arrived, as a short text.
+/// What a joining node is receiving, and how much has arrived; empty if nothing is on its way.
 std::string join_progress(const NodeStatus& status);
 /// Why the node is not ready, as a short text; empty if it is ready.
 std::string not_ready_reason(const NodeStatus& status);

@@ -25,11 +25,12 @@ struct LogNet : Net {
   wire::Decoder decoder{KeyedHash("starling").cluster_tag()};
   int callers_count = 0;
 
-  explicit LogNet(std::size_t nodes_count)
+  explicit LogNet(std::size_t nodes_count, std::uint64_t egress_bytes_per_s = egress_bytes_per_s_default)
       : Net(std::is_same_v<Pages, RosterPages> ? monthly_limit() : one_limit(1000, 3600)) {
     for (std::size_t i = 0; i < nodes_count; ++i) {
       EngineOptions options = options_for(OriginId{i + 1});
       options.secret_keys.add("principal");
+      options.egress_bytes_per_s = egress_bytes_per_s;
       add(options);
     }
     settle();
@@ -101,7 +102,7 @@ TEST_SUITE("callers.log_exchange") {
   }
 
   TEST_CASE_TEMPLATE("a node pushes all its rows before it leaves", Pages, CluePages, RosterPages) {
-    LogNet<Pages> net(3);
+    LogNet<Pages> net(3, 1U << 20U);
     net.on_page = [](const auto& page, std::size_t, std::size_t) {
       return page.role == Pages::Page::Role::push;
     };
@@ -112,6 +113,25 @@ TEST_SUITE("callers.log_exchange") {
     while (leaver.state() != EngineState::left) net.pass(std::chrono::milliseconds(1));
     CHECK(net.rows(2).size() >= 8000);
     CHECK(net.rows(2) == net.rows(0));
+  }
+
+  TEST_CASE("a joining node reads the roster once, as fast as the egress limit allows") {
+    LogNet<RosterPages> net(3, 200'000);
+    net.add_callers(0, 5000);
+    net.pass(std::chrono::seconds(12));
+    std::size_t pages_count = 0;
+    std::size_t rows_count = 0;
+    net.on_page = [&](const wire::RosterPage& page, std::size_t, std::size_t to) {
+      for (const wire::RosterGroup& group : page.groups) rows_count += group.keys.size();
+      return to != 3 || ++pages_count != 160;  // the last page of an answer
+    };
+    const Engine& joiner = *net.add().engine;
+    net.settle();
+    CHECK(joiner.counts().names_received.has_value());
+    net.pass(std::chrono::seconds(4));
+    CHECK(joiner.state() == EngineState::ready);
+    CHECK(net.rows(3).size() == 5000);
+    CHECK(rows_count < 6000);
   }
 }
 
