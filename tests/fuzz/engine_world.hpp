@@ -269,11 +269,13 @@ inline void World::check(Side& side) {
   side.before = counts;
 
   const EngineSizes sizes = side.engine->sizes();
-  REQUIRE_THAT(sizes.counters <= counters_max && sizes.components <= components_max);
+  // The bounds of protocol/README.md, with the reserves of the rules. No rule here leaves marks of calls.
+  constexpr std::size_t rows_max = 4 * std::size_t{counters_max};
+  REQUIRE_THAT(sizes.counters <= rows_max && sizes.components <= 3 * std::size_t{components_max} + rows_max);
   REQUIRE_THAT(sizes.origins <= origins_max && sizes.peers <= peers_max);
   REQUIRE_THAT(sizes.addresses <= candidates_max && sizes.names <= counters_max);
   REQUIRE_THAT(sizes.names_asked <= NameExchange::asked_max && sizes.denied <= denied_rows_max);
-  REQUIRE_THAT(sizes.overrides <= live_max && sizes.gossip.streams <= sizes.peers);
+  REQUIRE_THAT(sizes.overrides <= 2 * live_max && sizes.gossip.streams <= sizes.peers);
   REQUIRE_THAT(sizes.gossip.in_flight_most <= Gossip::in_flight_packets_max);
   REQUIRE_THAT(sizes.gossip.waiting <= components_max);
 

@@ -24,7 +24,9 @@ fuzz_targets = {
   'nginx_answer': declare_dependency(sources: files('../../src/nginx/starling_answer.c')),
 }
 
-fuzz_replay = static_library('fuzz_replay', 'replay.cpp', override_options: ['optimization=0'])
+# The linter reads this folder's headers with the flags of its first source, so this one has the common dependencies too.
+fuzz_replay = static_library('fuzz_replay', 'replay.cpp', dependencies: [engine_dep, rules_file_dep],
+  override_options: ['optimization=0'])
 
 foreach target, target_dep : fuzz_targets
   if get_option('fuzz')
