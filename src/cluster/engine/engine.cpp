@@ -149,7 +149,7 @@ Result<void> Engine::dispatch(const Endpoint& from, wire::Kind kind, std::size_t
       const bool is_for_us = (*delta)->recipient == options_.origin || !decoder_.seal();
       if (!decoder_.is_repeated() && is_for_us)
         membership_.on_sign_of_life((*delta)->sender, from.address, now, effects);
-      make_room(now, wall);
+      if (gossip_.may_merge(**delta)) make_room(now, wall);
       return gossip_.on_delta(**delta, from.address, decoder_.is_repeated(), now, effects);
     }
     case wire::Kind::pull: {

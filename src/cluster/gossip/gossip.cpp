@@ -122,6 +122,10 @@ Result<void> Gossip::join(OriginIndex index, std::span<const wire::DeltaEntry> e
   return outcome;
 }
 
+bool Gossip::may_merge(const wire::Delta& delta) const {
+  return delta.sender != options_.self && delta.origin != options_.self && delta.to <= version_max;
+}
+
 Result<void> Gossip::on_delta(const wire::Delta& delta, const Address& from, bool is_repeated, Instant now,
                               Effects& effects) {
   if (delta.sender == options_.self) return fail(ErrorCode::from_self);

@@ -99,6 +99,8 @@ class Gossip {
   /// unchanged).
   Result<void> on_delta(const wire::Delta& delta, const Address& from, bool is_repeated, Instant now,
                         Effects& effects);
+  /// False if `on_delta` will refuse all its counts, so that nothing should be evicted for them.
+  bool may_merge(const wire::Delta& delta) const;
   /// Sends the requested counts of an origin to the peer that asks for them.
   /// Errors (state unchanged): unknown_sender, also for the origin of a known peer from another address.
   Result<void> on_pull(const wire::Pull& pull, const Address& from, Instant now, Effects& effects);
