@@ -24,18 +24,14 @@ fuzz_targets = {
   'nginx_answer': declare_dependency(sources: files('../../src/nginx/starling_answer.c')),
 }
 
-# The linter reads this folder's headers with the flags of its first source, so this one has the common dependencies too.
-fuzz_replay = static_library('fuzz_replay', 'replay.cpp', dependencies: [engine_dep, rules_file_dep],
-  override_options: ['optimization=0'])
-
 foreach target, target_dep : fuzz_targets
   if get_option('fuzz')
     executable('fuzz_' + target, target + '.cpp', dependencies: [target_dep, frontend_dep, engine_dep, rules_file_dep],
       link_args: '-fsanitize=fuzzer', build_by_default: false)
   else
     test('fuzz ' + target.replace('_', ' '),
-      executable('fuzz_' + target, target + '.cpp', link_whole: fuzz_replay,
-        dependencies: [target_dep, frontend_dep, engine_dep, rules_file_dep], override_options: ['optimization=0']),
+      executable('fuzz_' + target, target + '.cpp', 'replay.cpp', dependencies: [target_dep, frontend_dep, engine_dep, rules_file_dep],
+        override_options: ['optimization=0']),
       args: meson.current_source_dir() / 'corpus' / target,
       suite: 'fuzz', timeout: 120)
   endif
