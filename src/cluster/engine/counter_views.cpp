@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "rules/limit_window.hpp"
+
 namespace starling {
 namespace {
 
