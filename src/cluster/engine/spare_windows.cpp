@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "rules/limit_window.hpp"
+#include "usage/meter.hpp"
 
 namespace starling {
 namespace {
@@ -27,7 +28,7 @@ bool is_about_window(const Window& window, RowKind kind) {
 void SpareWindows::on_rules(const RuleSet& rules) {
   for (const Rule& rule : rules.rules) {
     // Between regions the guard takes the demand from the previous window, unless that is long.
-    const bool slides = rule.algorithm == Algorithm::sliding_window;
+    const bool slides = Meter(rule.algorithm, LimitKind::fixed).reads_previous();
     const auto note_all = [&](const std::vector<Limit>& limits) {
       for (const Limit& limit : limits)
         note(limit, slides || (rule.admission == Admission::guarded && limit.calendar == no_calendar &&

@@ -6,7 +6,7 @@ namespace starling {
 namespace {
 
 bool begins_empty(const Account& account) {
-  return !account.slides && account.kind != LimitKind::at_once;
+  return !account.meter.reads_previous() && account.kind != LimitKind::at_once;
 }
 
 }  // namespace
@@ -116,9 +116,11 @@ wire::Ceiling Allowances::admitted_by(OriginId node, OriginId counts_as, const A
     return {.current = index ? usage_.calls().slots_taken_by(*index, account.counter, wall, counters_) : 0};
   const CounterId& id = account.counter;
   const auto share = [&](const CounterId& each) { return share_of(index, counts_as, each); };
-  wire::Ceiling ceiling{.current = share(id), .previous = account.slides ? share(id.previous()) : 0};
+  wire::Ceiling ceiling{.current = share(id),
+                        .previous = account.meter.reads_previous() ? share(id.previous()) : 0};
   if (usage_.has_refunds())
-    ceiling.refunded = share(refunds_of(id)) + (account.slides ? share(refunds_of(id.previous())) : 0);
+    ceiling.refunded =
+        share(refunds_of(id)) + (account.meter.reads_previous() ? share(refunds_of(id.previous())) : 0);
   return ceiling;
 }
 
@@ -135,7 +137,7 @@ wire::Ceiling Allowances::admitted_here(const Account& account, WallTime wall) c
   }
   CounterId next = account.counter;
   ++next.window.id.value;
-  if (account.slides) here.current += share_of(own_origin, gossip_.counts_as(), next);
+  if (account.meter.reads_previous()) here.current += share_of(own_origin, gossip_.counts_as(), next);
   return here;
 }
 

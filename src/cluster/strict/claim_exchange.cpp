@@ -54,7 +54,7 @@ wire::Stake ClaimExchange::stake_of(const Want& want, bool is_first, const Clust
                         ? saturating_sub(account.limit, usage_.balance(account, around, counters_).counted() +
                                                             want.hits + account.limit / 32)
                         : 0;
-  const Shape of_hits = account.slides ? Shape::sliding : Shape::fixed;
+  const Shape of_hits = account.meter.reads_previous() ? Shape::sliding : Shape::fixed;
   return {.key = account.counter.key,
           .window_id = account.counter.window.id,
           .limit = account.limit,
@@ -141,7 +141,7 @@ void ClaimExchange::answer(const wire::Claim& question, const Peer& from, const 
         .counter = {.key = stake.key, .window = window, .label = RowLabel::of(RowKind::unknown, stake.rule)},
         .limit = stake.limit,
         .kind = stake.shape == wire::Stake::Shape::at_once ? LimitKind::at_once : kind_of(window),
-        .slides = stake.shape == wire::Stake::Shape::sliding};
+        .meter = Meter::sliding_if(stake.shape == wire::Stake::Shape::sliding)};
     wire::Ceiling& ceiling = answer.ceilings.emplace_back(allowances_.admitted_here(account, around.wall));
     if (!counters_.retention().accepts(window, around.wall)) continue;  // the clocks differ too much
     ceiling.current += allowances_.shrink(account, stake.keep, around.now) +

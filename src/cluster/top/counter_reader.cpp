@@ -8,6 +8,13 @@
 #include "usage/corrections.hpp"
 
 namespace starling {
+namespace {
+
+bool outlasts_window(const Rule& rule) {
+  return rule.lease_s > 0 || Meter(rule.algorithm, LimitKind::fixed).reads_previous();
+}
+
+}  // namespace
 
 void CounterReader::note_override(const Rule& rule, const std::vector<Matcher>& match,
                                   const std::vector<Limit>& limits) {
@@ -33,7 +40,7 @@ void CounterReader::prepare(const ClusterState& around) {
     if (const auto [known, is_new] = by_tag_.try_emplace(limiter_.index().tag(index), &rule); !is_new)
       known->second = nullptr;
     if (rule.lease_s > 0) call_lengths_.insert({call_window_s(rule.lease_s), cost_window_s});
-    looks_back_ = looks_back_ || rule.lease_s > 0 || rule.algorithm == Algorithm::sliding_window;
+    looks_back_ = looks_back_ || outlasts_window(rule);
     if (rule.at_once) at_once_[call_window_s(rule.lease_s)] = *rule.at_once;
     note_override(rule, {}, rule.limits);
     for (const Override& other : rule.overrides) note_override(rule, other.match, other.limits);
@@ -56,7 +63,7 @@ bool CounterReader::may_be_of(const CounterId& id, std::string_view rule) const 
 
 bool CounterReader::looks_back(const CounterId& id) const {
   const Rule* own = looks_back_ ? rule_of(id) : nullptr;
-  return own == nullptr ? looks_back_ : own->lease_s > 0 || own->algorithm == Algorithm::sliding_window;
+  return own == nullptr ? looks_back_ : outlasts_window(*own);
 }
 
 std::optional<Terms> CounterReader::terms_of(std::uint32_t rule, std::string_view principal) const {
@@ -157,7 +164,7 @@ void CounterReader::apply_rule(std::uint32_t index, CounterName& name, Account& 
     for (const Limit& limit : terms->limits)
       if (limit.window_s == account.counter.window.length_s) name.limit = limit.requests;
   }
-  account.slides = rule.algorithm == Algorithm::sliding_window && account.kind == LimitKind::fixed;
+  account.meter = {rule.algorithm, account.kind};
   if (name.caller != 0)
     account.holder = {.caller = name.caller,
                       .group = name.group,

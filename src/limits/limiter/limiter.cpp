@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "limiter/waits.hpp"
-#include "usage/sliding_window.hpp"
 
 namespace starling {
 namespace {
@@ -42,11 +41,12 @@ void show(const Balance& balance, Hits budget, LimitStatus& status) {
   status.remaining = saturating_sub(budget, status.used);
 }
 
-/// Until a sliding window has room for the request.
-std::uint64_t slide_ms(const Balance& balance, const LimitStatus& status, Hits budget, const Window& window,
-                       WallTime wall) {
-  return sliding_wait_ms({.previous = balance.previous, .current = balance.current, .limit = status.limit},
-                         saturating_sub(budget, needed_by(status)), window, wall);
+/// Until limit `index` has room for the request.
+[[gnu::noinline]] std::uint64_t room_in_ms(const AppliedLimits& applied, std::size_t index,
+                                           const Balance& balance, Hits budget, WallTime wall) {
+  const Account account = applied.account(index);
+  return account.meter.wait_ms(account, balance, saturating_sub(budget, needed_by(applied.statuses[index])),
+                               wall);
 }
 
 }  // namespace
@@ -161,8 +161,9 @@ bool Limiter::guard_admits(std::size_t index, Hits remaining, const ClusterState
     status.enforced = false;
     status.enforced_by = EnforcementSource::isolation;
   }
-  if (!status.allowed && applied.slides(index) && balance.counted() + needed_by(status) > budget)
-    status.reset_ms = slide_ms(balance, status, budget, applied.counters[index].window, around.wall);
+  if (!status.allowed && applied.meter(index).reads_previous() &&
+      balance.counted() + needed_by(status) > budget)
+    status.reset_ms = room_in_ms(applied, index, balance, budget, around.wall);
 }
 
 Hits Limiter::level_when_spent(std::size_t index, const ClusterState& around,
@@ -214,7 +215,7 @@ inline void Limiter::count(std::size_t index, Hits hits, const ClusterState& aro
   status.used += hits;
   status.remaining = saturating_sub(status.remaining, hits);
   const Rule& rule = *applied.claims[index].rule;
-  const bool slides = applied.slides(index);
+  const bool slides = applied.meter(index).slides();
   usage_.charges().add({.counter = row,
                         .limit = level,
                         .is_first = is_first,
@@ -297,9 +298,9 @@ const LimitStatus* Limiter::tell_waits(const ClusterState& around, const Counter
         status.used + needed_by(status) > status.limit) {
       status.allowed = false;
       status.denial = Denial::limit;
-      if (applied.slides(i))
-        status.reset_ms = slide_ms(usage_.balance(applied, i, around, counters), status, status.limit,
-                                   applied.counters[i].window, around.wall);
+      if (applied.meter(i).reads_previous())
+        status.reset_ms =
+            room_in_ms(applied, i, usage_.balance(applied, i, around, counters), status.limit, around.wall);
     }
     if (status.denial != Denial::none)
       status.allowed = false;  // an alternative may have lost its excuse by that

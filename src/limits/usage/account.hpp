@@ -6,6 +6,7 @@
 #include "base/ids.hpp"
 #include "counter/counter_table.hpp"
 #include "starling/request.hpp"
+#include "usage/meter.hpp"
 
 namespace starling {
 
@@ -24,7 +25,7 @@ struct Account {
   CounterId counter;  ///< of the charges; with `at_once`, of the calls that have begun
   Hits limit = 0;
   LimitKind kind = LimitKind::fixed;
-  bool slides = false;
+  Meter meter = {};
   Holder holder = {};
   /// Not 0: the key of a second counter, whose hits count too (`limiter/limit_finder.hpp`).
   CounterKey beside = {};

@@ -29,17 +29,13 @@ struct AppliedLimits {
   std::array<CounterRow, limits_per_request_max> rows;  ///< only probable until the limit is judged
   std::array<Claim, limits_per_request_max> claims;
 
-  /// Calendar periods do not slide. A rule that does may have one by a runtime override.
-  bool slides(std::size_t index) const {
-    return claims[index].rule->algorithm == Algorithm::sliding_window &&
-           statuses[index].kind() == LimitKind::fixed;
-  }
+  Meter meter(std::size_t index) const { return {claims[index].rule->algorithm, statuses[index].kind()}; }
   Account account(std::size_t index) const {
     const Claim& claim = claims[index];
     return {.counter = counters[index],
             .limit = statuses[index].limit,
             .kind = statuses[index].kind(),
-            .slides = slides(index),
+            .meter = meter(index),
             .holder = {.caller = claim.caller,
                        .group = claim.group,
                        .lease_s = claim.rule->lease_s,

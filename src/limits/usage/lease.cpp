@@ -142,7 +142,7 @@ Account LeasedBudget::account(const LeasedLimit& limit, const KeyedHash& hash, W
   return {.counter = limit_counter(hash, {holder.caller, holder.rule}, limit.window_s, limit.began_s, wall),
           .limit = limit.requests,
           .kind = is_fixed ? LimitKind::fixed : LimitKind::calendar,
-          .slides = slides && is_fixed,
+          .meter = Meter::sliding_if(slides && is_fixed),
           .holder = holder};
 }
 

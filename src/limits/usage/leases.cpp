@@ -78,7 +78,7 @@ void Leases::list_budgets(const AppliedLimits& applied, const CounterTable& coun
       if (budgets.empty() || budgets.back().holder != account.holder ||
           budgets.back().limits.size() == limits_per_rule_max)
         budgets.push_back({.holder = account.holder, .unit = status.unit});
-      budgets.back().slides = budgets.back().slides || account.slides;
+      budgets.back().slides = budgets.back().slides || account.meter.slides();
       const bool is_charged = status.counted && account.holder.expected_cost == 0;
       budgets.back().limits.push_back({.requests = status.limit,
                                        .window_s = account.counter.window.length_s,

@@ -4,6 +4,7 @@ usage_sources = files(
   'corrections.cpp',
   'lease.cpp',
   'leases.cpp',
+  'meter.cpp',
   'open_calls.cpp',
   'receipts.cpp',
   'refunds.cpp',

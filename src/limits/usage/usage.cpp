@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "usage/sliding_window.hpp"
-
 namespace starling {
 namespace {
 
@@ -53,10 +51,9 @@ Balance Usage::balance(const Account& account, const ClusterState& around,
   // Nodes can give back too much at once. Later charges would then be free in a share that cannot grow.
   if (balance.stored >= component_hits_max && has_share_at_bound(counters, id))
     balance.current = std::max(balance.current, limit_requests_max);
-  if (account.slides && slides_in(id, counters)) {
+  if (account.meter.slides() && slides_in(id, counters))
     balance.previous = booked(id.previous(), counters).sum() + overflowed(id.previous());
-    balance.slid_in = weighted_previous(balance.previous, id.window, around.wall, account.limit);
-  }
+  account.meter.measure(account, around.wall, balance);
   if (account.holder.expected_cost > 0) {
     balance.running = calls_.running(account.holder, around, counters);
     balance.mean = calls_.mean_cost(account.holder, around.wall, counters);
@@ -155,7 +152,7 @@ Uncounted Usage::correct(std::span<const Account> accounts, Hits used, WallTime 
     };
     if (account.has_second()) clear(account.second());
     // For nodes of 0.2.0, which let the previous window slide into a corrected one.
-    if (account.slides) clear(account.counter.previous());
+    if (account.meter.slides()) clear(account.counter.previous());
   }
   return uncounted == Uncounted::none ? correction.book(wall, charges_) : uncounted;
 }
