@@ -35,6 +35,7 @@ static bool read_header(StarlingText line, StarlingAnswer* answer, uint64_t* bod
 
   if (EQUALS(name, "Content-Length")) return read_number(value, body_bytes);
   if (EQUALS(name, "Starling-Answer-To")) return read_number(value, &answer->answer_to);
+  if (EQUALS(name, "Starling-Wait")) return read_number(value, &answer->wait_ms);
   if (EQUALS(name, "Starling-Learning")) answer->learned = true;
   if (EQUALS(name, "Connection")) {
     answer->closes = EQUALS(value, "close");
@@ -43,7 +44,7 @@ static bool read_header(StarlingText line, StarlingAnswer* answer, uint64_t* bod
   } else if (EQUALS(name, "Starling-Lease")) {
     answer->lease = value;
   } else if (BEGINS_WITH(name, "RateLimit") || BEGINS_WITH(name, "X-RateLimit-") ||
-             BEGINS_WITH(name, "Starling-") || EQUALS(name, "Retry-After") ||
+             BEGINS_WITH(name, "Starling-") || BEGINS_WITH(name, "Retry-After") ||
              EQUALS(name, "X-Should-Retry")) {
     if (answer->headers_count == starling_answer_headers_max) return false;
     answer->headers[answer->headers_count++] = (StarlingHeader){name, value};

@@ -26,8 +26,9 @@ typedef struct {
   unsigned status;
   /// Which question of the connection it answers, from 1. 0: the oldest one without an answer.
   uint64_t answer_to;
-  bool closes;   ///< the node reads no further question of this connection
-  bool learned;  ///< passed only because of learning mode
+  bool closes;       ///< the node reads no further question of this connection
+  bool learned;      ///< passed only because of learning mode
+  uint64_t wait_ms;  ///< the request may pass only after this time
   StarlingText lease;
   StarlingText content_type;
   StarlingText body;

@@ -130,13 +130,13 @@ static void on_report_answer(Node* node, const StarlingQuestion* report, const S
                 "starling: the cost of a call is lost: see starling_cost, the node at %V answers %ud %*s",
                 &node->address->name, answer->status, answer->body.size, answer->body.data);
   // The call must not keep its place because of a wrong cost.
-  if (report->lease.size > 0) starling_client_end_call(node->client, report->lease, NULL, NULL);
+  if (report->lease.size > 0) starling_client_end_call(node->client, report->lease, 0, NULL, NULL);
 }
 
 static void on_check_answer(Node* node, StarlingQuestion* check, const StarlingAnswer* answer) {
   StarlingWaiter* waiter = take_waiter(check);
   if (waiter == NULL) {
-    if (answer->lease.size > 0) starling_client_end_call(node->client, answer->lease, NULL, NULL);
+    if (answer->lease.size > 0) starling_client_end_call(node->client, answer->lease, 0, NULL, NULL);
   } else if (answer->status == NGX_HTTP_OK || answer->status == NGX_HTTP_TOO_MANY_REQUESTS ||
              answer->status == NGX_HTTP_BAD_REQUEST) {
     waiter->on_answer(waiter, answer);
@@ -264,9 +264,9 @@ void starling_client_abandon(StarlingWaiter* waiter) {
   waiter->question = NULL;
 }
 
-void starling_client_end_call(StarlingClient* client, StarlingText lease, ngx_http_request_t* r,
-                              const ngx_array_t* costs) {
-  StarlingQuestion* report = starling_question_report(lease, r, costs);
+void starling_client_end_call(StarlingClient* client, StarlingText lease, ngx_uint_t status,
+                              ngx_http_request_t* r, const ngx_array_t* costs) {
+  StarlingQuestion* report = starling_question_report(lease, status, r, costs);
   if (report != NULL) dispatch(client, report);
 }
 

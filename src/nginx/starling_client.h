@@ -38,8 +38,8 @@ bool starling_client_is_for(const StarlingClient* client, const ngx_array_t* add
 void starling_client_ask(StarlingClient* client, StarlingQuestion* question, StarlingWaiter* waiter);
 /// For a request that ends while it waits.
 void starling_client_abandon(StarlingWaiter* waiter);
-/// `r` and `costs`: as for `starling_question_report`.
-void starling_client_end_call(StarlingClient* client, StarlingText lease, ngx_http_request_t* r,
-                              const ngx_array_t* costs);
+/// `status`, `r` and `costs`: as for `starling_question_report`.
+void starling_client_end_call(StarlingClient* client, StarlingText lease, ngx_uint_t status,
+                              ngx_http_request_t* r, const ngx_array_t* costs);
 /// When the worker exits.
 void starling_client_close(StarlingClient* client);

@@ -3,6 +3,7 @@
 #include "starling_request.h"
 
 enum { default_port = 8080, default_timeout_ms = 1000, timeout_ms_min = starling_ticks_per_timeout };
+enum { default_wait_ms = 30 * 1000, longest_wait_ms = 60 * 60 * 1000 };
 
 static char* refuse(ngx_conf_t* cf, const char* expected, ngx_str_t found) {
   ngx_conf_log_error(NGX_LOG_EMERG, cf, 0, "%V: expected %s, found \"%V\"", cf->args->elts, expected, &found);
@@ -122,6 +123,16 @@ static char* read_timeout(ngx_conf_t* cf, ngx_command_t* command __attribute__((
   return NGX_CONF_OK;
 }
 
+static char* read_wait(ngx_conf_t* cf, ngx_command_t* command __attribute__((unused)), void* conf) {
+  StarlingLocation* location = conf;
+  ngx_str_t* words = cf->args->elts;
+  if (location->wait_ms_max != NGX_CONF_UNSET_MSEC) return "is duplicate";
+  const ngx_int_t wait_ms = starling_equals(words[1], "off") ? 0 : ngx_parse_time(&words[1], 0);
+  if (wait_ms < 0 || wait_ms > longest_wait_ms) return refuse(cf, "off or a time of at most 1h", words[1]);
+  location->wait_ms_max = (ngx_msec_t)wait_ms;
+  return NGX_CONF_OK;
+}
+
 static char* read_fail(ngx_conf_t* cf, ngx_command_t* command __attribute__((unused)), void* conf) {
   StarlingLocation* location = conf;
   const ngx_str_t* words = cf->args->elts;
@@ -159,6 +170,7 @@ static void* create_location(ngx_conf_t* cf) {
                                  .costs = NGX_CONF_UNSET_PTR,
                                  .nodes = NGX_CONF_UNSET_PTR,
                                  .timeout_ms = NGX_CONF_UNSET_MSEC,
+                                 .wait_ms_max = NGX_CONF_UNSET_MSEC,
                                  .fails_closed = NGX_CONF_UNSET_UINT};
   return location;
 }
@@ -170,6 +182,7 @@ static char* merge_location(ngx_conf_t* cf, void* parent, void* child) {
   ngx_conf_merge_ptr_value(location->costs, outer->costs, NULL);
   ngx_conf_merge_ptr_value(location->nodes, outer->nodes, NGX_CONF_UNSET_PTR);
   ngx_conf_merge_msec_value(location->timeout_ms, outer->timeout_ms, default_timeout_ms);
+  ngx_conf_merge_msec_value(location->wait_ms_max, outer->wait_ms_max, default_wait_ms);
   ngx_conf_merge_uint_value(location->fails_closed, outer->fails_closed, false);
   if (location->limits == NULL) return NGX_CONF_OK;
   if (location->nodes == NGX_CONF_UNSET_PTR &&
@@ -190,6 +203,7 @@ static ngx_command_t directives[] = {
     DIRECTIVE("starling_cost", NGX_CONF_1MORE, read_cost),
     DIRECTIVE("starling_node", NGX_CONF_1MORE, read_node),
     DIRECTIVE("starling_timeout", NGX_CONF_TAKE1, read_timeout),
+    DIRECTIVE("starling_wait", NGX_CONF_TAKE1, read_wait),
     DIRECTIVE("starling_fail", NGX_CONF_TAKE1, read_fail),
     ngx_null_command,
 };

@@ -18,6 +18,7 @@ typedef struct {
   ngx_array_t* costs;   ///< of StarlingParameter; null: off
   ngx_array_t* nodes;   ///< of ngx_addr_t
   ngx_msec_t timeout_ms;
+  ngx_msec_t wait_ms_max;  ///< 0: off
   ngx_uint_t fails_closed;
   StarlingClient* client;  ///< shared by all locations with the same nodes and timeout
 } StarlingLocation;

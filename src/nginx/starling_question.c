@@ -30,7 +30,7 @@ static bool refuse_parameter(ngx_conf_t* cf, const char* expected, ngx_str_t key
 bool starling_parameter_add(ngx_conf_t* cf, ngx_array_t* parameters, ngx_str_t key, ngx_str_t text) {
   if (!is_key(key)) return refuse_parameter(cf, "a key of letters, digits, _, - and .", key, text);
   if (starling_equals(key, "deny_status") || starling_equals(key, "explain") ||
-      starling_equals(key, "starling-lease"))
+      starling_equals(key, "starling-lease") || starling_equals(key, "starling-wait"))
     return refuse_parameter(cf, "a key that the node does not reserve", key, text);
   if (starling_parameter_find(parameters, key) != NULL)
     return refuse_parameter(cf, "each key once (KEY=$first|$second takes the first value)", key, text);
@@ -62,6 +62,11 @@ static void append(Draft* draft, const void* bytes, size_t size) {
 
 static void append_text(Draft* draft, const char* text) {
   append(draft, text, ngx_strlen(text));
+}
+
+static void append_number(Draft* draft, ngx_uint_t number) {
+  u_char digits[NGX_INT_T_LEN];
+  append(draft, digits, (size_t)(ngx_sprintf(digits, "%ui", number) - digits));
 }
 
 static void begin(Draft* draft, const char* text) {
@@ -154,6 +159,11 @@ ngx_int_t starling_question_check(ngx_http_request_t* r, const ngx_array_t* para
   const ngx_int_t result = append_parameters(&draft, r, parameters, options.without_claims, &written);
   if (result != NGX_OK) return result;
   if (written.entries == 0) return NGX_DECLINED;
+  if (options.wait_ms_max > 0) {
+    append_text(&draft, "&starling-wait=");
+    append_number(&draft, options.wait_ms_max);
+    append_text(&draft, "ms");
+  }
   append_text(&draft, END_OF_TARGET);
   append_keys(&draft, "\r\nStarling-Secret: ", parameters, written.secrets & written.entries);
   append_keys(&draft, "\r\nStarling-Address: ", parameters, written.addresses);
@@ -165,15 +175,20 @@ ngx_int_t starling_question_check(ngx_http_request_t* r, const ngx_array_t* para
   return *question != NULL ? NGX_OK : NGX_ERROR;
 }
 
-StarlingQuestion* starling_question_report(StarlingText lease, ngx_http_request_t* r,
+StarlingQuestion* starling_question_report(StarlingText lease, ngx_uint_t status, ngx_http_request_t* r,
                                            const ngx_array_t* costs) {
   Draft draft;
   Written written = {0};
   begin(&draft, "POST /v1/report?starling-lease=");
   append_escaped(&draft, (const u_char*)lease.data, lease.size);
+  // A lease that begins with A has no use for the status, and may be of a node that would refuse it.
+  if (status != 0 && lease.data[0] != 'A') {
+    append_text(&draft, "&status=");
+    append_number(&draft, status);
+  }
   if (costs != NULL && append_parameters(&draft, r, costs, false, &written) == NGX_ERROR) return NULL;
   append_text(&draft, END_OF_TARGET "\r\n\r\n");
-  if (draft.is_too_long) return costs != NULL ? starling_question_report(lease, NULL, NULL) : NULL;
+  if (draft.is_too_long) return costs != NULL ? starling_question_report(lease, status, NULL, NULL) : NULL;
   StarlingQuestion* question = make(starling_report, draft.bytes, draft.size, lease.size);
   if (question != NULL && costs != NULL)
     question->lease =

@@ -45,8 +45,9 @@ bool starling_parameter_add(ngx_conf_t* cf, ngx_array_t* parameters, ngx_str_t k
 StarlingParameter* starling_parameter_find(const ngx_array_t* parameters, ngx_str_t key);
 
 typedef struct {
-  bool without_claims;  ///< the login has failed: sources that `is_claim` do not count
-  bool asks_twice;      ///< the node decides again after a pause if only running calls deny
+  bool without_claims;     ///< the login has failed: sources that `is_claim` do not count
+  bool asks_twice;         ///< the node decides again after a pause if only running calls deny
+  ngx_msec_t wait_ms_max;  ///< the longest delay that the node may ask for
 } StarlingCheckOptions;
 
 /// NGX_OK; NGX_DECLINED: there is nothing to check; NGX_ABORT: the values are too long; NGX_BUSY: a key has
@@ -56,8 +57,8 @@ ngx_int_t starling_question_check(ngx_http_request_t* r, const ngx_array_t* para
 
 // These return null without memory. `ngx_free` frees a question.
 
-/// Ends a call. `costs` may be null. Without `r`, each of them is 0.
-StarlingQuestion* starling_question_report(StarlingText lease, ngx_http_request_t* r,
+/// Ends a call. `status` is 0 if it is unknown. `costs` may be null. Without `r`, each of them is 0.
+StarlingQuestion* starling_question_report(StarlingText lease, ngx_uint_t status, ngx_http_request_t* r,
                                            const ngx_array_t* costs);
 StarlingQuestion* starling_question_probe(void);
 StarlingQuestion* starling_question_copy(const StarlingQuestion* check);

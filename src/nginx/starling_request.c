@@ -4,12 +4,16 @@
 #include "starling_module.h"
 
 /// Of several checks the highest counts. From `rejected` on, the request is refused.
-typedef enum { undecided, passed, learned, unchecked, rejected, invalid, unavailable } Outcome;
+typedef enum { undecided, passed, delayed, learned, unchecked, rejected, invalid, unavailable } Outcome;
 
 static const ngx_str_t outcome_names[] = {
-    [passed] = ngx_string("PASSED"),       [learned] = ngx_string("REJECTED_DRY_RUN"),
-    [unchecked] = ngx_string("UNCHECKED"), [rejected] = ngx_string("REJECTED"),
-    [invalid] = ngx_string("INVALID"),     [unavailable] = ngx_string("UNAVAILABLE"),
+    [passed] = ngx_string("PASSED"),
+    [delayed] = ngx_string("DELAYED"),
+    [learned] = ngx_string("REJECTED_DRY_RUN"),
+    [unchecked] = ngx_string("UNCHECKED"),
+    [rejected] = ngx_string("REJECTED"),
+    [invalid] = ngx_string("INVALID"),
+    [unavailable] = ngx_string("UNAVAILABLE"),
 };
 
 typedef struct {
@@ -22,6 +26,8 @@ typedef struct {
   Outcome outcome;
   ngx_msec_t asked_at_ms;
   ngx_msec_t waited_ms;
+  ngx_msec_t delay_ms;  ///< the longest that the checks of this phase ask for
+  ngx_event_t delay_timer;
   const StarlingHeader* headers;
   size_t headers_count;
   StarlingText content_type;  ///< of a refusal
@@ -40,15 +46,16 @@ static StarlingText text_of(const char* literal) {
   return (StarlingText){literal, ngx_strlen(literal)};
 }
 
-static void end_calls(State* state, ngx_http_request_t* r, const ngx_array_t* costs) {
+static void end_calls(State* state, ngx_uint_t status, ngx_http_request_t* r, const ngx_array_t* costs) {
   while (state->leases_count > 0)
-    starling_client_end_call(state->location->client, state->leases[--state->leases_count], r, costs);
+    starling_client_end_call(state->location->client, state->leases[--state->leases_count], status, r, costs);
 }
 
 static void on_pool_cleanup(void* data) {
   State* state = data;
   starling_client_abandon(&state->waiter);
-  end_calls(state, NULL, NULL);  // if another module has skipped the log phase
+  if (state->delay_timer.timer_set) ngx_del_timer(&state->delay_timer);
+  end_calls(state, 0, NULL, NULL);  // if another module has skipped the log phase
 }
 
 static State* find_state(ngx_http_request_t* r) {
@@ -130,7 +137,12 @@ static void on_answer(StarlingWaiter* waiter, const StarlingAnswer* answer) {
   if (answer->lease.size > 0) state->leases[state->leases_count++] = keep(&room, answer->lease);
   state->content_type = keep(&room, answer->content_type);
   state->body = keep(&room, answer->body);
-  decide(state, answer->status != NGX_HTTP_OK ? rejected : answer->learned ? learned : passed);
+  const ngx_msec_t wait_ms = (ngx_msec_t)answer->wait_ms;
+  state->delay_ms = ngx_max(state->delay_ms, wait_ms);
+  decide(state, answer->status != NGX_HTTP_OK ? rejected
+                : answer->learned             ? learned
+                : wait_ms > 0                 ? delayed
+                                              : passed);
 }
 
 static State* create_state(ngx_http_request_t* r, const StarlingLocation* location) {
@@ -203,6 +215,34 @@ static ngx_int_t follow(ngx_http_request_t* r, State* state) {
   return state->outcome >= rejected ? send_refusal(r, state) : NGX_DECLINED;
 }
 
+static void on_delay_end(ngx_event_t* timer) {
+  ngx_connection_t* connection = timer->data;
+  ngx_post_event(connection->write, &ngx_posted_events);
+}
+
+/// Holds the request until its turn. As with limit_req, a client that leaves meanwhile ends it with 499, and
+/// its place is not given back.
+static ngx_int_t delay(ngx_http_request_t* r, State* state) {
+  if (state->delay_timer.timer_set) return NGX_AGAIN;
+  if (state->delay_timer.timedout) {
+    state->delay_timer.timedout = 0;
+    state->delay_ms = 0;
+    r->read_event_handler = ngx_http_block_reading;
+    return NGX_DECLINED;
+  }
+  ngx_connection_t* connection = r->connection;
+  if (connection->read->ready) {  // the client may have left during the check
+    ngx_post_event(connection->read, &ngx_posted_events);
+  } else if (ngx_handle_read_event(connection->read, 0) != NGX_OK) {
+    return NGX_HTTP_INTERNAL_SERVER_ERROR;
+  }
+  r->read_event_handler = ngx_http_test_reading;
+  r->write_event_handler = ngx_http_core_run_phases;
+  state->delay_timer = (ngx_event_t){.data = connection, .handler = on_delay_end, .log = connection->log};
+  ngx_add_timer(&state->delay_timer, state->delay_ms);
+  return NGX_AGAIN;
+}
+
 /// nginx logs a call after it has answered, so the next check of another worker can overtake the report. A
 /// second try takes 100 ms, which must not use up a short timeout.
 static bool asks_twice(const StarlingLocation* location) {
@@ -211,7 +251,7 @@ static bool asks_twice(const StarlingLocation* location) {
   return core->worker_processes > 1 && location->timeout_ms >= timeout_ms_min;
 }
 
-/// nginx calls it again when an answer has arrived, and after each internal redirect.
+/// nginx calls it again when an answer has arrived, after a delay, and after each internal redirect.
 static ngx_int_t run_checks(ngx_http_request_t* r, bool is_before_auth, bool without_claims) {
   const StarlingLocation* location = ngx_http_get_module_loc_conf(r, ngx_http_starling_module);
   if (location->limits == NULL || r != r->main) return NGX_DECLINED;
@@ -221,7 +261,9 @@ static ngx_int_t run_checks(ngx_http_request_t* r, bool is_before_auth, bool wit
 
   ngx_int_t result = state != NULL ? follow(r, state) : NGX_DECLINED;
   const StarlingLimit* limits = location->limits->elts;
-  const StarlingCheckOptions options = {.without_claims = without_claims, .asks_twice = asks_twice(location)};
+  const StarlingCheckOptions options = {.without_claims = without_claims,
+                                        .asks_twice = asks_twice(location),
+                                        .wait_ms_max = location->wait_ms_max};
   for (ngx_uint_t i = 0; result == NGX_DECLINED && i < location->limits->nelts; ++i) {
     if (limits[i].is_before_auth != is_before_auth || (state != NULL && (state->asked_limits >> i & 1) != 0))
       continue;
@@ -243,7 +285,7 @@ static ngx_int_t run_checks(ngx_http_request_t* r, bool is_before_auth, bool wit
       starling_client_ask(state->location->client, question, &state->waiter);
     result = follow(r, state);
   }
-  return result;
+  return result == NGX_DECLINED && state != NULL && state->delay_ms > 0 ? delay(r, state) : result;
 }
 
 static ngx_int_t check_before_auth(ngx_http_request_t* r) {
@@ -261,7 +303,8 @@ static ngx_int_t report_costs(ngx_http_request_t* r) {
   if (state == NULL) return NGX_OK;
   const StarlingLocation* last = ngx_http_get_module_loc_conf(r, ngx_http_starling_module);
   const ngx_array_t* costs = last->costs != NULL ? last->costs : state->location->costs;
-  end_calls(state, state->outcome < rejected ? r : NULL, costs);  // a refused call has cost nothing
+  const ngx_uint_t status = r->err_status != 0 ? r->err_status : r->headers_out.status;  // as $status
+  end_calls(state, status, state->outcome < rejected ? r : NULL, costs);  // a refused call has cost nothing
   return NGX_OK;
 }
 

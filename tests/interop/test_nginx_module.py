@@ -102,6 +102,8 @@ class Directives(ModuleCase):
             "starling_limit a=1;" * 9: "at most 8", f"starling_limit {' '.join(f'k{n}=1' for n in range(33))};": "at most 32",
             "starling_cost 5;": "UNIT=VALUE", "starling_node http://127.0.0.1:8080;": "HOST:PORT",
             "starling_timeout 5ms;": "a time", "starling_fail never;": "open or closed",
+            "starling_wait soon;": "off or a time", "starling_wait 2h;": "off or a time",
+            "starling_limit a=1 starling-wait=$arg_wait;": "a key that the node",
         }.items():
             said = subprocess.run([*self.command(self.subnet.host(1), self.subnet.host(2), self.directory, "open"), "-t"],
                                   env=nginx_module.sanitizer_environment(), capture_output=True, text=True, check=False).stderr
