@@ -3,6 +3,9 @@
 # Tested: for `forward-auth`, the node's answers to requests in the format of this plugin; for `serverless-pre-function`, the Lua
 # file in Debian's nginx (../nginx-lua). Not tested: APISIX itself.
 #
+# The routes with Lua wait for rules with `delay`. Set this in conf/config.yaml, or a request is forwarded even if its client has left:
+#     nginx_config: {http_server_configuration_snippet: "lua_check_client_abort on;"}
+#
 # Behind a load balancer, set in conf/config.yaml, or clients without a key share one limit:
 #     nginx_config: {http: {real_ip_from: [10.0.0.0/8], real_ip_header: X-Forwarded-For}}
 #
@@ -17,7 +20,7 @@ routes:
       forward-auth:
         uri: http://127.0.0.1:8080/v1/check
         request_headers: [X-Api-Key]
-        client_headers: [Retry-After, RateLimit, RateLimit-Policy, X-RateLimit-Limit, X-RateLimit-Remaining, X-RateLimit-Reset]
+        client_headers: [Retry-After, Retry-After-Ms, RateLimit, RateLimit-Policy, X-RateLimit-Limit, X-RateLimit-Remaining, X-RateLimit-Reset]
         timeout: 1000               # ms; if it is short, a flood passes unchecked
         allow_degradation: true     # while no node answers: true passes requests, false refuses them (status_on_error)
     upstream: {type: roundrobin, nodes: {"127.0.0.1:9000": 1}}

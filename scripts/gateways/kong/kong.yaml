@@ -7,6 +7,9 @@
 # For language models, enable the lines with `#models` (remove `--#models` or `#models`), and start the node also with
 #     --config call-rules.yaml --headers openai
 #
+# For rules with `delay`, also set this, or a request is forwarded even if its client has left while it waited:
+#     nginx_proxy_lua_check_client_abort = on
+#
 # Behind a load balancer, set in kong.conf, or clients without a consumer share one limit:
 #     trusted_ips = 10.0.0.0/8
 #     real_ip_header = X-Forwarded-For
@@ -42,4 +45,4 @@ services:
               end
               kong.response.set_headers(verdict.headers)
           #models body_filter: ['require("starling").read()']
-          log: ['require("starling").report()']  # ends the call, for rules with `at_once` or `expected_cost`
+          log: ['require("starling").report()']  # ends the call, for rules with `at_once`, `expected_cost` or `count_statuses`

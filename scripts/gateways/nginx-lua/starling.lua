@@ -13,8 +13,10 @@
 -- answer through a function of their own. The rules match the given entries. Their values are escaped, so that a client cannot add
 -- parameters to the check. Verify keys first: a client that sends a new unverified key with each request is never denied.
 --
--- For rules with running calls or costs, call `report` in the log phase. For language models, also pass `usage = true`, and call
--- `read` in the body filter. That and `key` need starling_usage.lua. calls.conf has all of it.
+-- Both sleep if a rule with `delay` says so. With `lua_check_client_abort on`, the request of a client that leaves meanwhile ends.
+--
+-- For rules with running calls, costs or `count_statuses`, call `report` in the log phase. For language models, also pass
+-- `usage = true`, and call `read` in the body filter. That and `key` need starling_usage.lua. calls.conf has all of it.
 --
 -- WARNING: under `satisfy any`, nginx takes every access_by_lua that returns for a login. site.conf says what to do.
 
@@ -25,6 +27,8 @@ local defaults = {
   address = "unix:/run/starling/http.sock", -- the node's --http-listen; or "127.0.0.1" with a port
   port = nil,
   timeout_ms = 1000,      -- each for connecting, sending and receiving; if it is short, a flood outruns the check
+  wait_ms = 30000,        -- the longest `delay` that a request waits for; 0 denies it instead. Nodes that do not know `delay` take
+                          -- this for one more key, so their `exact` rules need 0
   secret = nil,           -- entries that the node must not show, as { "principal" }; nil: those equal to the request's API key
   fail_open = true,       -- while no node answers: true passes requests uncounted, false refuses them with 503
   usage = false,          -- true: the cost is read from the answer, which the server is asked not to compress
@@ -40,6 +44,7 @@ local probe_pause_s = 0.1
 local reports_max = 10000 -- that a worker holds while no node answers
 local report_pause_s = 1
 local second_try_pause_s = 0.1
+local client_has_left = 499 -- the status that nginx logs
 
 -- Why connecting fails if no node is there. The list is of these, because nginx has no fixed text for running out of connections.
 local signs_of_absence = {
@@ -64,8 +69,8 @@ end
 
 -- Whether a header of the node's answer is passed on to the client. `name` is in lower case.
 local function concerns_client(name)
-  return name == "retry-after" or name == "x-should-retry" or name == "starling-learning" or name == "starling-begins-anew"
-    or name:find("^ratelimit") ~= nil or name:find("^x%-ratelimit%-") ~= nil
+  return name == "x-should-retry" or name == "starling-learning" or name == "starling-begins-anew"
+    or name:find("^retry%-after") ~= nil or name:find("^ratelimit") ~= nil or name:find("^x%-ratelimit%-") ~= nil
 end
 
 -- Servers drop the white space around the value of a header, but nginx keeps some of it.
@@ -83,7 +88,7 @@ local function keys_with_credentials(entries)
   return keys
 end
 
-local function question(entries, secret)
+local function question(entries, secret, wait_ms)
   local pairs_of_query, addresses, client = {}, {}, ngx.var.remote_addr
   for key, value in pairs(entries) do
     pairs_of_query[#pairs_of_query + 1] = ngx.escape_uri(key) .. "=" .. ngx.escape_uri(tostring(value))
@@ -91,6 +96,7 @@ local function question(entries, secret)
   end
   table.sort(pairs_of_query) -- equal entries make equal questions
   table.sort(addresses)
+  if wait_ms > 0 then pairs_of_query[#pairs_of_query + 1] = ("starling-wait=%dms"):format(wait_ms) end
   return "GET /v1/check?" .. table.concat(pairs_of_query, "&") .. " HTTP/1.1\r\nHost: starling\r\n"
     .. (#secret > 0 and "Starling-Secret: " .. table.concat(secret, ",") .. "\r\n" or "")
     .. (#addresses > 0 and "Starling-Address: " .. table.concat(addresses, ",") .. "\r\n" or "") .. "\r\n"
@@ -112,6 +118,8 @@ local function read_answer(socket)
       answer.content_type = value
     elseif lower == "starling-lease" then
       answer.lease = value
+    elseif lower == "starling-wait" then
+      answer.wait_ms = tonumber(value)
     elseif lower == "connection" and value:lower() == "close" then
       answer.keep = false
     elseif concerns_client(lower) then
@@ -263,6 +271,7 @@ function starling.key()
   return key
 end
 
+-- Returns the verdict, and the milliseconds that the request must wait, if any.
 local function decide(address, request, options)
   if #request > question_bytes_max then -- only the client's values can be this long, so the request must not pass as if no node answered
     return {
@@ -279,7 +288,7 @@ local function decide(address, request, options)
   end
   if answer and answer.status == 200 then
     if answer.lease then remember_lease({ text = answer.lease, node = node, question = request, options = options }, options) end
-    return { allowed = true, headers = answer.headers }
+    return { allowed = true, headers = answer.headers }, answer.wait_ms
   end
   if answer and answer.status >= 400 and answer.status < 500 then -- 429; or 400 for an invalid check, which must not pass either
     answer.headers["Content-Type"] = answer.content_type
@@ -295,14 +304,31 @@ local function decide(address, request, options)
   }
 end
 
+-- A check goes on when its client leaves, because the answer may have a lease that must be returned.
+local function on_abort()
+  if not ngx.ctx.starling_is_asking then return ngx.exit(client_has_left) end
+  ngx.ctx.starling_has_left = true
+end
+
+local function decide_and_wait(address, request, options)
+  local context = ngx.ctx
+  ngx.on_abort(on_abort) -- does nothing without lua_check_client_abort, or if there is a handler already
+  context.starling_is_asking = true
+  local verdict, wait_ms = decide(address, request, options)
+  context.starling_is_asking = false
+  if context.starling_has_left then return ngx.exit(client_has_left) end
+  if wait_ms then ngx.sleep(wait_ms / 1000) end
+  return verdict
+end
+
 -- Returns { allowed = true|false, status, headers, body }. Send the headers to the client in both cases; status and body are set
 -- only if the request is refused. The same entries do not count again after an internal redirect.
 function starling.ask(entries, options)
   options = with_defaults(options)
   local address = options.port and options.address .. ":" .. options.port or options.address
-  local request = question(entries, options.secret or keys_with_credentials(entries))
+  local request = question(entries, options.secret or keys_with_credentials(entries), options.wait_ms)
   local check = request_id() .. " " .. address .. " " .. request
-  local verdict = ngx.req.is_internal() and passed[check] or decide(address, request, options)
+  local verdict = ngx.req.is_internal() and passed[check] or decide_and_wait(address, request, options)
   if verdict.allowed then
     passed[check] = verdict
     ngx.ctx.starling_passed = { verdict, ngx.ctx.starling_passed }
@@ -354,7 +380,7 @@ end
 local function cost_of(call)
   if not call.usage then return "tokens=" .. ngx.escape_uri(upstream_header("x-tokens") or "-") end
   if not ngx.var.upstream_addr then return "tokens=0" end -- the server has not seen the request
-  if not call.has_begun and ngx.status ~= 499 then begin_answer(call) end -- 499: the client has left before the answer
+  if not call.has_begun and ngx.status ~= client_has_left then begin_answer(call) end
   call.usage.request_bytes = tonumber(ngx.var.content_length) or 0 -- nginx also knows it of a chunked request that it has read
   return call.usage:report()
 end
@@ -365,7 +391,9 @@ function starling.report(cost)
   if not call then return end
   cost = cost or cost_of(call)
   for _, lease in ipairs(call.leases) do
-    lease.query = "starling-lease=" .. lease.text .. "&" .. cost
+    -- A lease that begins with A has no use for the status, and may be of a node that would refuse it.
+    local status = lease.text:sub(1, 1) ~= "A" and "&status=" .. tonumber(ngx.var.status) or ""
+    lease.query = "starling-lease=" .. lease.text .. status .. "&" .. cost
     queue_report(lease.node, lease)
   end
   call.leases = {}
