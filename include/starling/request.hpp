@@ -124,6 +124,10 @@ struct Request {
   std::span<const CallCost> costs = {};
   /// True: the call is over, so its costs count whatever `count_denied` says.
   bool is_report = false;
+  /// With a lease: the HTTP status with which the call has ended, for `count_statuses`; 0: it is not known.
+  std::uint16_t status = 0;
+  /// How long the program will sleep for a limit with `delay`, in milliseconds (`Decision::delay_ms`).
+  std::uint32_t delay_ms_max = 0;
 };
 
 /// Why a limit does not allow a request.
@@ -137,6 +141,7 @@ enum class Denial : std::uint8_t {
   cost,       ///< the request costs more than the limit allows in a whole window, so it can never pass
   in_flight,  ///< hits are left, but calls that are running will probably use them up
   unproved,   ///< hits may be left, but the peers have not confirmed it in time (`admission: strict`)
+  banned,     ///< the caller has broken the limit before, and its ban has not ended
 };
 
 /// The text for JSON and logs.
@@ -160,6 +165,8 @@ constexpr std::string_view name(Denial denial) {
       return "in_flight";
     case Denial::unproved:
       return "unproved";
+    case Denial::banned:
+      return "banned";
   }
   return "unknown";
 }
@@ -225,7 +232,7 @@ inline constexpr std::size_t descriptors_per_request_max = 64;
 
 /// What a limit bounds.
 enum class LimitKind : std::uint8_t {
-  fixed,      ///< hits in a window of fixed length, which may slide
+  fixed,      ///< hits in a window of fixed length, which may slide, or in a token bucket
   calendar,   ///< hits in a calendar period
   at_once,    ///< calls at the same time
   unlimited,  ///< nothing is counted
@@ -279,6 +286,13 @@ struct LimitStatus {
   Period period = Period::none;          ///< the calendar period that the window is
   /// Clients are not told to retry after a longer wait than this, in seconds; 0: they are always told.
   std::uint32_t retry_after_max_s = 0;
+  /// Above 0: the limit is a token bucket that gains this many hits in `per_s`. Then `limit` is its burst,
+  /// `window_s` the time in which it fills, and `reset_ms` the time until it is full, or until a denied
+  /// request fits.
+  std::uint64_t rate = 0;
+  std::uint32_t per_s = 0;  ///< in seconds; only with `rate`
+  std::uint32_t begins_ban =
+      0;  ///< above 0: this denial has begun a ban; 1 for the first time in the rule's `ban`
 
   /// What `unlimited`, `window_s` and `period` say together.
   constexpr LimitKind kind() const {
@@ -331,6 +345,12 @@ struct Decision {
   /// needs it. Valid until the next decision of the same engine.
   std::string_view lease = {};
   Uncounted uncounted = Uncounted::none;  ///< of a report
+  /// The request may pass only after so many milliseconds, at most `Request::delay_ms_max`. It is counted
+  /// already.
+  std::uint32_t delay_ms = 0;
+  /// The `message` of the rule that denies the request; empty if there is none. Valid until the rules are
+  /// replaced.
+  std::string_view message = {};
 };
 
 }  // namespace starling

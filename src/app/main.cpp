@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "app/node_process.hpp"
+#include "cli/bans.hpp"
 #include "cli/check.hpp"
 #include "cli/command_line.hpp"
 #include "cli/commands.hpp"
@@ -91,6 +92,7 @@ int main(int argc, char** argv) {
   starling::cli::add_rules(app, exit_code);
   starling::cli::add_check(app, exit_code);
   starling::cli::add_counters(app, exit_code);
+  starling::cli::add_bans(app, exit_code);
   starling::cli::add_runtime(app, exit_code);
   starling::cli::add_import(*starling::cli::add_config(app, exit_code), exit_code);
   starling::cli::add_keygen(app, exit_code);

@@ -101,6 +101,10 @@ class NodeService final : public CheckService, public admin::AdminService {
                                                  std::optional<std::uint32_t> window_s) override {
     return node_.correct(request, rule, used, by, window_s);
   }
+  tl::expected<bool, std::string> lift_ban(const Request& request, std::string_view rule,
+                                           std::string_view by) override {
+    return node_.lift_ban(request, rule, by);
+  }
   std::vector<OverrideView> corrections() const override { return node_.corrections(); }
   TopView top(const TopQuery& query) override { return node_.top(query); }
   tl::expected<UsagePage, UsageRefusal> usage(const UsageQuery& query) override { return node_.usage(query); }

@@ -42,6 +42,11 @@ void append_escaped(std::string& out, char c) {
 
 void append_json_string(std::string& out, std::string_view text) {
   out += '"';
+  append_json_characters(out, text);
+  out += '"';
+}
+
+void append_json_characters(std::string& out, std::string_view text) {
   while (!text.empty()) {
     const std::size_t bytes = utf8_bytes(text);
     if (bytes == 1)
@@ -52,7 +57,6 @@ void append_json_string(std::string& out, std::string_view text) {
       out.append(text.substr(0, bytes));
     text.remove_prefix(bytes == 0 ? 1 : bytes);
   }
-  out += '"';
 }
 
 }  // namespace starling

@@ -31,6 +31,11 @@ enum class RowKind : std::uint8_t {
   // Of single calls.
   lease_mark,      ///< these leases have come back
   relayed_refund,  ///< a refund with a lease of format 1
+  // Of one caller under one rule again.
+  bucket_hits,     ///< taken from a token bucket
+  bucket_refunds,  ///< given back to it
+  bucket_floor,    ///< what it has lost by being full; the largest share applies
+  ban,             ///< the largest share applies
 };
 
 /// Stands for a rule in 24 bits, the same on all nodes. Rules with the same tag share their room in tables.

@@ -33,6 +33,7 @@ std::string verdict_of(const Json& limit) {
   if (reason == "held_back") verdict += ": held back until the peers have received this node's counts";
   if (reason == "unproved") verdict += ": the peers have not confirmed in time that it has room";
   if (reason == "isolated") verdict += ": `when_isolated: deny`, and a node cannot be reached";
+  if (reason == "banned") verdict += ": the caller is banned";
   if (reason == "full") verdict += ": the table of counters is full";
   if (reason == "in_flight") verdict += ": running calls will probably use up what is left";
   return fmt::format("{}{}", verdict, contradiction);
@@ -68,7 +69,7 @@ std::string source_of(const Json& limit) {
 std::string window_text(const Json& limit) {
   if (const Json& period = member_of(limit, "period"); period.is_string()) return text_of(limit, "period");
   if (member_of(limit, "per").is_string()) return text_of(limit, "per");
-  const std::int64_t seconds = number_of(limit, "window_s");
+  const std::int64_t seconds = number_of(limit, "per_s", number_of(limit, "window_s"));
   constexpr std::int64_t seconds_max = 1'000'000'000'000;
   if (seconds <= 0 || seconds > seconds_max) return text_of(limit, "window_s") + "s";
   return format_duration(std::chrono::seconds(seconds));
@@ -79,6 +80,9 @@ std::string limit_text(const Json& limit) {
   const Json& window = member_of(limit, "window_s");
   if (window.is_number() && number_of(limit, "window_s") == 0)
     return fmt::format("{} at once", text_of(limit, "limit"));
+  if (limit.contains("rate"))
+    return fmt::format("{} per {} (burst {})", amount_of(limit, "rate", true), window_text(limit),
+                       amount_of(limit, "limit"));
   return fmt::format("{} per {}", amount_of(limit, "limit", true), window_text(limit));
 }
 
@@ -162,7 +166,7 @@ Json shares_of(const Json& counters, const Json& peers) {
                         {"total", member_of(counter, "total")},
                         {"node", name != names.end() ? name->second : "unknown node, origin " + origin},
                         {"hits", member_of(component, "hits")}});
-      for (const char* key : {"per", "unit"})
+      for (const char* key : {"per", "unit", "rate"})
         if (counter.contains(key)) shares.back()[key] = member_of(counter, key);
     }
   }

@@ -27,7 +27,7 @@ const std::vector<Group>& groups() {
       {"Run a node", {"node"}},
       {"Inspect a node", {"peers", "status", "nodes", "doctor", "top", "usage", "counters", "rules"}},
       {"Test a request", {"check"}},
-      {"Change all nodes at runtime", {"override", "learning", "enforce", "ignore"}},
+      {"Change all nodes at runtime", {"override", "learning", "enforce", "ignore", "ban"}},
       {"Without a node", {"config", "keygen", "fingerprint", "simulate", "completion", "version", "help"}},
   };
   return all;

@@ -40,7 +40,7 @@ struct Verdict {
 /// Such a limit is usually meant exactly, as for logins, and parallel requests at several nodes exceed it
 /// most.
 bool is_small(const Limit& limit) {
-  return limit.requests > 0 && limit.requests <= 20 && limit.window_s >= 60;
+  return limit.requests > 0 && limit.requests <= 20 && limit.window_s >= 60 && limit.delay_ms == 0;
 }
 
 /// One line for all rules, because a file may have thousands. Empty if no rule needs it.

@@ -58,7 +58,9 @@ std::string render_counters(const Json& document, const Paint& paint) {
   for (const Json& counter : member_of(document, "counters")) {
     const std::int64_t used =
         number_of(counter, "used") + number_of(counter, "slid_in") + number_of(counter, "held");
-    rows.push_back({text_of(counter, "rule"), text_of(counter, "per"),
+    const std::string rate =
+        counter.contains("rate") ? fmt::format("bucket, {} per ", amount_of(counter, "rate")) : "";
+    rows.push_back({text_of(counter, "rule"), rate + text_of(counter, "per"),
                     fmt::format("{} of {}", amount_in(counter, used), amount_of(counter, "limit")),
                     text_of(counter, "unit"), reset_of(counter), nodes_of(counter), parts_of(counter)});
     has_parts = has_parts || !rows.back().back().empty();

@@ -1,5 +1,6 @@
 cli_lib = static_library('starling_cli',
   'asking.cpp',
+  'bans.cpp',
   'characters.cpp',
   'call_simulation_view.cpp',
   'chaos.cpp',

@@ -44,8 +44,14 @@ void add_rule(Rows& rows, const Json& rule, bool wide) {
                   place});
   const Json& limits = member_of(rule, "limits");
   rows.push_back({"", "limits", limits_text(member_of(limits, "value")), text_of(limits, "from")});
-  for (const std::string_view key : {"at_once", "expected_cost", "lease", "renamed_from"})
+  for (const std::string_view key : {"at_once", "expected_cost", "lease", "renamed_from", "message"})
     if (rule.contains(std::string(key))) rows.push_back({"", std::string(key), text_of(rule, key), place});
+  for (const std::string_view key : {"ignore_case", "count_statuses", "ban"}) {
+    std::string text;
+    for (const Json& item : member_of(rule, key))
+      text.append(text.empty() ? "" : ", ").append(text_of(Json{{"v", item}}, "v"));
+    if (!text.empty()) rows.push_back({"", std::string(key), text, place});
+  }
   const Json& learning = member_of(rule, "learning");
   rows.push_back({"", "learning", yes_or_no(member_of(learning, "value")), text_of(learning, "from")});
   for (const std::string_view key : {"algorithm", "admission", "when_isolated", "when_full"}) {
@@ -114,6 +120,9 @@ std::string limits_text(const Json& limits) {
   for (const Json& limit : limits) {
     text += fmt::format("{}{} per {}", text.empty() ? "" : ", ",
                         text_of(limit, "amount", text_of(limit, "requests")), text_of(limit, "per"));
+    if (limit.contains("burst"))
+      text += fmt::format(" (burst {}{})", text_of(limit, "burst"),
+                          limit.contains("delay") ? ", delay " + text_of(limit, "delay") : "");
     if (limit.contains("starts_on")) text += fmt::format(" from {}", text_of(limit, "starts_on"));
     if (limit.contains("time_zone")) text += fmt::format(" in {}", text_of(limit, "time_zone"));
   }

@@ -163,8 +163,9 @@ std::optional<std::string> take_limit(Simulate& flags, std::string_view text) {
     return fmt::format(
         "REQUESTS/WINDOW such as 1000/1s: from 1 to {} requests, and whole seconds from 1s to 366d",
         limit_requests_max);
-  flags.experiment.limit =
-      Limit{.requests = *requests, .window_s = static_cast<std::uint32_t>(window->count() / 1000)};
+  flags.experiment.limit = Limit{.requests = *requests,
+                                 .window_s = static_cast<std::uint32_t>(window->count() / 1000),
+                                 .burst = flags.experiment.limit.burst};
   return std::nullopt;
 }
 
@@ -235,6 +236,8 @@ std::vector<FlagSpec> flag_specs() {
       {"--nodes", "N", "Nodes in the cluster [default: 10]",
        whole<std::size_t>(1, nodes_max, [](Simulate& f) -> std::size_t& { return f.experiment.nodes; })},
       {"--limit", "REQUESTS/WINDOW", "Limit that the nodes enforce together [default: 1000/1s]", take_limit},
+      {"--burst", "N", "Makes the limit a token bucket of this size, as in rules",
+       whole<Hits>(1, Bucket::amount_max, [](Simulate& f) -> Hits& { return f.experiment.limit.burst; })},
       {"--load", "TIMES", "Requests per window, as a multiple of the limit [default: 10x]", take_load},
       {"--spread", "even|zipf|one-node|burst|one-region|moving",
        "How requests are spread over the nodes: even; zipf (node i has weight 1/i); one-node; burst (even, "
@@ -337,11 +340,17 @@ void check_together(const Simulate& flags) {
                                                    "everything else from the seed",
                                                    flags.chaos ? "--chaos" : "--restarts"));
   if (simulates_calls(flags))
-    for (const char* name : {"--scheme", "--admission", "--sync", "--regions"})
+    for (const char* name : {"--scheme", "--admission", "--sync", "--regions", "--burst"})
       if (flags.is_given(name))
         throw CLI::ValidationError(name, "expected no flag for calls, such as --call-cost, beside this one");
+  if (options.limit.burst > 0 && !options.limit.bucket().is_valid())
+    throw CLI::ValidationError("--burst",
+                               fmt::format("expected a bucket that --limit fills in 10ms to 12h, found {}ms",
+                                           options.limit.bucket().fill_ms()));
+  if (options.limit.burst > 0 && options.admission == Admission::guarded)
+    throw CLI::ValidationError("--burst", "expected --admission optimistic or strict, found guarded");
   if (options.scheme != sim::Scheme::split) return;
-  for (const char* name : {"--sync", "--admission"})
+  for (const char* name : {"--sync", "--admission", "--burst"})
     if (flags.is_given(name))
       throw CLI::ValidationError(
           name, "expected --scheme gossip, found --scheme split, in which nodes exchange no counts");
@@ -424,6 +433,7 @@ void add_simulate(CLI::App& app, int& exit_code) {
       "and by SIGKILL, and check that no hit is lost or counted twice");
   command->footer(
       "over-admission: hits admitted beyond the limit in a window, in percent of the limit.\n"
+      "With --burst: the most above burst + rate x time in any interval, in percent of the burst.\n"
       "false rejections: requests denied while the whole cluster was still below the limit, in percent of\n"
       "the requests offered in that window.\n"
       "convergence: time from the admission of a hit until all nodes have received it. Far from the limit\n"

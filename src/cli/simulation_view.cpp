@@ -70,6 +70,7 @@ Json simulation_json(const sim::ExperimentOptions& options, const sim::Experimen
     parameters["regions"] = fmt::format("{}x{}", options.nodes / each, each);
     parameters["delay_within"] = render_delay(options.regions.delay_within);
   }
+  if (options.limit.burst > 0) parameters["burst"] = options.limit.burst;
   Json purposes = Json::object();
   for (std::size_t purpose = 0; purpose < purposes_count; ++purpose)
     purposes[std::string(starling::name(static_cast<Purpose>(purpose)))] =
@@ -94,8 +95,10 @@ Json simulation_json(const sim::ExperimentOptions& options, const sim::Experimen
 std::string render_simulation(const Json& document) {
   const Json& parameters = member(document, "parameters");
   const auto said = [&](std::string_view key) { return text_of(parameters, key); };
-  std::string out = fmt::format("{} node(s), limit {}, offered {} ({}), delay {}", said("nodes"),
-                                said("limit"), said("load"), said("spread"), said("delay"));
+  std::string out =
+      fmt::format("{} node(s), limit {}, offered {} ({}), delay {}", said("nodes"),
+                  said("limit") + (parameters.contains("burst") ? " with a burst of " + said("burst") : ""),
+                  said("load"), said("spread"), said("delay"));
   if (parameters.contains("regions"))
     out += fmt::format(" between regions ({}; {} bytes per node and window), {} within", said("regions"),
                        number_of(document, "bytes_between_regions"), said("delay_within"));

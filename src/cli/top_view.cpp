@@ -30,6 +30,9 @@ std::string rule_cell(const Json& row) {
 
 std::string limit_of(const Json& row) {
   if (number_of(row, "window_s", 1) == 0) return text_of(row, "limit") + " at once";
+  if (row.contains("rate"))
+    return fmt::format("{}/{} (burst {})", amount_of(row, "rate", true), text_of(row, "per"),
+                       amount_of(row, "limit"));
   const std::string window = format_limit_window(static_cast<std::uint32_t>(number_of(row, "window_s")));
   return fmt::format("{}/{}", amount_of(row, "limit", true), window);
 }

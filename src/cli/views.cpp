@@ -104,9 +104,11 @@ std::string rule_line(const Json& rule) {
     match += fmt::format("{}{}: {}", match.empty() ? "" : ", ", printable(key),
                          value.is_string() ? printable(value.get<std::string>()) : "?");
   std::string limits;
-  for (const Json& limit : member_of(rule, "limits"))
+  for (const Json& limit : member_of(rule, "limits")) {
     limits += fmt::format("{}{} per {}", limits.empty() ? "" : ", ",
                           text_of(limit, "amount", text_of(limit, "requests")), text_of(limit, "per"));
+    if (limit.contains("burst")) limits += fmt::format(" (burst {})", text_of(limit, "burst"));
+  }
   if (const Json& calls = member_of(rule, "at_once"); calls.is_number())
     limits += fmt::format("{}{} at once", limits.empty() ? "" : ", ", text_of(rule, "at_once"));
   if (flag_of(rule, "unlimited")) limits = "unlimited";

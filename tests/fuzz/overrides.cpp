@@ -69,6 +69,10 @@ class Admin final : public AdminService, private Effects {
     if (!corrected) return tl::unexpected<std::string>("refused");
     return *corrected;
   }
+  tl::expected<bool, std::string> lift_ban(const Request& /*request*/, std::string_view /*rule*/,
+                                           std::string_view /*by*/) override {
+    return false;
+  }
   std::vector<OverrideView> corrections() const override { return engine_.corrections(wall_); }
 
  private:

@@ -30,6 +30,7 @@ foreach theme : [
   'prices',
   'model_clients',
   'strict',
+  'shaping',
   'rls_json',
   'http_hostile',
   'second_tries',

@@ -12,6 +12,7 @@ METRICS = {
     "starling_forwarded_ignored_total": {},
     "starling_calls_total": {"result": {"begun", "ended", "repeated", "expired", "unknown"}},
     "starling_calls_open": {},
+    "starling_bans_total": {"result": {"begun", "no_room"}},
     "starling_costs_total": {"result": {"known", "unknown"}},
     "starling_estimated_costs_total": {},
     "starling_unpriced_costs_total": {},

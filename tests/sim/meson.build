@@ -2,6 +2,7 @@
 sim_tests_options = whole_folder + ['optimization=2']
 
 sim_tests = executable('sim_tests',
+  'bucket_test.cpp',
   'chaos_test.cpp',
   'config_skew_test.cpp',
   'convergence_test.cpp',
@@ -25,6 +26,7 @@ sim_tests = executable('sim_tests',
   'strict_test.cpp',
   dependencies: [sim_dep, fmt_dep], link_whole: doctest_main, override_options: sim_tests_options)
 
-# In two parts, so that they can run at the same time.
-test('sim', sim_tests, args: '-tse=sim.strict,sim.joins', suite: 'sim', timeout: 400)
+# In parts, so that they can run at the same time.
+test('sim', sim_tests, args: '-tse=sim.strict,sim.joins,sim.bucket', suite: 'sim', timeout: 400)
+test('sim bucket', sim_tests, args: '-ts=sim.bucket', suite: 'sim', timeout: 300)
 test('sim strict', sim_tests, args: '-ts=sim.strict,sim.joins', suite: 'sim', timeout: 300)

@@ -39,6 +39,7 @@ AdminApi::AdminApi(AdminService& service, check::CheckApi& check, WriteAccess ac
 
 std::size_t AdminApi::body_bytes_max(const http::RequestView& request) const {
   if (CountersApi::serves(request.path)) return counters_.body_bytes_max(request);
+  if (request.path == BansApi::path) return bans_.body_bytes_max(request);
   return request.path == "/v1/overrides" ? overrides_.body_bytes_max(request) : 0;
 }
 
@@ -51,6 +52,7 @@ void AdminApi::on_request(const http::RequestView& request, http::Response& resp
   }
   if (request.path == "/v1/overrides") return overrides_.on_request(request, response);
   if (CountersApi::serves(request.path)) return counters_.on_request(request, response);
+  if (request.path == BansApi::path) return bans_.on_request(request, response);
   const bool known = PageApi::serves(request.path) || request.path == "/livez" || request.path == "/readyz" ||
                      request.path == "/metrics" || request.path == "/v1/peers" ||
                      request.path == "/v1/nodes" || request.path == "/v1/status" ||
@@ -58,7 +60,7 @@ void AdminApi::on_request(const http::RequestView& request, http::Response& resp
   if (!known) {
     response.set_message(404,
                          "expected / (the status page), /livez, /readyz, /metrics, /v1/peers, /v1/status, "
-                         "/v1/nodes, /v1/rules, /v1/overrides, "
+                         "/v1/nodes, /v1/rules, /v1/overrides, /v1/bans, "
                          "/v1/counters, /v1/corrections, /v1/top, /v1/usage or /v1/check");
     return;
   }

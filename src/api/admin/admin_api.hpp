@@ -17,6 +17,7 @@
 #include <string>
 
 #include "admin/admin_service.hpp"
+#include "admin/bans_api.hpp"
 #include "admin/counters_api.hpp"
 #include "admin/overrides_api.hpp"
 #include "admin/page_api.hpp"
@@ -63,6 +64,7 @@ class AdminApi final : public http::Handler {
   WriteAccess access_;
   OverridesApi overrides_;
   CountersApi counters_;
+  BansApi bans_{service_, access_};
   PageApi page_;
   http::QueryScratch scratch_;
   PageApi::Clock clock_;

@@ -60,6 +60,9 @@ class AdminService {
                                                          std::optional<std::uint32_t> window_s) = 0;
   /// What was set so, until the windows end.
   virtual std::vector<OverrideView> corrections() const = 0;
+  /// Ends a ban on all nodes. False: the caller is not banned. Error: one line for the client.
+  virtual tl::expected<bool, std::string> lift_ban(const Request& request, std::string_view rule,
+                                                   std::string_view by) = 0;
   /// The callers with the highest usage, as far as this node knows them now. Missing names are requested from
   /// peers in the meantime.
   virtual TopView top(const TopQuery& query) = 0;

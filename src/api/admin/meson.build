@@ -3,6 +3,7 @@ subdir('page')
 admin_lib = static_library('starling_admin',
   'admin_api.cpp',
   'admin_json.cpp',
+  'bans_api.cpp',
   'counters_api.cpp',
   'json_body.cpp',
   'nodes_json.cpp',

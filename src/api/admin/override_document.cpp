@@ -22,6 +22,8 @@ Json limits_document(const std::vector<Limit>& limits, LimitUnit unit) {
   for (const Limit& limit : limits) {
     Json& item =
         list.emplace_back(Json{{"requests", limit.requests}, {"per", format_limit_window(limit.window_s)}});
+    if (limit.burst > 0) item["burst"] = format_amount(limit.burst, unit);
+    if (limit.delay_ms > 0) item["delay"] = format_duration(std::chrono::milliseconds(limit.delay_ms));
     if (unit != LimitUnit::requests)
       item["amount"] = fmt::format("{} {}", format_amount(limit.requests, unit), name(unit));
   }

@@ -22,7 +22,7 @@ std::string spelt_out(std::string_view principal, const std::vector<Matcher>& ma
 }
 
 bool is_open(const Matcher& matcher) {
-  return matcher.kind != Matcher::Kind::equal;
+  return matcher.distinguishes();
 }
 
 bool names_caller(const RuntimeOverride& what) {
@@ -35,6 +35,7 @@ bool has_open_key(const Rule& rule) {
 
 /// The value of a rule for a message about an override that does not fit it. It may be a secret.
 std::string told_beside(const Matcher& own, const Matcher& other) {
+  if (own.kind == Matcher::Kind::list) return "[...]";
   const bool may_be_secret =
       other.names_fingerprint() || (!own.text.starts_with('/') && looks_like_credential(own.text));
   return !is_open(own) && may_be_secret ? Fingerprint::of(own.text).text() : own.to_string();
@@ -45,6 +46,9 @@ std::string misfit(const std::vector<Matcher>& match, const Rule& rule) {
   for (const Matcher& matcher : match) {
     const auto own = std::find_if(rule.match.begin(), rule.match.end(),
                                   [&](const Matcher& each) { return each.key == matcher.key; });
+    if (rule.ignores_case(matcher.key) && !matcher.network && matcher != matcher.in_lower_case())
+      return fmt::format("rule {} compares {} in lower case; write the value so", in_quotes(rule.name),
+                         in_quotes(matcher.key));
     if (own == rule.match.end() && rule.exact)
       return fmt::format("rule {} is exact and has no key {}, so no request that it matches has this key",
                          in_quotes(rule.name), in_quotes(matcher.key));

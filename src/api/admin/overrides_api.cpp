@@ -11,6 +11,7 @@
 #include "admin/override_json.hpp"
 #include "base/amount_text.hpp"
 #include "base/shown_text.hpp"
+#include "rules/matching.hpp"
 
 namespace starling::admin {
 namespace {
@@ -53,6 +54,41 @@ std::string dropped_budget(const RuntimeOverride& what, const RuleSet& set) {
           "the override replaces all limits of the rule, and lacks the window of its budget of {}, so what "
           "was used there does not count; to keep it, add a --limit with that window",
           fmt::format("{} {}", format_amount(own.requests, rule->unit), name(rule->unit)));
+  return {};
+}
+
+/// A warning if the override turns the bucket of its rule into a window.
+std::string dropped_bucket(const RuntimeOverride& what, const RuleSet& set) {
+  const auto rule =
+      std::ranges::find_if(set.rules, [&](const Rule& each) { return each.is_named(what.rule); });
+  if (rule == set.rules.end() || what.limits.empty() || !rule->has_bucket()) return {};
+  for (const Limit& limit : rule->with_bursts(what.limits))
+    if (limit.burst > 0 || limit.requests == 0) return {};
+  return "the override counts in fixed windows; only a --limit with the `per` of a bucket in the rule's own "
+         "`limits` has a burst";
+}
+
+/// A warning if the name of a caller looks like a network or a pattern.
+std::string odd_principal(const RuntimeOverride& what) {
+  if (Matcher::read("", what.principal).kind == Matcher::Kind::equal) return {};
+  return fmt::format("{} matches only this exact text; for a network or a pattern use --match KEY={}",
+                     in_quotes(what.principal), shown(what.principal));
+}
+
+/// A warning if a rule with `ignore_case` may never see a value as it is given. It may be a secret.
+std::string odd_case(const RuntimeOverride& what, const RuleSet& set) {
+  const auto is_odd = [](std::string_view value) { return has_capitals(value) || is_fingerprint(value); };
+  for (const Rule& rule : set.rules) {
+    if (rule.ignore_case.empty() || !(what.rule.empty() || rule.is_named(what.rule))) continue;
+    const auto is_odd_for_it = [&](const Matcher& each) {
+      return rule.ignores_case(each.key) && !each.network && is_odd(each.text);
+    };
+    if (std::ranges::any_of(what.match, is_odd_for_it) ||
+        (is_odd(what.principal) && ignores_case_of_callers(rule)))
+      return fmt::format(
+          "rule {} has `ignore_case`, so only a value in lower case, or its fingerprint, matches there",
+          in_quotes(rule.name));
+  }
   return {};
 }
 
@@ -159,7 +195,8 @@ void OverridesApi::set(const http::RequestView& request, http::Response& respons
   if (OverrideReach::depends_on_others(view->what)) others = service_.runtime_overrides();
   Json document = override_entry_document(*view, OverrideReach(*rules, others));
   for (const std::string& warning :
-       {*hint, change->warning, dropped_budget(change->what, *rules), service_.warning_about(change->what)}) {
+       {*hint, change->warning, dropped_budget(change->what, *rules), dropped_bucket(change->what, *rules),
+        odd_principal(view->what), odd_case(change->what, *rules), service_.warning_about(change->what)}) {
     if (warning.empty()) continue;
     auto& note = document["note"].get_ref<std::string&>();
     note.append(note.empty() ? "" : "; ").append(warning);

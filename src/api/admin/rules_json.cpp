@@ -64,7 +64,8 @@ std::string who(const std::string& principal, const std::vector<Matcher>& match)
 Json limits_of(const Rule& rule, std::span<const OverrideView* const> overrides) {
   for (const OverrideView* view : overrides)
     if (view->what.kind == Kind::limits && view->what.match.empty())
-      return {{"value", limits_or_unlimited(view->what.limits, view->what.unlimited, rule.unit)},
+      return {{"value",
+               limits_or_unlimited(rule.with_bursts(view->what.limits), view->what.unlimited, rule.unit)},
               {"from", story_of(*view)}};
   return {{"value", limits_or_unlimited(rule.limits, rule.unlimited, rule.unit)}, {"from", place_of(rule)}};
 }
@@ -88,7 +89,8 @@ void put_overrides(Json& document, const Rule& rule, std::span<const OverrideVie
     if (view->what.kind != Kind::limits || view->what.match.empty()) continue;
     list.add([&]() -> Json {
       return {{"match", match_document(view->what.match)},
-              {"limits", limits_or_unlimited(view->what.limits, view->what.unlimited, rule.unit)},
+              {"limits",
+               limits_or_unlimited(rule.with_bursts(view->what.limits), view->what.unlimited, rule.unit)},
               {"from", story_of(*view)}};
     });
   }
@@ -137,6 +139,12 @@ Json rule_document(const RuleSet& set, const Rule& rule, const OverrideIndex& in
     document["expected_cost"] =
         fmt::format("{} {}", format_amount(rule.expected_cost, rule.unit), name(rule.unit));
   if (rule.lease_s > 0) document["lease"] = format_duration(std::chrono::seconds(rule.lease_s));
+  if (!rule.ignore_case.empty()) document["ignore_case"] = rule.ignore_case;
+  for (const std::uint16_t status : rule.count_statuses)
+    document["count_statuses"].push_back(fmt::format("{}{}", status, status < 100 ? "xx" : ""));
+  for (const std::uint32_t time_s : rule.ban_s)
+    document["ban"].push_back(format_duration(std::chrono::seconds(time_s)));
+  if (!rule.message.empty()) document["message"] = rule.message;
   document["learning"] = learning_of_rule(set, rule, index);
   document["algorithm"] = choice_of(rule.algorithm, Algorithm::fixed_window, rule);
   document["admission"] = choice_of(rule.admission, Admission::optimistic, rule);

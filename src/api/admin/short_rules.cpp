@@ -37,6 +37,9 @@ void append_limits(std::string& out, const std::vector<Limit>& limits, LimitUnit
     if (out.back() != '[') out += ',';
     fmt::format_to(std::back_inserter(out), R"({{"requests":{},"per":"{}")", limit.requests,
                    format_limit_window(limit.window_s));
+    if (limit.burst > 0) append_text(out, "burst", format_amount(limit.burst, unit));
+    if (limit.delay_ms > 0)
+      append_text(out, "delay", format_duration(std::chrono::milliseconds(limit.delay_ms)));
     if (limit.kind() == LimitKind::calendar) {
       const Calendar& calendar = calendar_of(limit.calendar);
       if (const std::string day = starts_on_text(calendar); !day.empty()) append_text(out, "starts_on", day);
@@ -63,7 +66,7 @@ void append_match(std::string& out, const std::vector<Matcher>& match) {
 
 /// Appends the limits of the override for the whole rule (null: none), and the number of overrides that name
 /// the rule.
-void append_runtime(std::string& out, std::span<const OverrideView* const> overrides, LimitUnit unit) {
+void append_runtime(std::string& out, std::span<const OverrideView* const> overrides, const Rule& rule) {
   const RuntimeOverride* whole = nullptr;
   for (const OverrideView* view : overrides)
     if (whole == nullptr && view->what.kind == Kind::limits && view->what.match.empty()) whole = &view->what;
@@ -72,7 +75,7 @@ void append_runtime(std::string& out, std::span<const OverrideView* const> overr
   else if (whole->unlimited)
     out += "\"unlimited\"";
   else
-    append_limits(out, whole->limits, unit);
+    append_limits(out, rule.with_bursts(whole->limits), rule.unit);
   fmt::format_to(std::back_inserter(out), R"(,"live_count":{})", overrides.size());
 }
 
@@ -92,7 +95,8 @@ ShortRules::ShortRules(const RuleSet& set, const ShownValues& values) : text_("[
 std::size_t ShortRules::hidden_count(const RuleSet& set, const ShownValues& values) {
   std::size_t count = 0;
   for (const Rule& rule : std::span(set.rules).first(std::min(set.rules.size(), rules_max)))
-    for (const Matcher& matcher : rule.match) count += values.is_hidden(matcher) ? 1 : 0;
+    for (const Matcher& matcher : rule.match)
+      for (const Matcher& choice : matcher.alternatives()) count += values.is_hidden(choice) ? 1 : 0;
   return count;
 }
 
@@ -116,7 +120,7 @@ void ShortRules::append(const RuleSet& set, const Rule& rule, const ShownValues&
   append_text(text_, "from", rule.from.empty() ? "built-in" : rule.from);
   append_key(text_, "live_limits");
   places.runtime_begin = text_.size();
-  append_runtime(text_, {}, rule.unit);
+  append_runtime(text_, {}, rule);
   places.runtime_end = text_.size();
   append_key(text_, "overrides_count");
   fmt::format_to(std::back_inserter(text_), "{}", rule.overrides.size());
@@ -148,7 +152,7 @@ std::string ShortRules::text_with(const std::vector<OverrideView>& overrides, co
     out += text_of(index.learning(set, rule).learning);
     copied = places.learning_end;
     copy_until(places.runtime_begin);
-    append_runtime(out, about_it, rule.unit);
+    append_runtime(out, about_it, rule);
     copied = places.runtime_end;
   }
   copy_until(text_.size());

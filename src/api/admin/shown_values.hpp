@@ -19,8 +19,14 @@ struct ShownValues {
     return hides && matcher.kind == Matcher::Kind::equal && hides({}, matcher.key, matcher.text);
   }
   std::vector<Matcher> of(std::vector<Matcher> match) const {
-    for (Matcher& matcher : match)
+    const auto hide = [this](Matcher& matcher) {
       if (is_hidden(matcher)) matcher.text = Fingerprint::of(matcher.text).text();
+    };
+    for (Matcher& matcher : match) {
+      hide(matcher);
+      for (Matcher& choice : matcher.choices) hide(choice);
+      if (!matcher.choices.empty()) matcher = Matcher::list_of(matcher.choices);
+    }
     return match;
   }
   std::string of(const Rule& rule, const std::string& principal) const {

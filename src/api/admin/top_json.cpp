@@ -81,6 +81,8 @@ Json row_document(const TopRow& row, const std::map<OriginId, std::string_view>&
                    {"nodes", row.nodes_count},
                    {"shares", std::move(shares)}};
   if (period_of_window(row.window_s) != Period::none) document["per"] = format_limit_window(row.window_s);
+  if (row.bucket.burst > 0)
+    document.update({{"rate", row.bucket.rate}, {"per", format_limit_window(row.bucket.per_s)}});
   return document;
 }
 

@@ -22,6 +22,7 @@ namespace {
 
 constexpr std::string_view check_path = "/v1/check";
 constexpr HeaderName lease_header("Starling-Lease");
+constexpr std::string_view wait_header = "Starling-Wait";
 
 /// Maximum length of an unknown path in an error message.
 constexpr std::size_t shown_bytes_max = 64;
@@ -227,7 +228,8 @@ Decision CheckApi::decide(const http::CheckQuery& query, const Asker& asker, con
                           .descriptors = std::span(&descriptor, 1),
                           .hits = query.hits,
                           .costs = is_report ? report->request().costs : std::span<const CallCost>(),
-                          .is_report = is_report};
+                          .is_report = is_report,
+                          .delay_ms_max = query.delay_ms_max};
     if (is_report) return service_.report(request, report->usage);
     return asker.is_operator ? service_.decide_by_hand(request, asker.not_counted.empty(), undecided.waiting)
                              : service_.decide_or_wait(request, undecided.waiting);
@@ -267,8 +269,10 @@ void CheckApi::answer(const http::RequestView& request, const http::CheckQuery& 
   if (undecided.waiting == 0 && is_denied_by_running_calls(decision) && is_from_module(request) &&
       request.find(ask_twice_name) != nullptr) {
     const Descriptor descriptor{.entries = query.entries};
-    undecided.waiting = service_.decide_again(
-        {.domain = query.domain, .descriptors = std::span(&descriptor, 1), .hits = query.hits});
+    undecided.waiting = service_.decide_again({.domain = query.domain,
+                                               .descriptors = std::span(&descriptor, 1),
+                                               .hits = query.hits,
+                                               .delay_ms_max = query.delay_ms_max});
   }
   if (undecided.waiting != 0) [[unlikely]]
     return defer(request, query, asker.is_operator, undecided.waiting, response);
@@ -311,6 +315,7 @@ void CheckApi::write(const http::CheckQuery& query, const Decision& decision, De
     if (far_s == 0) response.add_header("Starling-Begins-Anew", "never");
   }
   if (!decision.lease.empty()) response.add(lease_header, decision.lease);
+  if (decision.delay_ms > 0) response.add_header(wait_header, decision.delay_ms);
   if (decision.allowed || query.explain) return;
   write_denial({.form = form,
                 .as_spinnaker = headers_.families().has(HeaderFamily::spinnaker),

@@ -31,7 +31,7 @@ constexpr HeaderName content_type("Content-Type");
 
 void append_reason(std::string& out, const DenialBody& how, const Decision& decision,
                    const LimitStatus* tightest) {
-  if (how.as_spinnaker)
+  if (how.as_spinnaker && decision.message.empty())
     out += spinnaker_message;
   else
     append_denial_reason(out, decision, tightest);
@@ -89,8 +89,8 @@ void write_denial(const DenialBody& how, const Decision& decision, const RankedL
       return;
     case DenialForm::text:
       response.add_header("Content-Type", "text/plain; charset=utf-8");
-      append_reason(out, how, decision, tightest);
-      out += '\n';
+      if (decision.message.empty()) append_reason(out, how, decision, tightest);
+      out.append(decision.message).append("\n");
       return;
   }
 }

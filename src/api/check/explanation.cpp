@@ -36,6 +36,11 @@ void append_explanation(std::string& out, const Decision& decision, const Explai
     out += R"(,"not_counted":)";
     append_json_string(out, about.not_counted);
   }
+  if (decision.delay_ms > 0) fmt::format_to(append, R"(,"delay_ms":{})", decision.delay_ms);
+  if (!decision.message.empty()) {
+    out += R"(,"message":)";
+    append_json_string(out, decision.message);
+  }
   out += R"(,"limits":[)";
   bool first = true;
   for (const LimitStatus& limit : decision.limits) {
@@ -51,6 +56,7 @@ void append_explanation(std::string& out, const Decision& decision, const Explai
                    name(limit.denial), limit.enforced, limit.contradiction, limit.counted, limit.exceeded,
                    name(limit.unit), limit.held);
     if (limit.kind() == LimitKind::calendar) fmt::format_to(append, R"(,"period":"{}")", name(limit.period));
+    if (limit.rate > 0) fmt::format_to(append, R"(,"rate":{},"per_s":{})", limit.rate, limit.per_s);
     if (!decision.allowed && &limit == decision.tightest) out += R"(,"decides":true)";
     out += '}';
   }

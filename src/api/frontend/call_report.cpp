@@ -4,6 +4,7 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <charconv>
 
 #include "base/amount_text.hpp"
 #include "base/percent_encoding.hpp"
@@ -22,7 +23,7 @@ std::string read_cost(std::string_view key, std::string_view value, CallReport& 
   if (key != "hits" && !cost.unit)
     return fmt::format(
         "expected {}, `hits` or a unit such as `tokens` or `usd`, found {}; the lease names the caller and "
-        "its limits, and only {} may stand beside the amounts",
+        "its limits, and only status, {} may stand beside the amounts",
         lease_name, in_quotes(key), fmt::join(usage_field_names, ", "));
   if (is_missing(value)) return {};
   const LimitUnit unit = cost.unit.value_or(LimitUnit::requests);
@@ -66,6 +67,18 @@ std::string read_usage(UsageField field, std::string_view value, TokenUsage& usa
   return {};
 }
 
+/// Returns the problem; empty if there is none.
+std::string read_status(std::string_view value, CallReport& report) {
+  constexpr int client_has_left = 499;  // in nginx; HAProxy writes -1, and Envoy 0
+  if (is_missing(value)) return {};
+  int status = 0;
+  const auto [end, error] = std::from_chars(value.data(), value.data() + value.size(), status);
+  if (error != std::errc{} || end != value.data() + value.size() || status > 999)
+    return fmt::format("status: expected an HTTP status such as 401, found {}", in_quotes(value));
+  if (status >= 100 && status != client_has_left) report.status = static_cast<std::uint16_t>(status);
+  return {};
+}
+
 /// A `%` without two digits stays as it is: a wrong name must not lose the report.
 std::string decoded_model(std::string_view text) {
   std::string model;
@@ -93,7 +106,9 @@ void read_call_report(std::string_view key, std::string_view value, CallReport& 
     return;
   }
   const auto field = parse_usage_field(key);
-  std::string problem = field ? read_usage(*field, value, report.usage) : read_cost(key, value, report);
+  std::string problem = field             ? read_usage(*field, value, report.usage)
+                        : key == "status" ? read_status(value, report)
+                                          : read_cost(key, value, report);
   if (report.problem.empty()) report.problem = std::move(problem);
 }
 

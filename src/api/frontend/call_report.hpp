@@ -1,6 +1,7 @@
 /// Reads the end of a call as a gateway reports it, by HTTP or with a line of its access log:
 ///
 ///     starling-lease=AbC...&hits=1500
+///     starling-lease=AbC...&status=401
 ///     starling-lease=AbC...&tokens=1500&usd=0.0042
 ///     starling-lease=AbC...&input_tokens=1200&cached_tokens=1000&output_tokens=300&model=model-x
 ///
@@ -24,6 +25,8 @@ namespace starling {
 inline constexpr std::string_view lease_name = "starling-lease";
 /// The key of an entry beside the lease in a descriptor. Its value is the rest of the report, as in a query.
 inline constexpr std::string_view usage_name = "starling-usage";
+/// The same for the status alone.
+inline constexpr std::string_view status_name = "starling-status";
 
 struct CallReport {
   static constexpr std::size_t costs_max = limit_unit_names.size() + 1;
@@ -34,8 +37,11 @@ struct CallReport {
   TokenUsage usage = {};
   /// About the first part that cannot be read: what was expected and what was found. The other parts apply.
   std::string problem;
+  std::uint16_t status = 0;  ///< as in `Request`
 
-  Request request() const { return {.lease = lease, .costs = std::span(costs).first(costs_count)}; }
+  Request request() const {
+    return {.lease = lease, .costs = std::span(costs).first(costs_count), .status = status};
+  }
 };
 
 /// Takes over one `key=value`.

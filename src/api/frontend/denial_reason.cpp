@@ -8,6 +8,7 @@
 #include <iterator>
 
 #include "base/amount_text.hpp"
+#include "base/json_text.hpp"
 #include "frontend/ranked_limits.hpp"
 
 namespace starling {
@@ -17,8 +18,11 @@ constexpr std::uint64_t day_s = 86'400;
 
 /// "100 per 10 s", "25 usd per month".
 std::string what_is_exceeded(const LimitStatus& limit) {
-  std::string text = format_amount(limit.limit, limit.unit);
+  std::string text = format_amount(limit.rate > 0 ? limit.rate : limit.limit, limit.unit);
   if (limit.unit != LimitUnit::requests) text.append(" ").append(name(limit.unit));
+  if (limit.rate > 0)
+    return fmt::format("{} per {} s with a burst of {}", text, limit.per_s,
+                       format_amount(limit.limit, limit.unit));
   return limit.period == Period::none ? fmt::format("{} per {} s", text, limit.window_s)
                                       : fmt::format("{} per {}", text, name(limit.period));
 }
@@ -38,6 +42,8 @@ std::string_view passing_reason(Denial denial) {
       return "a part of the rate limiter cannot be reached";
     case Denial::full:
       return "the rate limiter has no room for a new caller";
+    case Denial::banned:
+      return "banned for breaking the limit";
     default:
       return {};
   }
@@ -53,6 +59,7 @@ bool is_denied_by_running_calls(const Decision& decision) {
 }
 
 void append_denial_reason(std::string& out, const Decision& decision, const LimitStatus* tightest) {
+  if (!decision.message.empty()) return append_json_characters(out, decision.message);
   if (tightest == nullptr) {
     out += "rate limit exceeded";
     return;
@@ -80,7 +87,7 @@ void append_denial_reason(std::string& out, const Decision& decision, const Limi
                    far_s >= 2 * day_s ? "days" : "s");
     return;
   }
-  if (tightest->unit != LimitUnit::requests || tightest->period != Period::none) {
+  if (tightest->unit != LimitUnit::requests || tightest->period != Period::none || tightest->rate > 0) {
     fmt::format_to(std::back_inserter(out), "rate limit exceeded: {}; retry in {} s",
                    what_is_exceeded(*tightest), retry_after_s(decision));
     return;

@@ -13,7 +13,7 @@ bool is_quota_spent(const Decision& decision) {
 void append_openai_error(std::string& out, const Decision& decision, const LimitStatus* tightest,
                          std::string_view message) {
   out += R"({"error":{"message":")";
-  if (message.empty())
+  if (message.empty() || !decision.message.empty())
     append_denial_reason(out, decision, tightest);
   else
     out += message;

@@ -28,6 +28,7 @@ constexpr HeaderName remaining("RateLimit-Remaining");
 constexpr HeaderName reset("RateLimit-Reset");
 constexpr HeaderName learning("Starling-Learning");
 constexpr HeaderName retry_after("Retry-After");
+constexpr HeaderName retry_after_ms("Retry-After-Ms");
 constexpr HeaderName begins_anew("Starling-Begins-Anew");
 constexpr HeaderName should_retry("X-Should-Retry");
 }  // namespace header
@@ -316,6 +317,8 @@ void RateLimitHeaders::add(const Decision& decision, const RankedLimits& ranked,
   if (decision.allowed) return;
   if (const std::uint64_t wait_s = retry_after_s(decision); wait_s > 0) {
     starling::add(headers, header::retry_after, wait_s);
+    if (const LimitStatus* tightest = ranked.tightest(); tightest != nullptr && tightest->rate > 0)
+      starling::add(headers, header::retry_after_ms, tightest->reset_ms);
   } else if (const std::uint64_t far_s = far_reset_s(decision); far_s > 0) {
     append_http_date(headers.begin_header(header::begins_anew), ms_since_epoch(decided_at) / 1000 + far_s);
     headers.end_header();

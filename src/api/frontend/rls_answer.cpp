@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <limits>
 
+#include "base/json_text.hpp"
 #include "base/percent_encoding.hpp"
 #include "frontend/openai_error.hpp"
 #include "frontend/ranked_limits.hpp"
@@ -113,6 +114,11 @@ void RlsAnswer::set_verdict(const Decision& decision, const RankedLimits& ranked
   body_.clear();
   if (!decision.allowed && writer_.families().has(HeaderFamily::openai)) [[unlikely]] {
     append_openai_error(body_, decision, ranked.tightest());
+    add(body_type, "application/json");
+  } else if (!decision.message.empty()) {
+    body_ = R"({"message":)";
+    append_json_string(body_, decision.message);
+    body_ += '}';
     add(body_type, "application/json");
   }
 }

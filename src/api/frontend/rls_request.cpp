@@ -86,8 +86,9 @@ bool RlsRequest::take_lease(const Part& part) {
   if (entry.key != lease_name) return false;
   if (part.entries_count == 2) {
     const Entry& usage = entries_[part.entries_begin + 1];
-    if (usage.key != usage_name) return false;
-    report_ = parse_call_report(usage.value);
+    if (usage.key != usage_name && usage.key != status_name) return false;
+    report_ = parse_call_report(usage.key == usage_name ? usage.value : "");
+    if (usage.key == status_name) read_call_report("status", usage.value, report_);
     read_call_report(entry.key, entry.value, report_);
     has_usage_ = true;
     return true;
@@ -138,7 +139,8 @@ tl::expected<Request, std::string> RlsRequest::read(RlsUse use) {
                  .hits = hits_addend_ == 0 ? 1 : hits_addend_,
                  .lease = report_.lease,
                  .costs = std::span(report_.costs).first(report_.lease.empty() ? 0 : report_.costs_count),
-                 .is_report = use == RlsUse::report};
+                 .is_report = use == RlsUse::report,
+                 .status = has_usage_ ? report_.status : std::uint16_t{0}};
 }
 
 }  // namespace starling

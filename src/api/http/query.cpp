@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <limits>
 #include <utility>
 
 #include "base/amount_text.hpp"
@@ -45,14 +46,30 @@ tl::expected<std::string_view, std::string> decode(std::string_view text, std::s
 }
 
 /// The parameters that are not entries.
-enum Reserved : unsigned { domain = 1, hits = 2, deny_status = 4, explain = 8 };
+enum Reserved : unsigned { domain = 1, hits = 2, deny_status = 4, explain = 8, can_wait = 16 };
 
 unsigned reserved(std::string_view key) {
   if (key == "domain") return domain;
   if (key == "hits") return hits;
   if (key == "deny_status") return deny_status;
   if (key == "explain") return explain;
+  if (key == "starling-wait") return can_wait;
   return 0;
+}
+
+/// "300ms", "5s", "1m" or "1h", in milliseconds.
+std::optional<std::uint32_t> parse_wait_ms(std::string_view text) {
+  std::uint32_t number = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
+  const std::string_view unit(end, text.data() + text.size());
+  const std::uint64_t unit_ms = unit == "ms"  ? 1
+                                : unit == "s" ? 1000
+                                : unit == "m" ? 60'000
+                                : unit == "h" ? 3'600'000
+                                              : 0;
+  if (error != std::errc{} || (unit_ms == 0 && text != "0")) return std::nullopt;
+  return static_cast<std::uint32_t>(
+      std::min<std::uint64_t>(number * unit_ms, std::numeric_limits<std::uint32_t>::max()));
 }
 
 tl::expected<void, std::string> set_reserved(CheckQuery& query, unsigned which, std::string_view value) {
@@ -68,6 +85,11 @@ tl::expected<void, std::string> set_reserved(CheckQuery& query, unsigned which, 
     if (value != "403" && value != "429")
       return fail("deny_status: expected 403 or 429, found '{}'", quotable(value));
     query.deny_status = value == "403" ? 403 : 429;
+  }
+  if (which == can_wait) {
+    const auto ms = parse_wait_ms(value);
+    if (!ms) return fail("starling-wait: expected a time such as 300ms or 5s, found '{}'", quotable(value));
+    query.delay_ms_max = *ms;
   }
   if (which == explain) {
     if (value != "0" && value != "1") return fail("explain: expected 0 or 1, found '{}'", quotable(value));
@@ -149,14 +171,21 @@ tl::expected<std::span<Entry>, std::string> parse_query(std::string_view raw, Qu
 }
 
 tl::expected<CheckQuery, std::string> parse_check_query(std::string_view raw, QueryScratch& scratch) {
+  const bool has_known_wait = !scratch.wait_text.empty() && raw.ends_with(scratch.wait_text);
+  if (has_known_wait) raw.remove_suffix(scratch.wait_text.size());
   const auto parameters = parse_query(raw, scratch);
   if (!parameters) return tl::unexpected<std::string>(parameters.error());
   CheckQuery query;
+  if (has_known_wait) query.delay_ms_max = scratch.wait_ms;
   std::size_t entries_count = 0;
   for (const Entry& parameter : *parameters) {
     if (const unsigned which = reserved(parameter.key); which != 0) {
       if (const auto set = set_reserved(query, which, parameter.value); !set)
         return tl::unexpected<std::string>(set.error());
+      if (which != can_wait) continue;
+      if (has_known_wait) return fail("query: expected every key once, found '{}' twice", parameter.key);
+      scratch.wait_text.assign("&starling-wait=").append(parameter.value);
+      scratch.wait_ms = query.delay_ms_max;
       continue;
     }
     if (entries_count == query_entries_max)

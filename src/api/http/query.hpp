@@ -1,5 +1,5 @@
-/// Parses the query string of a check, `?domain=D&hits=N&deny_status=403&explain=1&key=value...`. Four names
-/// are reserved; every other parameter is an entry of the one descriptor.
+/// Parses the query string of a check, `?domain=D&hits=N&deny_status=403&explain=1&key=value...`. These four
+/// names and `starling-wait` are reserved; every other parameter is an entry of the one descriptor.
 ///
 /// Keys and values are percent-decoded, with '+' for a space (application/x-www-form-urlencoded), into a
 /// buffer that is reused. Text without encoding is not copied. So a query of usual length allocates nothing.
@@ -34,14 +34,18 @@ struct CheckQuery {
   int deny_status = 429;    ///< or 403, for nginx's auth_request
   bool explain = false;
   std::span<const Entry> entries;  ///< in the order of the query; attributes may be appended to them
+  std::uint32_t delay_ms_max = 0;  ///< `starling-wait`: how long the asker will sleep
 };
 
-/// All entries, and each of the four reserved names once.
-inline constexpr std::size_t query_parameters_max = query_entries_max + 4;
+/// All entries, and each of the five reserved names once.
+inline constexpr std::size_t query_parameters_max = query_entries_max + 5;
 
 struct QueryScratch {
   std::string bytes;
   std::array<Entry, query_parameters_max> entries;
+  /// A gateway ends all its queries with the same `&starling-wait=...`, so the last one is remembered.
+  std::string wait_text;
+  std::uint32_t wait_ms = 0;
 };
 
 /// Returns all parameters in their order; no name is reserved. A repeated key is an error. `raw` is the text

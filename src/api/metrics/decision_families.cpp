@@ -72,6 +72,10 @@ void add_decisions(const Snapshot& snapshot, FamilyList& out) {
       "starling_decision_duration_seconds",
       "Duration of decisions, without the HTTP and gRPC work around them. One decision in 61 is timed.",
       snapshot.node.decisions);
+  out.counter("starling_bans_total",
+              "Bans that this node has begun. no_room: denials that began none, because there are too many.");
+  out.add({{"result", "begun"}}, engine.bans.begun);
+  out.add({{"result", "no_room"}}, engine.bans.without_room);
   out.counter("starling_uncounted_limits_total",
               "Times that a limit was not enforced, and the request not counted, because the table of "
               "counters was full.",

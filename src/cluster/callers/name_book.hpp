@@ -42,7 +42,7 @@ struct CounterName {
   std::uint32_t window_s = 0;
   Hits limit = 0;            ///< hits per window, as last applied where the name was recorded
   std::uint64_t ends_s = 0;  ///< when its calendar period ends, in seconds since the epoch; 0: it has none
-  /// Lead to the counters of its running calls (`Holder`); 0: its rule gives no leases.
+  /// Lead to the counters of its running calls (`Holder`); 0: it is no bucket, and its rule gives no leases.
   std::uint64_t caller = 0;
   std::uint64_t group = 0;
 };

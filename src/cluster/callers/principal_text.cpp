@@ -33,9 +33,12 @@ void write_principal(const Rule* rule, const Descriptor& descriptor, std::string
                            : add(out, entry.key, entry.value);
   } else {
     for_each_caller_key(*rule, [&](std::string_view key) {
-      if (const Entry* entry = find_entry(descriptor, key))
-        secrets.hides(*entry) ? add(out, key, Fingerprint::of_caller(*entry).text())
-                              : add(out, key, counted_value(entry));
+      const Entry* entry = find_entry(descriptor, key);
+      if (entry == nullptr) return;
+      if (secrets.hides(*entry)) return add(out, key, Fingerprint::of_caller(*entry).text());
+      if (!rule->ignore_case.empty() && rule->ignores_case(key))
+        return add(out, key, lower_case(counted_value(entry)));
+      add(out, key, counted_value(entry));
     });
   }
   if (out.size() <= principal_text_bytes_max) return;

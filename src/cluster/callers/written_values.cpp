@@ -20,7 +20,8 @@ template <class Visit>
 void for_each_full_value(std::string_view principal, std::span<const Matcher> match, const Visit& visit) {
   if (!principal.empty() && !is_fingerprint(principal)) visit(principal);
   for (const Matcher& matcher : match)
-    if (matcher.kind == Matcher::Kind::equal && !is_fingerprint(matcher.text)) visit(matcher.text);
+    for (const Matcher& choice : matcher.alternatives())
+      if (choice.kind == Matcher::Kind::equal && !is_fingerprint(choice.text)) visit(choice.text);
 }
 
 }  // namespace
@@ -35,7 +36,8 @@ void WrittenValues::on_rules() {
 const KeyPatterns& WrittenValues::patterns(std::string_view key) {
   const auto add = [](Patterns& to, std::span<const Matcher> match) {
     for (const Matcher& matcher : match)
-      if (KeyPatterns::is_pattern(matcher)) to[matcher.key].add(matcher);
+      for (const Matcher& choice : matcher.alternatives())
+        if (KeyPatterns::is_pattern(choice)) to[choice.key].add(choice);
   };
   if (!file_patterns_) {
     Patterns& found = file_patterns_.emplace();

@@ -42,6 +42,15 @@ class CounterStore final : public GossipStore {
     return counters_.publish_own(counter, version);
   }
 
+  bool has_companions() const override { return counters_.has_had_floors(); }
+  CounterRow companion_of(CounterRow counter) const override {
+    const RowKind kind = counters_.kind_at(counter);
+    if (kind != RowKind::bucket_hits && kind != RowKind::bucket_refunds) return no_counter_row;
+    const CounterId id = counters_.component(counter, own_origin).counter;
+    const CounterRow floor = counters_.find(floor_of(kind == RowKind::bucket_hits ? id : refunds_of(id)));
+    return counters_.own_hits(floor) > counters_.own_published(floor) ? floor : no_counter_row;
+  }
+
   bool is_long(CounterRow counter) const override {
     return counters_.window_of(counter).length_s >= long_window_s;
   }

@@ -50,6 +50,15 @@ void add_counter_views(const LimitStatus& status, const Account& account, const 
   view.running = balance.running;
   // Not that of the status, which is the wait of a denied caller.
   view.reset_ms = saturating_sub(end_s_of(status) * 1000, ms_since_epoch(from.around.wall));
+  if (account.meter.is_bucket()) {
+    view.bucket = account.meter.bucket();
+    view.reset_ms = account.meter.wait_ms(account, balance, 0, from.around.wall);
+    // The bucket has made up for the rest, so its windows mean nothing to a reader.
+    view.charged = view.used;
+    view.refunded = 0;
+    if (view.total > 0 || balance.used() > 0) views.push_back(std::move(view));
+    return;
+  }
   if (view.total > 0 || balance.used() > 0) views.push_back(std::move(view));
   const CounterId previous = account.counter.previous();
   if (account.kind == LimitKind::fixed && previous != account.counter && from.counters.value(previous) > 0 &&

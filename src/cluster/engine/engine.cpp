@@ -290,6 +290,7 @@ ClusterState Engine::cluster_state(Instant now, WallTime wall) const {
                       .isolated = membership_.isolated(),
                       .has_old_peer = live_origins_.has_old_peer(),
                       .all_know_labels = live_origins_.all_know_labels(),
+                      .is_joining = state() == EngineState::joining,
                       .peer_delay = membership_.peer_delay(),
                       .live_origins = &live_origins_.is_live(),
                       .distances = live_origins_.distances()};
@@ -334,6 +335,8 @@ CountedDecision Engine::decide(const Request& request, Instant now, WallTime wal
   const CountedDecision decision = limiter_.decide_found(request, around, counters_, begins);
   publish(decision.charges, around.now);
   top_.on_decision(request, decision);
+  if (decision.has_banned) [[unlikely]]
+    top_.note_bans(request, decision, around.wall);
   secrets_.on_decision(request, decision, around.wall);
   ++(decision.allowed ? counts_.allowed : decision.exceeded ? counts_.exceeded : counts_.denied);
   if (decision.learned) ++counts_.learned;
@@ -551,6 +554,7 @@ EngineCounts Engine::counts() const {
   counts.rules_digest = membership_.rules_digest();
   counts.window_s_smallest = membership_.window_s_smallest();
   counts.strict = strict_.counts();
+  counts.bans = limiter_.bans().totals();
   counts.calls = limiter_.leases().totals();
   counts.calls_open = limiter_.leases().open_count();
   counts.keys.opened = unsealer_.counts().opened;

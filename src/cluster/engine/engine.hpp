@@ -183,6 +183,11 @@ class Engine {
   Result<std::size_t> correct(const Request& request, std::string_view rule, Hits used, std::string_view by,
                               Instant now, WallTime wall, Effects& effects,
                               std::optional<std::uint32_t> window_s = {});
+  /// Ends the ban of a caller under `rule`, forgets its steps, and sets its counts to 0. False: it is not
+  /// banned.
+  /// Errors: as `correct`.
+  Result<bool> lift_ban(const Request& request, std::string_view rule, std::string_view by, Instant now,
+                        WallTime wall, Effects& effects);
   /// Who has set which counts, until their windows end: `limits` are the counts that were set.
   std::vector<OverrideView> corrections(WallTime wall) const {
     return shown_forms(overrides_.corrections().table, wall, secrets_);

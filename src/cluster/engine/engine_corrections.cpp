@@ -1,10 +1,39 @@
 // The part of Engine that sets counts by hand. The counts travel in counters (`usage/corrections.hpp`). Who
 // has set them is told in the same way as runtime overrides, in a table of its own.
 #include <algorithm>
+#include <set>
 
 #include "engine/engine.hpp"
 
 namespace starling {
+namespace {
+
+/// The accounts in which a caller has used something, under any limit that the rule or an override can give
+/// it. An override may match a key that the operator does not know, such as the caller's plan.
+std::vector<Account> used_accounts(const Limiter& limiter, const Rule& rule, const Holder& holder,
+                                   const ClusterState& around, const CounterTable& counters) {
+  const LeasedBudget caller{.holder = holder, .slides = Meter(rule.algorithm, LimitKind::fixed).slides()};
+  std::set<std::uint64_t> seen;
+  std::vector<Account> accounts;
+  const auto add = [&](const std::vector<Limit>& limits) {
+    for (const Limit& limit : limits) {
+      if (!seen.insert(limit.burst > 0 ? limit.bucket().digest() : limit.window_s).second) continue;
+      const Account account = caller.account({.requests = limit.requests,
+                                              .window_s = limit.window_s,
+                                              .burst = limit.burst,
+                                              .delay_ms = limit.delay_ms},
+                                             limiter.hash(), around.wall);
+      if (limiter.usage().balance(account, around, counters).counted() > 0) accounts.push_back(account);
+    }
+  };
+  add(rule.limits);
+  for (const Override& other : rule.overrides) add(other.limits);
+  for (const RuntimeOverride& runtime : limiter.runtime_overrides())
+    if (rule.is_named(runtime.rule)) add(runtime.limits);
+  return accounts;
+}
+
+}  // namespace
 
 Result<std::size_t> Engine::correct(const Request& request, std::string_view rule, Hits used,
                                     std::string_view by, Instant now, WallTime wall, Effects& effects,
@@ -31,7 +60,7 @@ Result<std::size_t> Engine::correct(const Request& request, std::string_view rul
   std::vector<Account> accounts;
   for (std::size_t i = 0; i < found.limits.size(); ++i) {
     const LimitStatus& status = found.limits[i];
-    const std::uint32_t length_s = found.counters[i].window.length_s;
+    const std::uint32_t length_s = status.rate > 0 ? status.per_s : found.counters[i].window.length_s;
     if (!has_window(status.kind()) || status.rule != rule || length_s != window_s.value_or(length_s))
       continue;
     chosen.push_back(i);
@@ -42,7 +71,7 @@ Result<std::size_t> Engine::correct(const Request& request, std::string_view rul
   if (chosen.empty()) return 0;
   if (const OverrideFlaw flaw = flaw_of_subject(entry.what); flaw != OverrideFlaw::none)
     return fail(ErrorCode::bad_field, static_cast<std::uint32_t>(flaw));
-  const Uncounted uncounted = limiter_.usage().correct(accounts, used, wall, counters_);
+  const Uncounted uncounted = limiter_.usage().correct(accounts, used, cluster_state(now, wall), counters_);
   for (const std::size_t i : chosen) top_.note(request, found, i);
   publish(limiter_.usage().charges().all(), now);
   if (uncounted != Uncounted::none) return fail(ErrorCode::table_full, static_cast<std::uint32_t>(uncounted));
@@ -50,6 +79,30 @@ Result<std::size_t> Engine::correct(const Request& request, std::string_view rul
     secrets_.note(request.domain, descriptor, ms_since_epoch(*entry.expires_at) / 1000);
   overrides_.record_correction(std::move(entry), now, wall, effects);
   return chosen.size();
+}
+
+Result<bool> Engine::lift_ban(const Request& request, std::string_view rule, std::string_view by, Instant now,
+                              WallTime wall, Effects& effects) {
+  const CountedDecision found = peek(request, now, wall);
+  const auto banned = std::ranges::find_if(found.limits, [&](const LimitStatus& status) {
+    return status.rule == rule && status.denial == Denial::banned;
+  });
+  if (banned == found.limits.end()) return false;
+  const auto index = static_cast<std::size_t>(banned - found.limits.begin());
+  const Rule& own = rules().rules[banned->rule_index];
+  const Holder holder = limiter_.account(index).holder;
+  if (const auto reset = correct(request, rule, 0, by, now, wall, effects); !reset)
+    return tl::unexpected(reset.error());
+  const ClusterState around = cluster_state(now, wall);
+  Usage& usage = limiter_.usage();
+  usage.charges().clear();
+  const bool is_lifted =
+      usage.correct(used_accounts(limiter_, own, holder, around, counters_), 0, around, counters_) ==
+          Uncounted::none &&
+      limiter_.bans().lift(ban_counter(hash_, {holder.caller, holder.rule}, wall), wall, counters_);
+  publish(usage.charges().all(), now);
+  if (!is_lifted) return fail(ErrorCode::table_full);
+  return true;
 }
 
 }  // namespace starling

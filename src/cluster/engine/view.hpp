@@ -14,6 +14,7 @@
 #include "base/time.hpp"
 #include "counter/table_room.hpp"
 #include "gossip/gossip.hpp"
+#include "limiter/bans.hpp"
 #include "overrides/override_table.hpp"
 #include "rules/runtime_override.hpp"
 #include "strict/strict_counts.hpp"
@@ -100,6 +101,7 @@ struct CounterView {
   Hits held = 0;
   Hits running = 0;                   ///< calls
   LimitKind kind = LimitKind::fixed;  ///< `at_once`: only `rule`, `limit` and `running` have a meaning
+  Bucket bucket = {};  ///< if it is one, `used` is its level, and `reset_ms` the time until it is full
 };
 
 /// A runtime override, and how it was set: by which client, on which node and when.
@@ -148,6 +150,7 @@ struct EngineCounts {
   Duration egress_limited_for{};     ///< the time in which packets had to wait for the egress limit
   Duration egress_limited_lately{};  ///< the same up to now without a break
   GossipCounts gossip;
+  BanTotals bans;
   bool lacks_counts = false;  ///< peers had some when this node met them, and they have not arrived yet
   std::optional<std::uint64_t> names_received;  ///< only while the join waits for the rest of the roster
   std::uint64_t counters_expired = 0;  ///< removed after their window

@@ -62,13 +62,19 @@ void Gossip::reconsider(CounterRow joined, Instant now) {
 void Gossip::publish(std::span<const CounterRow> counters, Instant now) {
   Origin& self = origins_[own_origin];
   delta_cache_.on_changed();
+  const bool has_companions = store_.has_companions();
+  const auto give_version = [&](CounterRow counter) {
+    self.watermark = Version{self.watermark.value + 1};
+    self.log.move(counter, store_.publish_own(counter, self.watermark, now), self.watermark);
+  };
   for (const CounterRow counter : counters) {
     if (store_.is_long(counter)) {
       long_due_.push_back(counter);
       continue;
     }
-    self.watermark = Version{self.watermark.value + 1};
-    self.log.move(counter, store_.publish_own(counter, self.watermark, now), self.watermark);
+    const CounterRow companion = has_companions ? store_.companion_of(counter) : no_counter_row;
+    if (companion != no_counter_row) give_version(companion);
+    give_version(counter);
   }
   if (!long_due_.empty()) publish_long(now);
 }

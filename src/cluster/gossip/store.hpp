@@ -35,6 +35,11 @@ class GossipStore {
   /// which it was published before; 0: never.
   virtual Version publish_own(CounterRow counter, Version version, Instant now) = 0;
 
+  /// A counter with an unpublished change, without which peers would misread this one; else `no_counter_row`.
+  virtual CounterRow companion_of(CounterRow /*counter*/) const { return no_counter_row; }
+  /// False if no counter has one. This saves a call for each counter of a flood.
+  virtual bool has_companions() const { return false; }
+
   /// True if the counter's window is so long that many runs of nodes can count in it (`succession.hpp`).
   virtual bool is_long(CounterRow counter) const = 0;
   /// Publishes this node's hits in `counter` as those of `heir`, which this node continues. Returns the

@@ -145,6 +145,7 @@ ExperimentResult Experiment::run(std::function<void(double)> on_progress) {
   next_ = arrivals_->next();
   offer_until(first + window);
   waits_ms_.clear();
+  bucket_truth_ = {};  // `above_bucket_` stays, because the first burst is the worst
   const auto before = traffic();
   const std::uint64_t far_before = simulation_->network().bytes_between_regions();
   for (std::uint32_t measured = 1; measured <= options_.windows; ++measured) {
@@ -183,11 +184,13 @@ void Experiment::judge_window(std::uint64_t window_id, ExperimentResult& result)
   const Window window{.length_s = options_.limit.window_s, .id = WindowId{window_id}};
   const Ledger::Counter* counter =
       judged_ == nullptr ? nullptr : simulation_->ledger().find({.key = judged_->id.key, .window = window});
-  const Ledger::Entry truth = counter != nullptr ? counter->entry : Ledger::Entry{};
+  const Ledger::Entry truth = counter != nullptr ? counter->entry : std::exchange(bucket_truth_, {});
   result.offered += truth.offered;
   result.admitted += truth.admitted;
-  over_pct_.push_back(100.0 * static_cast<double>(saturating_sub(truth.admitted, limit)) /
-                      static_cast<double>(limit));
+  over_pct_.push_back(
+      options_.limit.burst > 0
+          ? 100.0 * std::exchange(above_bucket_, 0) / static_cast<double>(options_.limit.burst)
+          : 100.0 * static_cast<double>(saturating_sub(truth.admitted, limit)) / static_cast<double>(limit));
   false_pct_.push_back(100.0 * static_cast<double>(truth.false_rejections) /
                        static_cast<double>(std::max<std::uint64_t>(truth.offered, 1)));
 }
@@ -200,7 +203,28 @@ void Experiment::offer_until(Instant until) {
   advance(until);
 }
 
+void Experiment::offer_to_bucket(NodeIndex node) {
+  const Entry entry{.key = "principal", .value = principal};
+  const Descriptor descriptor{.entries = std::span(&entry, 1)};
+  simulation_->offer(
+      node, {.descriptors = std::span(&descriptor, 1)},
+      [this, since = simulation_->now()](const CountedDecision& decision) {
+        const WallTime wall = simulation_->wall(0);
+        if (simulation_->now() > since)
+          waits_ms_.push_back(std::chrono::duration<double, std::milli>(simulation_->now() - since).count());
+        ++bucket_truth_.offered;
+        if (!decision.allowed) {
+          if (bucket_.left(wall) >= 1) ++bucket_truth_.false_rejections;
+          return;
+        }
+        ++bucket_truth_.admitted;
+        bucket_.take(1, wall);
+        above_bucket_ = std::max(above_bucket_, -bucket_.left(wall));
+      });
+}
+
 void Experiment::offer(NodeIndex node) {
+  if (options_.limit.burst > 0) return offer_to_bucket(node);
   if (const auto admitted = simulation_->request(node, principal)) on_decided(node, *admitted);
 }
 

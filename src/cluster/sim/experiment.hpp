@@ -19,6 +19,7 @@
 #include "sim/convergence.hpp"
 #include "sim/ledger.hpp"
 #include "sim/summary.hpp"
+#include "sim/true_bucket.hpp"
 
 namespace starling::sim {
 
@@ -80,6 +81,7 @@ class Experiment {
   Instant next_window_start();
   void offer_until(Instant until);
   void offer(NodeIndex node);
+  void offer_to_bucket(NodeIndex node);
   void on_decided(NodeIndex node, bool admitted);
   void advance(Instant until);
   std::array<Traffic, purposes_count> traffic();
@@ -91,6 +93,10 @@ class Experiment {
   std::unique_ptr<Arrivals> arrivals_;
   Arrivals::Arrival next_;
   const Ledger::Counter* judged_ = nullptr;  // the counter of the last request
+  // Instead of the ledger, if the limit has a burst. The last two are about the current window.
+  TrueBucket bucket_{options_.limit.bucket()};
+  Ledger::Entry bucket_truth_;
+  double above_bucket_ = 0;
   std::function<void(double)> on_progress_;
   Instant begin_;
   Instant end_;

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "usage/token_bucket.hpp"
+
 namespace starling {
 namespace {
 
@@ -135,9 +137,14 @@ wire::Ceiling Allowances::admitted_here(const Account& account, WallTime wall) c
     here.current = std::max(here.current, usage_.calls().slots_taken_by(own_origin, own, wall, counters_));
     return here;
   }
+  if (begins_empty(account)) return here;
   CounterId next = account.counter;
   ++next.window.id.value;
-  if (account.meter.reads_previous()) here.current += share_of(own_origin, gossip_.counts_as(), next);
+  here.current += share_of(own_origin, gossip_.counts_as(), next);
+  // A stake does not tell a bucket from a sliding window, which has no floors.
+  const TokenBucket::Floors floors = TokenBucket::floors_of(account.counter, counters_);
+  here.floor = floors.current;
+  here.previous_floor = floors.previous;
   return here;
 }
 

@@ -19,8 +19,8 @@
 
 namespace starling {
 
-/// The key under which allowances and claims of an account are kept. Those of sliding windows and of calls
-/// outlive a window, because what they admit does.
+/// The key under which allowances and claims of an account are kept. Those of sliding windows, buckets and
+/// calls outlive a window, because what they admit does.
 CounterId strict_key(const Account& account);
 
 class Allowances {

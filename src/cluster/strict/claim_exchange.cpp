@@ -74,6 +74,9 @@ void ClaimExchange::ask(std::uint64_t time, Open& claim, const ClusterState& aro
   const std::size_t parts_count = parts_count_of(claim.wants);
   claim.answers.resize(parts_count * voters.size());
   claim.owed_count = 0;
+  for (Want& want : claim.wants)
+    if (claim.questions_count == 0 && want.account.meter.is_bucket())
+      want.known = hits_in_both(want.account.counter);
   wire::Claim question{
       .sender = self(), .time = time, .attempt = claim.attempt, .sent_ns = ns_of(around.now)};
   for (; question.part < parts_count; ++question.part) {
@@ -158,7 +161,8 @@ void ClaimExchange::answer(const wire::Claim& question, const Peer& from, const 
 void ClaimExchange::publish(const Account& account, bool again, Instant now) {
   const CounterId& current = account.counter;
   const auto lowering = account.kind == LimitKind::at_once ? ended_of : refunds_of;
-  for (const CounterId& id : {current, current.previous(), lowering(current), lowering(current.previous())}) {
+  for (const CounterId& id : {current, current.previous(), lowering(current), lowering(current.previous()),
+                              floor_of(current), floor_of(current.previous())}) {
     const CounterRow row = counters_.find(id);
     const CounterTable::Own own = counters_.own(row);
     // One hit with nothing left of the limit is urgent.
@@ -227,10 +231,22 @@ ClaimExchange::Unknown ClaimExchange::unknown_in(const Open& claim, std::size_t 
     const Hits more =
         saturating_sub(told.current, known.current) + saturating_sub(told.previous, known.previous);
     unknown.more += std::min(more, account.limit);
+    unknown.floors = {std::max(unknown.floors.current, told.floor),
+                      std::max(unknown.floors.previous, told.previous_floor)};
     unknown.less += account.kind == LimitKind::at_once ? saturating_sub(known.current, told.current)
                                                        : saturating_sub(told.refunded, known.refunded);
   }
   return unknown;
+}
+
+Hits ClaimExchange::used_at_most(const Want& want, const Unknown& unknown, const ClusterState& around) const {
+  const Account& account = want.account;
+  if (!account.meter.is_bucket()) return usage_.balance(account, around, counters_).counted();
+  TokenBucket bucket(account.meter.bucket(), account.counter, around.wall, counters_);
+  bucket.assume(unknown.floors);
+  // A hit that has come since the question may be younger than all answers, and its floor may still be on the
+  // way.
+  return std::max(bucket.balance().current, saturating_sub(hits_in_both(account.counter), want.known));
 }
 
 Hits ClaimExchange::room(std::uint64_t time, std::size_t index, const ClusterState& around) const {
@@ -238,9 +254,10 @@ Hits ClaimExchange::room(std::uint64_t time, std::size_t index, const ClusterSta
   const Account& account = claim.wants[index].account;
   const Window& window = account.counter.window;
   if (account.kind != LimitKind::calendar && window != Window::at(around.wall, window.length_s)) return 0;
-  return saturating_sub(account.limit, usage_.balance(account, around, counters_).counted() +
+  const Unknown unknown = unknown_in(claim, index, around.wall);
+  return saturating_sub(account.limit, used_at_most(claim.wants[index], unknown, around) +
                                            allowances_.of(account) + wanted_before(account, time, self()) +
-                                           unknown_in(claim, index, around.wall).more);
+                                           unknown.more);
 }
 
 bool ClaimExchange::shows_room(std::uint64_t time, const Want& need, const ClusterState& around) const {

@@ -16,6 +16,7 @@
 
 #include "strict/allowances.hpp"
 #include "strict/voters.hpp"
+#include "usage/token_bucket.hpp"
 
 namespace starling {
 
@@ -26,6 +27,7 @@ struct Want {
   bool needs_all = false;  ///< `when_isolated: deny`: nothing is granted while a node is missing
   bool has_rival =
       false;  ///< a peer claims the counter under another limit, so no grant may outlast the claim
+  Hits known = 0;  ///< of a bucket: its hits in both windows when the attempt began
 };
 
 class ClaimExchange {
@@ -85,6 +87,7 @@ class ClaimExchange {
   struct Unknown {
     Hits more = 0;
     Hits less = 0;
+    TokenBucket::Floors floors = {};  // the largest of all answers
   };
 
   /// Sends the questions that have no answer yet.
@@ -100,6 +103,11 @@ class ClaimExchange {
   /// What the claims of this node want that come before this one of `node`.
   Hits wanted_before(const Account& account, std::uint64_t time, OriginId node) const;
   Unknown unknown_in(const Open& claim, std::size_t index, WallTime wall) const;
+  Hits hits_in_both(const CounterId& id) const {
+    return counters_.value(id) + counters_.value(id.previous());
+  }
+  /// The most that the known hits can use, given the answers.
+  Hits used_at_most(const Want& want, const Unknown& unknown, const ClusterState& around) const;
   OriginId self() const { return gossip_.origin_id(own_origin); }
 
   Voters& voters_;

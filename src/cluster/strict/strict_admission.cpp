@@ -258,7 +258,7 @@ CountedDecision StrictAdmission::begin_wait(const Request& request, BeginsCall b
 
 std::vector<StrictAdmission::Room> StrictAdmission::rooms_of_needs(const ClusterState& around) const {
   std::vector<Room> rooms;
-  for (const auto& [account, hits, needs_all, has_rival] : needs_) {
+  for (const auto& [account, hits, needs_all, has_rival, known] : needs_) {
     if (!is_ready_ || (!account.meter.reads_previous() && account.kind != LimitKind::at_once)) continue;
     const Hits spare =
         saturating_sub(account.limit, limiter_.usage().balance(account, around, counters_).counted() + hits);

@@ -18,8 +18,11 @@ bool outlasts_window(const Rule& rule) {
 
 void CounterReader::note_override(const Rule& rule, const std::vector<Matcher>& match,
                                   const std::vector<Limit>& limits) {
-  for (const Limit& limit : limits)
+  for (const Limit& limit : limits) {
     if (may_be_call_window(limit.window_s)) lengths_.insert(limit.window_s);
+    if (const Bucket bucket = limit.bucket(); bucket.burst > 0)
+      buckets_[{bucket.burst, bucket.window_s()}].emplace(bucket.digest(), bucket);
+  }
   for (const Matcher& matcher : match) {
     bool is_in_name = false;
     for_each_caller_key(rule, [&](std::string_view key) { is_in_name = is_in_name || key == matcher.key; });
@@ -34,6 +37,7 @@ void CounterReader::prepare(const ClusterState& around) {
   at_once_.clear();
   by_other_keys_.clear();
   by_tag_.clear();
+  buckets_.clear();
   for (std::uint32_t index = 0; index < rules.size(); ++index) {
     const Rule& rule = rules[index];
     // Two rules with one tag are told apart only by the names of their counters.
@@ -88,6 +92,7 @@ std::optional<Terms> CounterReader::terms_of(std::uint32_t rule, std::string_vie
 
 std::optional<CounterReader::Reading> CounterReader::read(const CounterId& id, bool needs_name) const {
   const RowKind kind = row_kind_of(id);
+  if (kind == RowKind::bucket_hits) return read_bucket(id);
   if (kind != RowKind::hits && kind != RowKind::calls_begun && kind != RowKind::unknown) return std::nullopt;
   const std::uint64_t current = Window::at(around_.wall, id.window.length_s).id.value;
   if (id.window.id.value > current || id.window.id.value + 1 < current) return std::nullopt;
@@ -101,6 +106,41 @@ std::optional<CounterReader::Reading> CounterReader::read(const CounterId& id, b
     if (const auto name = names_.peek(id.key)) return read_named(now, *name);
   if (const auto entry = is_calendar ? roster_.find(id.key) : std::nullopt) return read_listed(id, *entry);
   return read_unnamed(now);
+}
+
+std::optional<CounterReader::Reading> CounterReader::read_ban(const CounterId& id) const {
+  if (id.label.kind() != RowKind::ban) return std::nullopt;
+  const CounterId now = id.in(Window::at(around_.wall, ban_window_s));
+  if (now != id && counters_.find(now) != no_counter_row) return std::nullopt;
+  const std::uint64_t left_ms = Ban::read(now, counters_).left_ms(around_.wall);
+  const Rule* rule = rule_of(id);
+  if (left_ms == 0 || !by_tag_.contains(id.label.rule()) || (rule != nullptr && rule->ban_s.empty()))
+    return std::nullopt;
+  return Reading{.account = {.counter = now}, .name = names_.peek(id.key), .used = (left_ms + 999) / 1000};
+}
+
+std::optional<CounterReader::Reading> CounterReader::read_bucket(const CounterId& id) const {
+  Account account{.counter = id.in(Window::at(around_.wall, id.window.length_s))};
+  const CounterId& now = account.counter;
+  if (now != id && (now.previous() != id || counters_.find(now) != no_counter_row)) return std::nullopt;
+  auto name = names_.peek(id.key);
+  // Only the name leads to the rate, without which the hits mean nothing.
+  if (!name)
+    return Reading{.account = account,
+                   .doubt = 2 + static_cast<double>(counters_.value(now) + counters_.value(now.previous()))};
+  const auto index = limiter_.find_rule(name->rule);
+  const auto alike = buckets_.find({name->limit, id.window.length_s});
+  if (!index || alike == buckets_.end()) return std::nullopt;
+  for (const auto& [digest, bucket] : alike->second) {
+    if (bucket_counter(limiter_.hash(), {.state = name->caller}, digest, id.window) != id) continue;
+    apply_rule(*index, *name, account);
+    account.limit = name->limit = bucket.burst;
+    account.meter = Meter(bucket);
+    return Reading{.account = account,
+                   .name = name,
+                   .used = limiter_.usage().balance(account, around_, counters_).used()};
+  }
+  return std::nullopt;
 }
 
 /// After a restart of all nodes, only the roster knows period and caller.
@@ -162,7 +202,7 @@ void CounterReader::apply_rule(std::uint32_t index, CounterName& name, Account& 
   if (terms) {
     name.group = limiter_.finder().group_of(index, terms->limits);
     for (const Limit& limit : terms->limits)
-      if (limit.window_s == account.counter.window.length_s) name.limit = limit.requests;
+      if (limit.window_s == account.counter.window.length_s && limit.burst == 0) name.limit = limit.requests;
   }
   account.meter = {rule.algorithm, account.kind};
   if (name.caller != 0)

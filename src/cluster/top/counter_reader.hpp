@@ -37,16 +37,19 @@ class CounterReader {
   /// Nothing if the counter is no account, or does not count now. Without `needs_name` the name may be
   /// missing.
   std::optional<Reading> read(const CounterId& id, bool needs_name) const;
+  /// Nothing unless the counter is a ban that lasts. `used` is its seconds left.
+  std::optional<Reading> read_ban(const CounterId& id) const;
+  /// Null if the counter has no label, or one of a rule that this node does not have.
+  const Rule* rule_of(const CounterId& id) const;
   /// False if the label of the counter names another rule. Then its name need not be asked for.
   bool may_be_of(const CounterId& id, std::string_view rule) const;
   bool has_calls() const { return !call_lengths_.empty() || limiter_.usage().calls().has_former_leases(); }
 
  private:
-  /// Null if the counter has no label, or one of a rule that this node does not have.
-  const Rule* rule_of(const CounterId& id) const;
   /// True if its caller can use something without a hit in the current window.
   bool looks_back(const CounterId& id) const;
   std::optional<Reading> read_named(const CounterId& id, CounterName name) const;
+  std::optional<Reading> read_bucket(const CounterId& id) const;
   std::optional<Reading> read_listed(const CounterId& id, const Roster::Entry& entry) const;
   std::optional<Reading> read_unnamed(const CounterId& id) const;
   /// True if an edit has given the ended period of this counter a later end, and kept its beginning.
@@ -68,6 +71,8 @@ class CounterReader {
   std::set<std::uint32_t> call_lengths_;        // they stay, because their counters outlive an edit
   bool looks_back_ = false;                     // for any rule, also a former one
   absl::flat_hash_map<RuleTag, const Rule*> by_tag_;
+  // Of all limits, by burst and window, which a name tells, and then by digest.
+  std::map<std::pair<Hits, std::uint32_t>, std::map<std::uint64_t, Bucket>> buckets_;
   std::set<std::uint32_t> lengths_;        // of limits whose windows look like those of calls
   std::set<const Rule*> by_other_keys_;    // with overrides for keys that are not in the names of callers
   std::map<std::uint32_t, Hits> at_once_;  // by the length of the window of calls

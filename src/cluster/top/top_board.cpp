@@ -30,7 +30,7 @@ void TopBoard::note(const Request& request, const CountedDecision& decision, std
   if (status.period != Period::none) [[unlikely]]
     roster_.note(request, decision, index);
   const bool gives_leases = limiter_.applied().claims[index].rule->lease_s != 0;
-  const Holder holder = gives_leases ? limiter_.account(index).holder : Holder{};
+  const Holder holder = gives_leases || status.rate > 0 ? limiter_.account(index).holder : Holder{};
   const bool is_known = names_.touch(id.key, status.limit);
   if (is_known) {
     if (holder.caller == 0) return;
@@ -49,6 +49,25 @@ void TopBoard::note(const Request& request, const CountedDecision& decision, std
                          .caller = holder.caller,
                          .group = holder.group};
   is_known ? names_.put(id.key, name) : names_.put_new(id.key, name);
+}
+
+[[gnu::noinline]] void TopBoard::note_bans(const Request& request, const CountedDecision& decision,
+                                           WallTime wall) {
+  for (std::size_t i = 0; i < decision.limits.size(); ++i) {
+    const LimitStatus& status = decision.limits[i];
+    if (status.denial != Denial::banned) continue;
+    const CounterKey key = limiter_.bans().id_of(limiter_.applied(), i, wall).key;
+    if (names_.touch(key, status.limit) && status.begins_ban == 0) continue;
+    const Rule& rule = limiter_.rules().rules[status.rule_index];
+    const Descriptor& descriptor =
+        request.descriptors[static_cast<std::size_t>(std::countr_zero(status.descriptors))];
+    write_principal(&rule, descriptor, text_, secrets_.keys());
+    names_.put(
+        key,
+        {.rule = rule.counted_name(), .principal = text_, .window_s = ban_window_s, .limit = status.limit});
+    secrets_.note(request.domain, descriptor,
+                  (ms_since_epoch(wall) + status.reset_ms) / 1000);  // for a lift by fingerprint
+  }
 }
 
 void TopBoard::record(const Request& request, const CountedDecision& decision) {
@@ -126,7 +145,8 @@ TopRow TopBoard::row_of(const CounterReader::Reading& reading, bool with_shares)
              .limit = name ? name->limit : 0,
              .window_s = reading.account.kind == LimitKind::at_once ? 0 : id.window.length_s,
              .window_id = id.window.id.value,
-             .used = reading.used};
+             .used = reading.used,
+             .bucket = reading.account.meter.bucket()};
   if (const DeniedSketch::Row* denied = denied_.find(id)) {
     row.denied_here = denied->denied;
     row.learned_here = denied->learned;
@@ -163,13 +183,33 @@ void TopBoard::ask_for(const CounterId& id, Instant now, TopView& view) {
       if (heir != origin && gossip_.counts_as(heir) == origin) origins.push_back(heir);
   }
   // A cost may have come long after its check, whose node has no share in this window.
-  if (reader_.has_calls())
+  // And a node that has listed a ban knows its name.
+  if (reader_.has_calls() || id.label.kind() == RowKind::ban)
     for (const auto& [origin, peer] : membership_.peers())
       if (std::find(origins.begin(), origins.end(), origin) == origins.end()) origins.push_back(origin);
   view.asking += exchange_.want(id.key, id.window.length_s, origins, now) ? 1 : 0;
 }
 
+TopView TopBoard::bans(const TopQuery& query, const ClusterState& around, Effects& effects) {
+  TopView view;
+  reader_.prepare(around);
+  for (const CounterId& id : candidates(query, around.now, view)) {
+    const auto reading = reader_.read_ban(id);
+    if (!reading) continue;
+    TopRow& row = view.rows.emplace_back(row_of(*reading, false));
+    row.ban_step = Ban::read(reading->account.counter, counters_).step;
+    if (const Rule* rule = reader_.rule_of(id)) row.rule = rule->name;
+    if (!row.named && ++view.unnamed <= TopScan::unnamed_max) ask_for(id, around.now, view);
+  }
+  std::ranges::sort(view.rows, [](const TopRow& a, const TopRow& b) {
+    return a.used != b.used ? a.used > b.used : a.key < b.key;
+  });
+  exchange_.send(gossip_.outbox(), around.now, effects);
+  return view;
+}
+
 TopView TopBoard::top(const TopQuery& query, const ClusterState& around, Effects& effects) {
+  if (query.by == TopQuery::By::ban) return bans(query, around, effects);
   const Instant now = around.now;
   TopView view;
   const bool needs_name = query.by == TopQuery::By::usage || !query.rule.empty() || query.one_per_rule;

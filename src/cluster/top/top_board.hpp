@@ -63,6 +63,9 @@ class TopBoard {
   /// the roster.
   void note(const Request& request, const CountedDecision& decision, std::size_t index);
 
+  /// Records the names of the banned callers of the last decision.
+  void note_bans(const Request& request, const CountedDecision& decision, WallTime wall);
+
   TopView top(const TopQuery& query, const ClusterState& around, Effects& effects);
 
   void on_tick(const ClusterState& around);
@@ -84,6 +87,7 @@ class TopBoard {
   };
 
   void record(const Request& request, const CountedDecision& decision);
+  TopView bans(const TopQuery& query, const ClusterState& around, Effects& effects);
   TopScan& scan_for(const TopQuery& query, Instant now);
   std::vector<CounterId> candidates(const TopQuery& query, Instant now, TopView& view);
   double score_of(TopQuery::By by, const CounterReader::Reading& reading) const;

@@ -53,7 +53,7 @@ void TopScan::look_at(const CounterReader::Reading& reading) {
   // Calls at the same time are not hits.
   if (reading.used == 0 || (by_ == TopQuery::By::hits && reading.account.kind == LimitKind::at_once)) return;
   const auto hits = static_cast<double>(reading.used);
-  if (!needs_names_) return ranked_.offer(hits, id);
+  if (!needs_names_ || by_ == TopQuery::By::ban) return ranked_.offer(hits, id);
   const auto& name = reading.name;
   if (!name) return unnamed_.offer(hits, id);
   if (!rule_.empty() && name->rule != rule_) return;
@@ -69,7 +69,8 @@ void TopScan::read_slice(const CounterTable& counters, const CounterReader& read
   counters.for_each_counter(next_row_, slice_rows_max, [&](const CounterId& id, Hits) {
     ++seen_;
     if (!reader.may_be_of(id, rule_)) return;
-    if (const auto reading = reader.read(id, needs_names_)) look_at(*reading);
+    if (const auto reading = by_ == TopQuery::By::ban ? reader.read_ban(id) : reader.read(id, needs_names_))
+      look_at(*reading);
   });
   next_row_ += slice_rows_max;
   if (next_row_ >= counters.rows_count()) finish(now);

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/ids.hpp"
+#include "rules/bucket.hpp"
 #include "starling/request.hpp"
 
 namespace starling {
@@ -19,6 +20,7 @@ struct TopQuery {
     hits,    ///< counted in the current window, cluster-wide
     denied,  ///< hits that this node denied, or would have denied without learning mode
     usage,   ///< share of the limit that is used
+    ban,     ///< seconds until the ban of the caller ends; only for `/v1/bans`
   };
   std::string rule;  ///< only counters of this rule; empty: of all rules
   By by = By::hits;
@@ -32,7 +34,7 @@ struct TopQuery {
 
 inline constexpr std::array<std::string_view, 3> top_by_names{"hits", "denied", "usage"};
 constexpr std::string_view name(TopQuery::By by) {
-  return top_by_names[static_cast<std::size_t>(by)];
+  return by == TopQuery::By::ban ? "ban" : top_by_names[static_cast<std::size_t>(by)];
 }
 
 struct TopRow {
@@ -52,6 +54,9 @@ struct TopRow {
   Hits exceeded_here = 0;
   std::size_t nodes_count = 0;     ///< origins that have counted here in this window
   std::vector<OriginHits> shares;  ///< the hits of each origin, the largest first, at most 32
+  Bucket bucket = {};
+  std::uint32_t ban_step =
+      0;  ///< above 0: the row is a ban, `used` has its seconds left, and `rule` needs no name
 
   /// 1 is the whole limit. For a limit of 0, any hit gives the largest value.
   double usage() const {

@@ -7,6 +7,23 @@
 #include "wire/field.hpp"
 
 namespace starling::wire {
+namespace {
+
+flatbuffers::Offset<flatbuffers::Vector<const fb::Floors*>> add_floors(
+    flatbuffers::FlatBufferBuilder& builder, std::span<const Ceiling> ceilings) {
+  if (std::ranges::all_of(ceilings,
+                          [](const Ceiling& each) { return each.floor == 0 && each.previous_floor == 0; }))
+    return {};
+  std::array<fb::Floors, stakes_per_claim_max> floors;
+  std::ranges::transform(ceilings, floors.begin(), [](const Ceiling& each) {
+    return fb::Floors(static_cast<std::uint32_t>(each.floor), static_cast<std::uint32_t>(each.previous_floor),
+                      static_cast<std::uint16_t>(each.floor >> 32U),
+                      static_cast<std::uint16_t>(each.previous_floor >> 32U));
+  });
+  return builder.CreateVectorOfStructs(floors.data(), ceilings.size());
+}
+
+}  // namespace
 
 std::span<const std::byte> Encoder::encode(const Claim& claim) {
   builder_.Clear();
@@ -39,10 +56,11 @@ std::span<const std::byte> Encoder::encode(const Claim& claim) {
                 static_cast<std::uint16_t>(each.rule.value)};
     stakes_at = builder_.CreateVectorOfStructs(stakes.data(), count);
   }
+  const auto floors_at = add_floors(builder_, std::span(claim.ceilings).first(claim.is_answer ? count : 0));
   builder_.Finish(fb::CreateClaim(builder_, claim.sender.value, claim.recipient.value, claim.is_answer,
                                   claim.time, claim.attempt, claim.part, claim.sent_ns, claim.counts_as.value,
                                   stakes_at, ceilings_at, refunds_at, claim.relay_to.value,
-                                  claim.relayed_from.value));
+                                  claim.relayed_from.value, floors_at));
   return finish(Kind::claim);
 }
 
@@ -71,6 +89,14 @@ Result<const Claim*> Decoder::claim() {
     if (table->refunds()->size() != claim_.ceilings.size()) return tl::unexpected(bad(Field::claim_list));
     for (flatbuffers::uoffset_t i = 0; i < table->refunds()->size(); ++i)
       claim_.ceilings[i].refunded = std::min(table->refunds()->Get(i), claim_number_max);
+  }
+  if (claim_.is_answer && table->floors() != nullptr) {
+    if (table->floors()->size() != claim_.ceilings.size()) return tl::unexpected(bad(Field::claim_list));
+    for (flatbuffers::uoffset_t i = 0; i < table->floors()->size(); ++i) {
+      const fb::Floors& floors = *table->floors()->Get(i);
+      claim_.ceilings[i].floor = Hits{floors.current_high()} << 32U | floors.current_low();
+      claim_.ceilings[i].previous_floor = Hits{floors.previous_high()} << 32U | floors.previous_low();
+    }
   }
   if (!claim_.is_answer && table->stakes() != nullptr)
     for (const fb::Stake* each : *table->stakes())

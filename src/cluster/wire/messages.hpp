@@ -445,6 +445,8 @@ struct Ceiling {
   Hits current = 0;
   Hits previous = 0;
   Hits refunded = 0;  ///< by the node, in both windows
+  Hits floor = 0;     ///< of a token bucket: the largest that the node knows, in 48 bits
+  Hits previous_floor = 0;
 
   friend bool operator==(const Ceiling&, const Ceiling&) = default;
 };

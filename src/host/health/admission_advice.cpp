@@ -24,6 +24,27 @@ void advise_on_strict_wait(const NodeStatus& status, AdviceList& out) {
             time_text(wait_ms), named(*farthest), time_text(needed_ms));
 }
 
+void advise_on_shaping(const NodeStatus& status, AdviceList& out) {
+  if (status.admission.needs_new_nodes.empty()) return;
+  if (status.peer_without_labels)
+    out.add("rule_needs_upgrade",
+            "Rule {} has `burst`, `ban` or `count_statuses`, which node {} is too old for. That node does "
+            "not enforce the rule, and refuses its leases. Finish the upgrade.",
+            in_quotes(status.admission.needs_new_nodes), shown(*status.peer_without_labels));
+  constexpr std::uint64_t unknown_min = 5;  // clients that hang up have no status either
+  if (const CallTotals& calls = status.counts.calls;
+      calls.statuses_known == 0 && calls.statuses_unknown >= unknown_min)
+    out.add("statuses_missing",
+            "{} calls under `count_statuses` have ended, and none with a status, so all of them count. Let "
+            "the gateway report `status=` with the lease.",
+            calls.statuses_unknown);
+  if (status.counts.bans.without_room > 0)
+    out.note("bans_full",
+             "{} denial(s) since the start began no ban, because bans had their eighth of --max-counters. "
+             "The limit still applies to these callers.",
+             status.counts.bans.without_room);
+}
+
 void advise_on_unproved(const NodeStatus& status, AdviceList& out) {
   // Notes, because the node that is missing has an item of its own.
   if (const std::uint64_t count = status[Incident::strict_passed].recent; count != 0)
@@ -62,6 +83,8 @@ void advise_on_unproved(const NodeStatus& status, AdviceList& out) {
 AdmissionFacts admission_facts(const RuleSet& rules, Duration strict_wait) {
   AdmissionFacts facts{.strict_wait = strict_wait};
   for (const Rule& rule : rules.rules) {
+    if (rule.has_bucket() || !rule.ban_s.empty() || !rule.count_statuses.empty())
+      facts.needs_new_nodes = rule.name;
     if (rule.admission == Admission::strict) {
       facts.has_strict = true;
       if (rule.when_isolated == WhenIsolated::deny) facts.needs_all_nodes = true;
@@ -112,6 +135,7 @@ void advise_on_admission(const NodeStatus& status, AdviceList& out) {
              "the call. Add `at_once` to bound the calls that run.",
              in_quotes(status.admission.strict_in_vain));
   advise_on_unproved(status, out);
+  advise_on_shaping(status, out);
   if (const auto& over = status.admission.overshoot)
     out.note(
         "above_limit",

@@ -26,6 +26,7 @@ struct AdmissionFacts {
   std::string strict_in_vain = {};  ///< a strict rule with `expected_cost` and without `at_once`
   std::optional<Guarded> smallest_guarded = {};
   std::optional<Overshoot> overshoot = {};  ///< from `OvershootWatch`
+  std::string needs_new_nodes = {};         ///< a rule with a key that 0.3.0 does not know
 };
 
 }  // namespace starling

@@ -64,13 +64,14 @@ void DenialLog::say(const Request& request, const LimitStatus& status, const Rul
   const auto index = static_cast<std::size_t>(std::countr_zero(status.descriptors));
   if (index < request.descriptors.size())
     write_principal(rule, request.descriptors[index], text_, secret_keys_);
-  const std::string per = status.kind() == LimitKind::at_once ? "at once"
-                          : status.kind() == LimitKind::calendar
-                              ? std::string(name(status.period))
-                              : format_duration(std::chrono::seconds(status.window_s));
+  const std::string per =
+      status.kind() == LimitKind::at_once ? "at once"
+      : status.kind() == LimitKind::calendar
+          ? std::string(name(status.period))
+          : format_duration(std::chrono::seconds(status.rate > 0 ? status.per_s : status.window_s));
   log_->info({{"rule", status.rule.empty() ? rule_of_requests : status.rule},
               {"principal", text_},
-              {"limit", status.limit},
+              {"limit", status.rate > 0 ? status.rate : status.limit},
               {"per", per},
               {"reason", name(status.denial)},
               {"learning", !status.enforced}},

@@ -4,6 +4,7 @@ health_sources = files(
   'advice_list.cpp',
   'advice_log.cpp',
   'arrival_advice.cpp',
+  'ban_log.cpp',
   'caller_naming.cpp',
   'cost_advice.cpp',
   'cost_watch.cpp',

@@ -140,6 +140,7 @@ void Monitor::watch(const SavedCounts& saved, Effects& effects) {
   log_due(incidents_, *log_, now);
   advice_log_.look(advice_, now);
   peer_log_.tend(now);
+  ban_log_.on_second();
   if (denial_log_) denial_log_->tend(now, Loop::wall());
 }
 
@@ -249,7 +250,7 @@ void Monitor::on_usage(const TokenUsage& usage, bool lacks_price) {
 }
 
 void Monitor::on_late_decision(const LateDecision& late, bool is_by_hand, Instant now) {
-  if (denial_log_) denial_log_->on_decision(late.request(), late.decision(), late.rules(), now, late.at());
+  log_denial(late.request(), late.decision(), late.rules(), now, late.at());
   if (is_by_hand) return;
   missing_keys_.on_request(late.request());
   sample_.on_decision(late.request(), late.decision(), now);

@@ -7,6 +7,7 @@
 #include "discovery/resolver.hpp"
 #include "engine/engine.hpp"
 #include "health/advice_log.hpp"
+#include "health/ban_log.hpp"
 #include "health/cost_watch.hpp"
 #include "health/denial_log.hpp"
 #include "health/edit_watch.hpp"
@@ -45,11 +46,16 @@ class Monitor {
     if (addresses_.wants_sample()) [[unlikely]]
       addresses_.sample(request, decision, engine_->rules(), settings_.secret_keys, now);
     if (!decision.allowed) overshoot_.on_denial(decision, *engine_, now);
-    if (denial_log_) denial_log_->on_decision(request, decision, engine_->rules(), now, wall);
+    if (!decision.allowed || decision.learned) log_denial(request, decision, engine_->rules(), now, wall);
     if (--decisions_to_sample_ == 0) {
       decisions_to_sample_ = decisions_per_sample;
       decision_times_.observe(Loop::now() - now);
     }
+  }
+  void log_denial(const Request& request, const CountedDecision& decision, const RuleSet& rules, Instant now,
+                  WallTime wall) {
+    if (denial_log_) denial_log_->on_decision(request, decision, rules, now, wall);
+    ban_log_.on_decision(request, decision, rules);
   }
   /// For a report whose costs are counted.
   void on_usage(const TokenUsage& usage, bool lacks_price);
@@ -100,6 +106,7 @@ class Monitor {
   NodeStatus facts_;
   Instant started_;
   PeerLog peer_log_{log_};
+  BanLog ban_log_{log_, settings_.secret_keys};
   std::unique_ptr<DenialLog> denial_log_;
   std::optional<Resolution> logged_;
   std::optional<Instant> last_resolved_;

@@ -160,8 +160,8 @@ CountedDecision EngineDriver::decide_by_hand(const Request& request) {
   const CountedDecision decision = engine_->decide(request, now, wall_, BeginsCall::no, MayWait::yes);
   if (decision.waiting != 0)
     waiting_.mark_by_hand(decision.waiting);
-  else if (DenialLog* log = monitor_.denial_log())
-    log->on_decision(request, decision, engine_->rules(), now, wall_);
+  else
+    monitor_.log_denial(request, decision, engine_->rules(), now, wall_);
   return decision;
 }
 
@@ -272,6 +272,11 @@ tl::expected<std::size_t, std::string> EngineDriver::correct(const Request& requ
         "the count cannot be lowered, and nothing is changed: at most 1.8e14 hits (180 million of a "
         "currency) can be given back in one window; set other windows with --per, or use an override with "
         "--unlimited until it ends");
+  if (!corrected &&
+      corrected.error() == Error{ErrorCode::table_full, static_cast<std::uint32_t>(Uncounted::no_limit)})
+    return tl::unexpected<std::string>(
+        "expected 0 for a limit with `burst`, found more, and nothing is changed; use `counters reset`, or "
+        "choose another limit with --per");
   if (!corrected && corrected.error().code == ErrorCode::table_full)
     return tl::unexpected<std::string>(
         "the count cannot be set: the table of counters is full; raise --max-counters");
@@ -281,6 +286,17 @@ tl::expected<std::size_t, std::string> EngineDriver::correct(const Request& requ
         "bytes without control characters, found others");
   log_->info({{"rule", rule}, {"used", used}, {"by", by}, {"limits", *corrected}}, "count set by hand");
   return *corrected;
+}
+
+tl::expected<bool, std::string> EngineDriver::lift_ban(const Request& request, std::string_view rule,
+                                                       std::string_view by) {
+  const auto lifted = engine_->lift_ban(request, rule, by, Loop::now(), Loop::wall(), *this);
+  if (!lifted)
+    return tl::unexpected<std::string>(
+        "the ban cannot be lifted: the table of counters is full, or a value is too long or has control "
+        "characters; `starling ignore add` lets the caller pass");
+  if (*lifted) log_->info({{"rule", rule}, {"by", by}}, "ban lifted");
+  return *lifted;
 }
 
 void EngineDriver::resolve_now() {

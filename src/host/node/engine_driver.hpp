@@ -132,6 +132,9 @@ class EngineDriver final : private Effects,
   /// the client; nothing has changed.
   tl::expected<std::size_t, std::string> correct(const Request& request, std::string_view rule, Hits used,
                                                  std::string_view by, std::optional<std::uint32_t> window_s);
+  /// False: the caller is not banned. Error: one line for the client.
+  tl::expected<bool, std::string> lift_ban(const Request& request, std::string_view rule,
+                                           std::string_view by);
   bool is_key(LimitUnit unit) { return engine_->is_key(unit); }
   bool is_key(UsageField field) { return engine_->is_key(field); }
   std::vector<OverrideView> corrections() const { return engine_->corrections(Loop::wall()); }

@@ -31,6 +31,7 @@ CounterTable::~CounterTable() {
 std::uint32_t CounterTable::shelf_for(const Window& window, RowLabel label) {
   const auto [bucket, is_new] = buckets_.try_emplace(bucket_of(window, label), free_shelf_);
   if (!is_new) return bucket->second;
+  if (label.kind() == RowKind::bucket_floor) has_had_floors_ = true;
   if (free_shelf_ == none) {
     bucket->second = static_cast<std::uint32_t>(shelves_.size());
     shelves_.emplace_back();
@@ -56,8 +57,15 @@ std::size_t CounterTable::numbers_in(std::uint32_t row) const {
 
 bool CounterTable::belongs_to_known(const CounterId& id) const {
   const RowKind kind = id.label.kind();
-  if (kind != RowKind::refunds && kind != RowKind::calls_ended) return false;
-  return room_.has_rows() && find(kind == RowKind::refunds ? refunds_of(id) : ended_of(id)) != no_counter_row;
+  const auto is_known = [&](const CounterId& charged) {
+    return room_.has_rows() && find(charged) != no_counter_row;
+  };
+  if (kind == RowKind::refunds || kind == RowKind::bucket_refunds) return is_known(refunds_of(id));
+  if (kind == RowKind::bucket_floor) return is_known(floor_of(id));
+  // Bans have a bound of their own, so that a caller whose flood fills the table is still banned.
+  if (kind == RowKind::ban)
+    return room_.has_rows() && (room_.fits_ban(id.label.rule()) || find(id.previous()) != no_counter_row);
+  return kind == RowKind::calls_ended && is_known(ended_of(id));
 }
 
 void CounterTable::relabel(std::uint32_t row, RowLabel label) {

@@ -164,6 +164,8 @@ class CounterTable {
   /// Moves this node's hits in the counter to the share of `heir`, under whose name they are published, at
   /// `version`. Returns the previous version of that share. The value stays the same.
   Version publish_as(CounterRow row, OriginIndex heir, Version version);
+  bool has_had_floors() const { return has_had_floors_; }
+  RowKind kind_at(CounterRow row) const { return label_of(row.value).kind(); }
   const Window& window_of(CounterRow row) const { return shelves_[counters_[row.value].shelf].window; }
 
   /// True if `add_own` would not fail for lack of space. `row` is the result of `find(id)`.
@@ -197,6 +199,14 @@ class CounterTable {
     counter.others.for_each(
         [&](const Shares::Share& share) { visit(OriginIndex{share.origin}, share.hits.value()); });
   }
+
+  /// For counters that hold a value instead of a sum. O(shares).
+  Hits largest_share(CounterRow row) const {
+    Hits largest = 0;
+    for_each_share(row, [&](OriginIndex, Hits hits) { largest = std::max(largest, hits); });
+    return largest;
+  }
+  Hits largest_share(const CounterId& id) const { return largest_share(find(id)); }
 
   /// Calls `visit` with each component of a counter.
   void for_each_component(const CounterId& id, const std::function<void(const Component&)>& visit) const;
@@ -354,6 +364,7 @@ class CounterTable {
   std::size_t counters_crowded_;
   std::size_t components_crowded_;
   Losses losses_;
+  bool has_had_floors_ = false;
 };
 
 }  // namespace starling

@@ -37,6 +37,10 @@ bool is_saved(const CounterId& id) {
   switch (row_kind_of(id)) {
     case RowKind::hits:
     case RowKind::refunds:
+    case RowKind::bucket_hits:
+    case RowKind::bucket_refunds:
+    case RowKind::bucket_floor:
+    case RowKind::ban:
     case RowKind::refund_mark:
     case RowKind::eviction_mark:
       return id.window.length_s >= saved_window_s_min;

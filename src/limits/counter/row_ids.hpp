@@ -65,8 +65,33 @@ inline CounterId limit_counter(const KeyedHash& hash, RowOwner caller, std::uint
 /// Also the other way round: from the refunds to the key of the charges.
 constexpr CounterId refunds_of(CounterId charged) {
   charged.key.value ^= 0x7265'6675'6E64'6564;  // "refunded"
-  charged.label = RowLabel::of(RowKind::refunds, charged.label.rule());
+  const bool is_bucket = charged.label.kind() == RowKind::bucket_hits;
+  charged.label = RowLabel::of(is_bucket ? RowKind::bucket_refunds : RowKind::refunds, charged.label.rule());
   return charged;
+}
+
+// Token buckets and bans.
+
+/// `digest`: that of the `Bucket`.
+inline CounterId bucket_counter(const KeyedHash& hash, RowOwner caller, std::uint64_t digest,
+                                const Window& window) {
+  return {CounterKey{hash(caller.state, digest)}, window, RowLabel::of(RowKind::bucket_hits, caller.rule)};
+}
+
+/// Also the other way round, for the key.
+constexpr CounterId floor_of(CounterId charged) {
+  charged.key.value ^= 0x6974'7366'6C6F'6F72;  // "itsfloor"
+  charged.label = RowLabel::of(RowKind::bucket_floor, charged.label.rule());
+  return charged;
+}
+
+/// Also the longest ban, because it is read in this window and the next.
+inline constexpr std::uint32_t ban_window_s = 24 * 3600;
+
+inline CounterId ban_counter(const KeyedHash& hash, RowOwner caller, WallTime wall) {
+  constexpr std::uint64_t no_length = std::uint64_t{1} << 33U;
+  return {CounterKey{hash(caller.state, no_length)}, Window::at(wall, ban_window_s),
+          RowLabel::of(RowKind::ban, caller.rule)};
 }
 
 // Marks of windows.

@@ -34,6 +34,7 @@ std::uint64_t TableUse::bytes_when_full() const {
 TableRoom::TableRoom(std::size_t counters_max, std::size_t numbers_max)
     : counters_(counters_max),
       numbers_(numbers_max),
+      bans_(counters_max / 8 + 1),
       marks_max_(for_marks(counters_max, 1024)),
       mark_numbers_max_(for_marks(numbers_max, 4096)),
       caller_rows_max_(rows_max_of(counters_max) - marks_max_) {}
@@ -41,6 +42,7 @@ TableRoom::TableRoom(std::size_t counters_max, std::size_t numbers_max)
 void TableRoom::set_rules_count(std::size_t count) {
   counters_.set_rules_count(count);
   numbers_.set_rules_count(count);
+  bans_.set_rules_count(count);
 }
 
 /// Refunds need the mark of their window, and an operator must be able to correct a count in a flood. With
@@ -67,6 +69,7 @@ void TableRoom::give_back(RowLabel label, std::size_t numbers) {
     mark_numbers_ -= numbers;
     return;
   }
+  if (label.kind() == RowKind::ban) bans_.give_back(label.rule());
   counters_.give_back(label.rule());
   numbers_.give_back(label.rule(), numbers);
 }

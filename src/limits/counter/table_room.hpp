@@ -6,6 +6,8 @@
 ///   calls and this node's own numbers always fit. The numbers of further nodes may take an eighth more.
 /// - Marks of calls grow with the rate of calls, not with callers, and have a bound of their own. The table
 ///   evicts the oldest before it is reached.
+/// - Bans stay for up to two days, so a slow flood would fill the table with them. They may take an eighth of
+/// it.
 ///
 /// Reserves come on top of the maximum, or they would lower what one rule can hold. Marks are never refused,
 /// because a refused mark would keep an ended call running. An evicted one only lets a late repeat count
@@ -50,6 +52,7 @@ class TableRoom {
   }
 
   bool fits_counter(RowLabel label) const;
+  bool fits_ban(RuleTag rule) const { return bans_.fits(rule); }
   /// For the refunds of a counter that is there, or for the ends of its calls.
   bool has_rows() const { return counters_.total() < caller_rows_max_; }
   /// For another node's number in a counter that is there.
@@ -62,6 +65,8 @@ class TableRoom {
       return;
     }
     if (counters > 0) counters_.take(label.rule(), counters);
+    if (label.kind() == RowKind::ban && counters > 0) [[unlikely]]
+      bans_.take(label.rule(), counters);
     numbers_.take(label.rule(), numbers);
   }
   /// For one counter.
@@ -88,6 +93,7 @@ class TableRoom {
 
   RuleRoom counters_;
   RuleRoom numbers_;
+  RuleRoom bans_;
   std::size_t marks_max_;
   std::size_t mark_numbers_max_;
   std::size_t caller_rows_max_;

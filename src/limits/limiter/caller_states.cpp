@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/fingerprint.hpp"
+#include "rules/folded_descriptor.hpp"
 #include "rules/matching.hpp"
 #include "rules/principal_hash.hpp"
 
@@ -20,9 +21,10 @@ std::uint64_t CallerStates::question_of(std::uint32_t rule, const Descriptor& de
 
 std::uint64_t CallerStates::answer_of(std::uint32_t rule, const Descriptor& descriptor) const {
   PrincipalHasher hasher(hash_, rules_.index.key_state(rule));
-  for_each_caller_key(rules_.rules->rules[rule], [&](std::string_view key) {
-    hasher.add_value(counted_value(find_entry(descriptor, key)));
-  });
+  FoldedDescriptor folded;
+  const Descriptor seen = folded.of(rules_.rules->rules[rule], descriptor);
+  for_each_caller_key(rules_.rules->rules[rule],
+                      [&](std::string_view key) { hasher.add_value(counted_value(find_entry(seen, key))); });
   return hasher.state();
 }
 

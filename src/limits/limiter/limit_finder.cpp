@@ -74,12 +74,13 @@ void LimitFinder::set_runtime_overrides(std::vector<RuntimeOverride> overrides) 
 }
 
 void LimitFinder::index_overrides() {
-  // A runtime override names only the period. Its calendar is that of its rule.
+  // A runtime override names only the period. Its calendar and its burst come from its rule.
   for (RuntimeOverride& runtime : runtime_overrides_) {
+    const auto rule = rules_.index.find_rule(runtime.rule);
+    if (rule) runtime.limits = rules_.rules->rules[*rule].with_bursts(std::move(runtime.limits));
     for (Limit& limit : runtime.limits) {
       const Period period = period_of_window(limit.window_s);
       if (period == Period::none) continue;
-      const auto rule = rules_.index.find_rule(runtime.rule);
       limit.calendar = rule ? rules_.rules->rules[*rule].calendar_for(period) : no_calendar;
       if (limit.calendar == no_calendar)
         limit.calendar =
@@ -168,6 +169,10 @@ inline LimitStatus& LimitFinder::begin_limit(const Claim& claim, std::uint32_t r
       if (!add_calendar_limit(claim, terms.rule, limit, asked.descriptor)) return false;
       continue;
     }
+    if (limit.burst > 0) [[unlikely]] {
+      if (!add_bucket(claim, terms.rule, limit, asked.request)) return false;
+      continue;
+    }
     const CounterId id = limit_counter(hash_, {claim.caller, terms.rule}, limit.window_s, 0, wall_);
     status.window_s = limit.window_s;
     status.window_id = id.window.id.value;
@@ -177,13 +182,30 @@ inline LimitStatus& LimitFinder::begin_limit(const Claim& claim, std::uint32_t r
   return true;
 }
 
+[[gnu::noinline]] bool LimitFinder::add_bucket(Claim claim, RuleTag rule, const Limit& limit,
+                                               const Request& request) {
+  const Bucket bucket = limit.bucket();
+  LimitStatus& status = applied_.statuses[applied_.count];
+  status.limit = bucket.burst;
+  status.rate = bucket.rate;
+  status.per_s = bucket.per_s;
+  // A client that takes this for a window stays within the rate.
+  status.window_s = static_cast<std::uint32_t>((bucket.ms_for(bucket.burst) + 999) / 1000);
+  status.window_id = Window::at(wall_, status.window_s).id.value;
+  claim.delay_ms = bucket.delay_ms;
+  outcome_.delay_ms_max = request.delay_ms_max;
+  return keep(
+      bucket_counter(hash_, {claim.caller, rule}, bucket.digest(), Window::at(wall_, bucket.window_s())),
+      claim);
+}
+
 bool LimitFinder::add_calendar_limit(const Claim& claim, RuleTag rule, const Limit& limit,
                                      const Descriptor& descriptor) {
   LimitStatus& status = applied_.statuses[applied_.count];
   CalendarId calendar = limit.calendar;
   // A runtime override changes the amount, and not the billing day that the file gives this caller.
   if (status.source == LimitSource::live)
-    for (const Limit& own : rules_.index.file_limits(status.rule_index, descriptor))
+    for (const Limit& own : rules_.index.file_limits(status.rule_index, folded_.of(*claim.rule, descriptor)))
       if (own.kind() == LimitKind::calendar && own.window_s == limit.window_s) calendar = own.calendar;
   if (periods_.size() <= calendar) periods_.resize(calendar + std::size_t{1});
   PeriodSpan& period = periods_[calendar];
@@ -217,6 +239,7 @@ bool LimitFinder::add_budget(const Rule& rule, std::uint32_t rule_index, Asked a
   }
   if (rule.expected_cost > 0 && !asked.has_cost) asked.hits = 0;  // the cost comes later
   if (rule.admission == Admission::strict) outcome_.has_strict = true;
+  if (!rule.ban_s.empty() && !request.is_report && request.lease.empty()) outcome_.has_bans = true;
   Claim claim = claim_of(rule, caller, asked);
   if (rule.lease_s > 0) {
     outcome_.has_calls = true;
@@ -255,9 +278,18 @@ bool LimitFinder::add_budget(const Rule& rule, std::uint32_t rule_index, Asked a
         rule, rule_index, asked, terms,
         {.by_name = hasher.state(),
          .by_path = callers_.path_caller_state(rule_index, asked.descriptor).value_or(hasher.state())});
-  if (rule.lease_s != 0 || rule.admission == Admission::strict || asked.request.is_report) [[unlikely]]
+  if (rule.lease_s != 0 || rule.admission == Admission::strict || !rule.ban_s.empty() ||
+      asked.request.is_report) [[unlikely]]
     return add_budget(rule, rule_index, asked, terms, hasher.state());
   return add_limits(claim_of(rule, hasher.state(), asked), rule_index, asked, terms);
+}
+
+[[gnu::noinline]] bool LimitFinder::add_folded(std::uint32_t rule_index, const Asked& asked) {
+  const auto caller = callers_.caller_state(rule_index, asked.descriptor);
+  if (!caller) return true;
+  const Rule& rule = rules_.rules->rules[rule_index];
+  const Terms terms = rules_.index.terms(rule_index, folded_.of(rule, asked.descriptor));
+  return add_budget(rule, rule_index, asked, terms, *caller);
 }
 
 bool LimitFinder::add_both(const Rule& rule, std::uint32_t rule_index, const Asked& asked, const Terms& terms,
@@ -330,7 +362,9 @@ inline bool LimitFinder::match_rules(RuleIndex::Domain& domain, const Asked& ask
   const bool replacing = !domain.replacing.empty();
   return domain.rules.for_each_candidate(asked.descriptor, [&](std::uint32_t rule) {
     if (replacing && replaced_in_[rule] == replacing_requests_) return true;
-    return !fits(rules_.rules->rules[rule], asked.descriptor, principal_) || add_rule(rule, asked);
+    const Rule& own = rules_.rules->rules[rule];
+    if (!fits(own, asked.descriptor, principal_)) return true;
+    return own.ignore_case.empty() ? add_rule(rule, asked) : add_folded(rule, asked);
   });
 }
 

@@ -17,6 +17,7 @@
 #include <vector>
 
 #include "limiter/caller_states.hpp"
+#include "rules/folded_descriptor.hpp"
 #include "rules/indexed_rules.hpp"
 #include "rules/principal_hash.hpp"
 #include "rules/runtime_override.hpp"
@@ -36,6 +37,8 @@ class LimitFinder {
     bool has_calls = false;       ///< a rule gives leases
     bool has_strict = false;      ///< a rule has `admission: strict`
     bool has_other_unit = false;  ///< a rule is left out, because the report has no amount for it
+    bool has_bans = false;        ///< a rule has `ban`, and the request is no report
+    std::uint32_t delay_ms_max = 0;  ///< as in the request, if a limit is a bucket
   };
   /// Fills `applied`. `began`: when the call began that the request reports, which selects calendar periods.
   Outcome find(const Request& request, WallTime wall, WallTime began);
@@ -78,6 +81,8 @@ class LimitFinder {
   // These return false if `applied_` is full.
   bool match_rules(RuleIndex::Domain& domain, const Asked& asked);
   bool add_rule(std::uint32_t rule_index, const Asked& asked);
+  /// The same for a rule with `ignore_case`.
+  bool add_folded(std::uint32_t rule_index, const Asked& asked);
   /// `PrincipalHasher::state` for both counters of a caller.
   struct Callers {
     std::uint64_t by_name = 0;
@@ -86,10 +91,11 @@ class LimitFinder {
   bool add_both(const Rule& rule, std::uint32_t rule_index, const Asked& asked, const Terms& terms,
                 Callers callers);
   bool add_request_limit(const RuleIndex::Domain& domain, const Asked& asked);
-  /// For a rule that gives leases or is strict, or a report with units.
+  /// For a rule that gives leases, bans or is strict, or a report with units.
   bool add_budget(const Rule& rule, std::uint32_t rule_index, Asked asked, const Terms& terms,
                   std::uint64_t caller);
   bool add_limits(const Claim& claim, std::uint32_t rule_index, const Asked& asked, const Terms& terms);
+  bool add_bucket(Claim claim, RuleTag rule, const Limit& limit, const Request& request);
   bool add_calendar_limit(const Claim& claim, RuleTag rule, const Limit& limit, const Descriptor& descriptor);
   /// Adds the limit that `begin_limit` has written, or combines it with an earlier one that has the same
   /// counter.
@@ -113,6 +119,7 @@ class LimitFinder {
   WallTime began_;
   Outcome outcome_;
   std::vector<std::string_view> principal_;  // of the caller, for the rule that was matched last
+  FoldedDescriptor folded_;
   std::string path_;
   std::vector<const Entry*> by_key_;
   std::vector<std::uint64_t> replaced_in_;   // by rule: the last request for which it was replaced

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "limiter/waits.hpp"
+#include "usage/token_bucket.hpp"
 
 namespace starling {
 namespace {
@@ -39,6 +40,22 @@ void show(const Balance& balance, Hits budget, LimitStatus& status) {
   status.used = balance.used();
   status.held = balance.held;
   status.remaining = saturating_sub(budget, status.used);
+}
+
+[[gnu::always_inline]] inline void set_verdict(Denial denial, const Rule& rule, const ClusterState& around,
+                                               LimitStatus& status) {
+  status.denial = denial;
+  status.allowed = denial == Denial::none;
+  status.exceeded = status.exceeded && !status.allowed;
+  if (rule.when_isolated == WhenIsolated::learning && around.isolated && status.enforced) {
+    status.enforced = false;
+    status.enforced_by = EnforcementSource::isolation;
+  }
+}
+
+/// Turns would break a strict limit, and the even spacing of a delay.
+bool takes_turns(const AppliedLimits::Claim& claim, const ClusterState& around) {
+  return around.nodes_count > 1 && claim.rule->admission == Admission::optimistic && claim.delay_ms == 0;
 }
 
 /// Until limit `index` has room for the request.
@@ -154,16 +171,40 @@ bool Limiter::guard_admits(std::size_t index, Hits remaining, const ClusterState
   levels_[index] = balance.level(budget);
   if (status.hits == 0 && applied.claims[index].given_back > 0) return;  // a refund is never denied
 
-  status.denial = denial_of(index, balance, budget, around, counters);
-  status.allowed = status.denial == Denial::none;
-  status.exceeded = status.exceeded && !status.allowed;
-  if (rule.when_isolated == WhenIsolated::learning && around.isolated && status.enforced) {
-    status.enforced = false;
-    status.enforced_by = EnforcementSource::isolation;
-  }
-  if (!status.allowed && applied.meter(index).reads_previous() &&
+  set_verdict(denial_of(index, balance, budget, around, counters), rule, around, status);
+  if (!status.allowed && Meter(rule.algorithm, status.kind()).slides() &&
       balance.counted() + needed_by(status) > budget)
     status.reset_ms = room_in_ms(applied, index, balance, budget, around.wall);
+}
+
+[[gnu::noinline]] std::uint32_t Limiter::judge_bucket(std::size_t index, const ClusterState& around,
+                                                      const CounterTable& counters) {
+  AppliedLimits& applied = finder_.applied();
+  LimitStatus& status = applied.statuses[index];
+  const AppliedLimits::Claim& claim = applied.claims[index];
+  applied.rows[index] = counters.find(applied.counters[index], applied.rows[index]);
+  const Account account = applied.account(index);
+  const Balance balance = usage_.balance(account, around, counters);
+  show(balance, status.limit, status);
+  status.reset_ms = account.meter.wait_ms(account, balance, 0, around.wall);
+  if (status.hits == 0 && claim.given_back > 0) return 0;
+
+  const Hits fitting = saturating_sub(status.limit, needed_by(status));
+  const std::uint64_t wait_ms =
+      balance.current > fitting ? account.meter.wait_ms(account, balance, fitting, around.wall) : 0;
+  const std::uint64_t sleep_ms = std::min<std::uint64_t>({wait_ms, claim.delay_ms, found_.delay_ms_max});
+  Balance then = balance;
+  if (sleep_ms == wait_ms ||
+      (takes_turns(claim, around) && turns_.has_turn(account, balance, status.hits, around.nodes_count)))
+    then.current = std::min(then.current, fitting);
+  set_verdict(denial_of(index, then, status.limit, around, counters), *claim.rule, around, status);
+  if (status.allowed) return status.enforced ? static_cast<std::uint32_t>(sleep_ms) : 0;
+  if (status.denial == Denial::cost) return 0;
+  if (status.denial != Denial::limit)
+    status.reset_ms = std::min(wait_ms_max(status.denial), account.counter.window.length_ms());
+  else  // without a wait, strict admission has given the room to another request
+    status.reset_ms = wait_ms > 0 ? wait_ms - sleep_ms : account.meter.bucket().ms_for(needed_by(status));
+  return 0;
 }
 
 Hits Limiter::level_when_spent(std::size_t index, const ClusterState& around,
@@ -198,6 +239,35 @@ Hits Limiter::level_when_spent(std::size_t index, const ClusterState& around,
   status.remaining = saturating_sub(status.remaining, hits);
 }
 
+[[gnu::noinline]] void Limiter::count_in_bucket(std::size_t index, bool passes, const ClusterState& around,
+                                                CounterTable& counters) {
+  AppliedLimits& applied = finder_.applied();
+  LimitStatus& status = applied.statuses[index];
+  const CounterId& id = applied.counters[index];
+  if (status.allowed)
+    turns_.on_passed(id);
+  else if (takes_turns(applied.claims[index], around))
+    turns_.on_denied(id, counters);
+  const Hits hits = passes && !applied.skips(index) ? status.hits : applied.claims[index].incurred;
+  if (hits == 0) {
+    if (!usage_.overflow().empty() && usage_.overflow().hits(id) > 0) count_overflow(index, 0, counters);
+    return;
+  }
+  const Bucket shape = applied.meter(index).bucket();
+  const TokenBucket bucket(shape, id, around.wall, counters);
+  auto charge = bucket.take(hits, around, counters, usage_.charges());
+  status.counted = charge.has_value();
+  if (!charge) return count_overflow(index, hits, counters);
+  charge->status = static_cast<std::uint8_t>(index);
+  usage_.charges().add(*charge);
+  status.used += hits;
+  status.remaining = saturating_sub(status.remaining, hits);
+  if (!status.allowed) return;
+  Balance after = bucket.balance();
+  after.current += hits;
+  status.reset_ms = TokenBucket::wait_ms(shape, after, 0);
+}
+
 inline void Limiter::count(std::size_t index, Hits hits, const ClusterState& around, CounterTable& counters) {
   AppliedLimits& applied = finder_.applied();
   LimitStatus& status = applied.statuses[index];
@@ -215,7 +285,7 @@ inline void Limiter::count(std::size_t index, Hits hits, const ClusterState& aro
   status.used += hits;
   status.remaining = saturating_sub(status.remaining, hits);
   const Rule& rule = *applied.claims[index].rule;
-  const bool slides = applied.meter(index).slides();
+  const bool slides = Meter(rule.algorithm, status.kind()).slides();
   usage_.charges().add({.counter = row,
                         .limit = level,
                         .is_first = is_first,
@@ -262,10 +332,15 @@ Limiter::Found Limiter::find(const Request& request, WallTime wall, const Counte
   usage_.charges().clear();
   bool all_allow = true;
   for (std::size_t i = 0; i < applied.count; ++i) {
-    judge(i, around, counters);
+    if (applied.statuses[i].rate > 0) [[unlikely]]
+      decision.delay_ms = std::max(decision.delay_ms, judge_bucket(i, around, counters));
+    else
+      judge(i, around, counters);
     all_allow = all_allow && applied.statuses[i].allowed;
   }
-  if (all_allow) return decision;
+  if (found_.has_bans) [[unlikely]]
+    decision.has_banned = bans_.deny(applied, around.wall, counters);
+  if (all_allow && !decision.has_banned) return decision;
   excuse_quotas(applied);
   bool only_costs = true;
   for (const LimitStatus& status : decision.limits) {
@@ -306,12 +381,22 @@ const LimitStatus* Limiter::tell_waits(const ClusterState& around, const Counter
       status.allowed = false;  // an alternative may have lost its excuse by that
     status.reset_ms = std::min(status.reset_ms, wait_ms_max(status.denial));
     // Others have taken the room that the request waited for, but there is new room already.
-    if (applied.claims[i].veto == Denial::limit)
+    if (applied.claims[i].veto == Denial::limit && status.denial != Denial::banned && status.rate == 0)
       status.reset_ms = std::min(status.reset_ms, wait_ms_max(Denial::unproved));
   }
   if (applied.count == 1) return applied.statuses.data();
   excuse_quotas(applied);
   return longest_wait(applied);
+}
+
+inline void Limiter::explain_denial(Decision& decision, const ClusterState& around,
+                                    const CounterTable& counters) {
+  const AppliedLimits& applied = finder_.applied();
+  decision.delay_ms = 0;
+  decision.tightest = tell_waits(around, counters);
+  if (decision.tightest != nullptr)
+    decision.message =
+        applied.claims[static_cast<std::size_t>(decision.tightest - applied.statuses.data())].rule->message;
 }
 
 bool Limiter::would_pass(const ClusterState& around, const CounterTable& counters) {
@@ -322,7 +407,10 @@ CountedDecision Limiter::look(const Request& request, const ClusterState& around
                               const CounterTable& counters) {
   find(request, around.wall, counters);
   CountedDecision decision = judge_all(around, counters);
-  decision.tightest = decision.allowed ? least_left() : tell_waits(around, counters);
+  if (decision.allowed)
+    decision.tightest = least_left();
+  else
+    explain_denial(decision, around, counters);
   return decision;
 }
 
@@ -353,7 +441,9 @@ CountedDecision Limiter::decide_found(const Request& request, const ClusterState
     const LimitStatus& status = applied.statuses[i];
     if (status.unlimited || (begins == BeginsCall::no && status.kind() == LimitKind::at_once)) continue;
     has_more = has_more || applied.claims[i].given_back > 0;
-    if (const Hits hits = decision.allowed ? status.hits : applied.claims[i].incurred; hits > 0) {
+    if (status.rate > 0) [[unlikely]] {
+      count_in_bucket(i, decision.allowed, around, counters);
+    } else if (const Hits hits = decision.allowed ? status.hits : applied.claims[i].incurred; hits > 0) {
       count(i, hits, around, counters);
     } else if (applied.rows[i] == no_counter_row && status.used > 0 && !usage_.overflow().empty()) {
       count_overflow(i, 0, counters);  // a heavy caller keeps its row there by its requests, also denied ones
@@ -366,8 +456,15 @@ CountedDecision Limiter::decide_found(const Request& request, const ClusterState
   }
   if (has_more) [[unlikely]]
     finish(request, begins, decision, around, counters);
+  // A check with `hits=0` only looks.
+  if (!decision.allowed && found_.has_bans && request.hits > 0 &&
+      bans_.begin(finder_.applied(), around.wall, counters))
+    decision.has_banned = true;
   decision.charges = usage_.charges().all();
-  decision.tightest = decision.allowed ? least_left() : tell_waits(around, counters);
+  if (decision.allowed)
+    decision.tightest = least_left();
+  else
+    explain_denial(decision, around, counters);
   return decision;
 }
 
@@ -379,7 +476,7 @@ void Limiter::finish(const Request& request, BeginsCall begins, CountedDecision&
   };
   decision.lease_end = lease_end_;
   if (found_.has_other_unit && applied.count == 0) note(Uncounted::other_unit);
-  if (begins == BeginsCall::yes) note(leases_.end(lease_end_, request.costs, applied, around, counters));
+  if (begins == BeginsCall::yes) note(leases_.end(lease_end_, request, applied, around, counters));
   for (std::size_t i = 0; i < applied.count; ++i) {
     const AppliedLimits::Claim& claim = applied.claims[i];
     LimitStatus& status = applied.statuses[i];

@@ -35,9 +35,11 @@
 #include "base/keyed_hash.hpp"
 #include "base/time.hpp"
 #include "counter/counter_table.hpp"
+#include "limiter/bans.hpp"
 #include "limiter/guard.hpp"
 #include "limiter/limit_finder.hpp"
 #include "limiter/rule_tallies.hpp"
+#include "limiter/turns.hpp"
 #include "rules/indexed_rules.hpp"
 #include "rules/limit_window.hpp"
 #include "rules/rules.hpp"
@@ -57,6 +59,7 @@ struct CountedDecision : Decision {
   std::span<const Charge> charges;
   /// Above 0: there is no decision yet, and nothing else has a meaning. The request waits under this number.
   std::uint64_t waiting = 0;
+  bool has_banned = false;  ///< a limit has `Denial::banned`
 };
 
 /// `no` is for a request whose end no gateway will report.
@@ -112,6 +115,8 @@ class Limiter {
   Usage& usage() { return usage_; }
   const Usage& usage() const { return usage_; }
   const Leases& leases() const { return leases_; }
+  Bans& bans() { return bans_; }
+  const Bans& bans() const { return bans_; }
   /// The account of limit `index` of the last decision.
   Account account(std::size_t index) const { return finder_.applied().account(index); }
 
@@ -158,6 +163,8 @@ class Limiter {
   CountedDecision judge_all(const ClusterState& around, const CounterTable& counters);
   /// Checks limit `index`: fills in its status with the hits used and whether the request fits.
   void judge(std::size_t index, const ClusterState& around, const CounterTable& counters);
+  /// The same for a bucket. Returns how long the request must sleep, in milliseconds.
+  std::uint32_t judge_bucket(std::size_t index, const ClusterState& around, const CounterTable& counters);
   Denial denial_of(std::size_t index, const Balance& balance, Hits budget, const ClusterState& around,
                    const CounterTable& counters);
   bool follows_demand(std::size_t index, const ClusterState& around) const;
@@ -165,6 +172,7 @@ class Limiter {
                     const CounterTable& counters);
 
   void count(std::size_t index, Hits hits, const ClusterState& around, CounterTable& counters);
+  void count_in_bucket(std::size_t index, bool passes, const ClusterState& around, CounterTable& counters);
   void count_overflow(std::size_t index, Hits hits, const CounterTable& counters);
   /// `Charge::limit` for hits that are counted although nothing is left.
   Hits level_when_spent(std::size_t index, const ClusterState& around, const CounterTable& counters) const;
@@ -176,12 +184,15 @@ class Limiter {
   const LimitStatus* least_left() const;
   /// The same of a denied one, with the waits as they are after all that it has counted.
   const LimitStatus* tell_waits(const ClusterState& around, const CounterTable& counters);
+  void explain_denial(Decision& decision, const ClusterState& around, const CounterTable& counters);
 
   KeyedHash hash_;
   LimitFinder finder_;
   Guard guard_;
   Usage usage_;
   Leases leases_;
+  Bans bans_{hash_, usage_.charges()};
+  Turns turns_;
   RuleTallies tallies_;
   std::uint64_t changes_count_ = 0;
   // Of the current request.

@@ -1,4 +1,5 @@
 limiter_lib = static_library('starling_limiter', rules_sources, usage_sources,
+  'bans.cpp',
   'caller_states.cpp',
   'clue_book.cpp',
   'demand_guard.cpp',

@@ -57,6 +57,7 @@ std::uint64_t wait_ms_max(Denial denial) {
     case Denial::none:
     case Denial::limit:
     case Denial::cost:
+    case Denial::banned:
       break;
   }
   return std::numeric_limits<std::uint64_t>::max();

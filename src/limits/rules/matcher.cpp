@@ -1,6 +1,8 @@
 #include "rules/matcher.hpp"
 
+#include <algorithm>
 #include <cstring>
+#include <utility>
 
 namespace starling {
 namespace {
@@ -75,8 +77,32 @@ Matcher Matcher::read(std::string key, std::string written) {
   return matcher;
 }
 
+Matcher Matcher::list_of(std::vector<Matcher> choices) {
+  Matcher list{.key = choices.front().key, .kind = Kind::list, .text = "["};
+  for (const Matcher& choice : choices)
+    list.text.append(&choice == choices.data() ? "" : ", ").append(choice.to_string());
+  list.text += ']';
+  list.choices = std::move(choices);
+  return list;
+}
+
+Matcher Matcher::in_lower_case() const {
+  Matcher lower = *this;
+  if (!names_fingerprint()) lower.text = lower_case(text);
+  for (Matcher& choice : lower.choices) choice.text = lower_case(choice.text);
+  return lower;
+}
+
 std::string Matcher::to_string() const {
   return kind == Kind::any || kind == Kind::prefix ? text + "*" : text;
+}
+
+[[gnu::noinline]] bool Matcher::matches_in_lower_case(std::string_view value) const {
+  return has_capitals(value) ? matches_as_it_is(lower_case(value)) : matches_as_it_is(value);
+}
+
+[[gnu::noinline]] bool Matcher::matches_choice(std::string_view value) const {
+  return std::ranges::any_of(choices, [&](const Matcher& choice) { return choice.matches_as_it_is(value); });
 }
 
 bool Matcher::matches_pattern(std::string_view value) const {
@@ -90,11 +116,13 @@ bool Matcher::matches_network(std::string_view value) const {
 }
 
 std::string_view Matcher::head() const {
-  if (kind == Kind::network) return {};
+  if (kind == Kind::network || kind == Kind::list) return {};
   return kind == Kind::pattern ? std::string_view(text).substr(0, text.find('*')) : text;
 }
 
 bool Matcher::overlaps(const Matcher& other) const {
+  if (kind == Kind::list)
+    return std::ranges::any_of(choices, [&](const Matcher& choice) { return choice.overlaps(other); });
   if (names_fingerprint() || other.names_fingerprint())
     return kind != other.kind || Fingerprint::meant_by(text) == Fingerprint::meant_by(other.text);
   if (kind == Kind::equal) return other.matches(text);
@@ -106,6 +134,8 @@ bool Matcher::overlaps(const Matcher& other) const {
 
 bool Matcher::covers(const Matcher& other) const {
   if (kind == Kind::any) return true;
+  if (other.kind == Kind::list)
+    return std::ranges::all_of(other.choices, [&](const Matcher& choice) { return covers(choice); });
   if (other.names_fingerprint()) return kind == Kind::equal && overlaps(other);
   if (other.kind == Kind::equal) return matches(other.text);
   if (kind == Kind::equal) return false;

@@ -1,5 +1,5 @@
 /// One condition on a descriptor: the value that a key must have. This is an exact text, any text, a pattern,
-/// or an address in a network.
+/// an address in a network, or one of a list of these.
 ///
 /// `*` stands for any number of characters, including none and including `/`, as in Envoy's reference
 /// service. An address with a prefix length (`10.0.0.0/8`) matches each address in that network, however the
@@ -9,37 +9,57 @@
 
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/fingerprint.hpp"
+#include "base/letter_case.hpp"
 #include "rules/network.hpp"
 
 namespace starling {
 
 /// One line of a rule's `match`.
 struct Matcher {
-  /// All kinds except `equal` match several values, each with its own counters.
   enum class Kind : std::uint8_t {
     equal,    ///< the value is `text`
     any,      ///< `*`
     prefix,   ///< `text*`: any value that begins with `text`
     pattern,  ///< `a*b`: `text` is the whole pattern, without `**`
     network,  ///< `10.0.0.0/8`: `text` is as it was written
+    list,     ///< `[a, b]`: any of `choices`; `text` is for display. Only in the `match` of a rule
   };
   std::string key;
   Kind kind = Kind::equal;
   std::string text;                     ///< without the `*` of `any` and `prefix`
   std::optional<Network> network = {};  ///< only for kind `network`
   bool is_only_text = false;  ///< kind `network` matches only its own text, as in envoyproxy/ratelimit
+  bool ignores_case = false;  ///< values are compared in lower case
+  std::vector<Matcher> choices = {};
 
   /// Reads a value as it is written in the rules file. Several `*` in a row are one.
   static Matcher read(std::string key, std::string written);
+  /// `choices` have the same key, and there is at least one.
+  static Matcher list_of(std::vector<Matcher> choices);
+  /// The same with its texts in lower case.
+  Matcher in_lower_case() const;
   /// As it is written in the rules file.
   std::string to_string() const;
 
-  /// Cost: linear in the lengths of the value and of `text`; no allocation.
-  bool matches(std::string_view value) const {
+  /// True if each value that it matches has counters of its own.
+  bool distinguishes() const { return kind != Kind::equal && kind != Kind::list; }
+  /// The choices of a list, else this matcher alone.
+  std::span<const Matcher> alternatives() const {
+    return kind == Kind::list ? std::span(choices) : std::span(this, 1);
+  }
+
+  /// Cost: linear in the lengths of the value and of `text`. Only capitals that it ignores may allocate.
+  [[gnu::always_inline]] bool matches(std::string_view value) const {
+    if (kind == Kind::any) return true;
+    return ignores_case ? matches_in_lower_case(value) : matches_as_it_is(value);
+  }
+  [[gnu::always_inline]] bool matches_as_it_is(std::string_view value) const {
     switch (kind) {
       case Kind::equal:
         return value == text;
@@ -51,6 +71,8 @@ struct Matcher {
         return matches_pattern(value);
       case Kind::network:
         return matches_network(value);
+      case Kind::list:
+        return matches_choice(value);
     }
     return false;
   }
@@ -68,6 +90,8 @@ struct Matcher {
   friend bool operator==(const Matcher&, const Matcher&) = default;
 
  private:
+  bool matches_in_lower_case(std::string_view value) const;
+  bool matches_choice(std::string_view value) const;
   bool matches_pattern(std::string_view value) const;
   bool matches_network(std::string_view value) const;
 };

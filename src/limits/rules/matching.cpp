@@ -32,7 +32,7 @@ bool fits(const Rule& rule, const Descriptor& descriptor, std::vector<std::strin
   for (const Matcher& matcher : rule.match) {
     const Entry* entry = find_entry(descriptor, matcher.key);
     if (entry == nullptr || !matcher.matches(entry->value)) return false;
-    if (!rule.by && matcher.kind != Matcher::Kind::equal) principal.push_back(counted_value(entry));
+    if (!rule.by && matcher.distinguishes()) principal.push_back(counted_value(entry));
   }
   if (rule.by)
     for (const std::string& key : *rule.by) principal.push_back(counted_value(find_entry(descriptor, key)));

@@ -29,7 +29,13 @@ void for_each_caller_key(const Rule& rule, const Visit& visit) {
     return;
   }
   for (const Matcher& matcher : rule.match)
-    if (matcher.kind != Matcher::Kind::equal) visit(std::string_view(matcher.key));
+    if (matcher.distinguishes()) visit(std::string_view(matcher.key));
+}
+
+inline bool ignores_case_of_callers(const Rule& rule) {
+  bool ignores = false;
+  for_each_caller_key(rule, [&](std::string_view key) { ignores = ignores || rule.ignores_case(key); });
+  return ignores;
 }
 
 /// True if `test` is true for an entry by which the rule distinguishes callers.

@@ -42,6 +42,10 @@ std::size_t hash_of_match(const std::vector<Matcher>& match) {
   return hash;
 }
 
+bool have_same_bucket(const Limit& a, const Limit& b) {
+  return (a.burst == 0 && b.burst == 0) || a.bucket() == b.bucket();
+}
+
 RuleCounting counting_of(const RuleSet& set, const Rule& rule) {
   RuleCounting counting{.name = rule.counted_path.empty() ? rule.counted_name() : rule.counted_path,
                         .domain = rule.domain.empty() ? set.domain : rule.domain,
@@ -50,7 +54,7 @@ RuleCounting counting_of(const RuleSet& set, const Rule& rule) {
                         .limits = rule.limits};
   for_each_caller_key(rule, [&](std::string_view key) { counting.keys.emplace_back(key); });
   const auto same_window = [](const Limit& a, const Limit& b) {
-    return a.window_s == b.window_s && a.calendar == b.calendar;
+    return a.window_s == b.window_s && a.calendar == b.calendar && have_same_bucket(a, b);
   };
   for (const Override& other : rule.overrides)
     if ((other.unlimited || !other.limits.empty()) &&
@@ -73,6 +77,7 @@ const Limit* first_unshared(std::span<const Limit> limits, std::span<const Limit
   for (const Limit& limit : limits) {
     const auto shares = [&](const Limit& other) {
       return limit.window_s == other.window_s && limit.kind() == other.kind() &&
+             have_same_bucket(limit, other) &&
              (limit.calendar == other.calendar ||
               period_at(limit.calendar, wall).start_s == period_at(other.calendar, wall).start_s);
     };
@@ -84,6 +89,8 @@ const Limit* first_unshared(std::span<const Limit> limits, std::span<const Limit
 std::string window_edit_text(const RuleCounting& was, const RuleCounting& is, WallTime wall) {
   const Limit* gone = first_unshared(was.limits, is.limits, wall);
   const Limit* come = first_unshared(is.limits, was.limits, wall);
+  if (gone != nullptr && come != nullptr && !have_same_bucket(*gone, *come))
+    return "its rate, `burst` or `delay` has changed";
   if (gone != nullptr && come != nullptr)
     return gone->window_s == come->window_s
                ? fmt::format("`time_zone` or `starts_on` of its {} has changed",

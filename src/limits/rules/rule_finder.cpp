@@ -40,12 +40,14 @@ void RuleFinder::build(std::span<const Rule> all, std::vector<std::uint32_t> rul
   if (rules_.size() <= tried_one_by_one_max) return;
   Counts asked;  // how many rules have each condition
   for (const std::uint32_t rule : rules_)
-    for (const Matcher& matcher : all[rule].match) ++asked[hash_of(matcher)];
+    for (const Matcher& matcher : all[rule].match)
+      for (const Matcher& choice : matcher.alternatives()) ++asked[hash_of(choice)];
   for (const std::uint32_t rule : rules_) anchor(all[rule], rule, asked);
   std::size_t lists_max = 1;
   for (auto& [key, anchored] : keys_) {
     std::sort(anchored.prefix_bytes.begin(), anchored.prefix_bytes.end());
-    lists_max += 1 + anchored.prefix_bytes.size() + anchored.network_bits.size();
+    lists_max +=
+        (anchored.ignores_case ? 2 : 1) * (1 + anchored.prefix_bytes.size() + anchored.network_bits.size());
   }
   lists_.reserve(lists_max);
 }
@@ -56,19 +58,25 @@ void RuleFinder::anchor(const Rule& rule, std::uint32_t index, const Counts& ask
     return;
   }
   const auto badness = [&](const Matcher& matcher) {
-    return std::pair(asked.at(hash_of(matcher)), matcher.kind != Matcher::Kind::equal);
+    std::size_t most = 0;
+    for (const Matcher& choice : matcher.alternatives()) most = std::max(most, asked.at(hash_of(choice)));
+    return std::pair(most, matcher.distinguishes());
   };
   const Matcher& best =
       *std::min_element(rule.match.begin(), rule.match.end(),
                         [&](const Matcher& a, const Matcher& b) { return badness(a) < badness(b); });
-  anchors_[hash_of(best)].push_back(index);
   Key& key = keys_[best.key];
-  if (best.network)
-    add_once(key.network_bits, best.network->bits());
-  else if (best.kind == Matcher::Kind::equal)
-    key.has_equal = true;
-  else
-    add_once(key.prefix_bytes, best.head().size());
+  key.ignores_case = key.ignores_case || best.ignores_case;
+  for (const Matcher& choice : best.alternatives()) {
+    std::vector<std::uint32_t>& anchored = anchors_[hash_of(choice)];
+    if (anchored.empty() || anchored.back() != index) anchored.push_back(index);
+    if (choice.network)
+      add_once(key.network_bits, choice.network->bits());
+    else if (choice.kind == Matcher::Kind::equal)
+      key.has_equal = true;
+    else
+      add_once(key.prefix_bytes, choice.head().size());
+  }
 }
 
 void RuleFinder::add_list(std::uint64_t hash) {
@@ -84,6 +92,8 @@ void RuleFinder::find_lists(const Descriptor& descriptor) {
     // If a key occurs again, only its first entry counts.
     if (found == keys_.end() || find_entry(descriptor, entry.key) != &entry) continue;
     find_lists(found->second, entry);
+    if (found->second.ignores_case && has_capitals(entry.value))
+      find_lists(found->second, {.key = entry.key, .value = lower_case(entry.value)});
   }
 }
 

@@ -4,8 +4,9 @@
 /// A rule fits only if all its conditions hold, so it is enough to look for it under one of them: its anchor,
 /// the condition that the fewest rules share. An equal value is found by one lookup, and so is `*` for a key.
 /// Prefixes take one lookup for each prefix length that the key has, networks one for each network length (at
-/// most 129). A pattern is found by the text before its first `*`. Only the rules that share an anchor are
-/// then tried. So with ten thousand rules for as many paths a request costs two lookups.
+/// most 129). A pattern is found by the text before its first `*`, a list by each of its values. Only the
+/// rules that share an anchor are then tried. So with ten thousand rules for as many paths a request costs
+/// two lookups.
 ///
 /// If several anchors lead to rules, these are merged in the order of the file. So a caller that stops early
 /// has seen the first of them (at most 128 limits apply to a request).
@@ -72,6 +73,7 @@ class RuleFinder {
   /// The kinds of anchors that rules have for one key.
   struct Key {
     bool has_equal = false;
+    bool ignores_case = false;               // in some rule
     std::vector<std::size_t> prefix_bytes;   // existing lengths; 0 for any value
     std::vector<std::uint8_t> network_bits;  // existing lengths
   };

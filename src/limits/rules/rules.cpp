@@ -7,10 +7,13 @@
 namespace starling {
 
 std::uint32_t Rule::window_s_smallest() const {
+  const auto length_s = [](const Limit& limit) {
+    return limit.burst > 0 ? limit.bucket().window_s() : limit.window_s;
+  };
   std::uint32_t smallest = window_s_max;
-  for (const Limit& limit : limits) smallest = std::min(smallest, limit.window_s);
+  for (const Limit& limit : limits) smallest = std::min(smallest, length_s(limit));
   for (const Override& other : overrides)
-    for (const Limit& limit : other.limits) smallest = std::min(smallest, limit.window_s);
+    for (const Limit& limit : other.limits) smallest = std::min(smallest, length_s(limit));
   return smallest;
 }
 
@@ -25,6 +28,26 @@ CalendarId Rule::calendar_for(Period period) const {
   for (auto other = overrides.begin(); found == no_calendar && other != overrides.end(); ++other)
     found = find(other->limits);
   return found;
+}
+
+bool Rule::has_bucket() const {
+  const auto has_one = [](const auto& part) {
+    return std::ranges::any_of(part.limits, [](const Limit& limit) { return limit.burst > 0; });
+  };
+  return has_one(*this) || std::ranges::any_of(overrides, has_one);
+}
+
+std::vector<Limit> Rule::with_bursts(std::vector<Limit> given) const {
+  for (Limit& limit : given) {
+    limit.burst = limit.delay_ms = 0;
+    const auto own = std::ranges::find(limits, limit.window_s, &Limit::window_s);
+    if (own == limits.end() || own->burst == 0) continue;
+    Limit scaled = *own;
+    scaled.requests = limit.requests;
+    scaled.burst = divided_up(Ticks{own->burst} * limit.requests, own->requests);
+    if (scaled.bucket().is_valid()) limit = scaled;
+  }
+  return given;
 }
 
 RuleSet RuleSet::built_in() {

@@ -2,6 +2,7 @@
 /// checked.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <cstdint>
 #include <memory>
@@ -12,6 +13,7 @@
 
 #include "base/ids.hpp"
 #include "calendar/calendar.hpp"
+#include "rules/bucket.hpp"
 #include "rules/matcher.hpp"
 #include "starling/request.hpp"
 
@@ -27,12 +29,23 @@ inline constexpr Hits older_nodes_limit_max = 1'000'000'000'000;  ///< of versio
 inline constexpr std::uint32_t lease_s_default = 60;
 inline constexpr std::uint32_t lease_s_max = 24 * 3600;
 inline constexpr std::uint32_t retry_after_s_default = 24 * 3600;
+inline constexpr std::size_t ban_steps_max = 7;
+inline constexpr std::size_t counted_statuses_max = 32;
+inline constexpr std::size_t message_bytes_max = 512;
+
+/// HTTP statuses, sorted. 1 to 5 stand for `1xx` to `5xx`.
+using Statuses = std::vector<std::uint16_t>;
 
 struct Limit {
   Hits requests = 0;                  ///< hits per window; 0 denies everything
   std::uint32_t window_s = 1;         ///< in [window_s_min, window_s_max]; with a calendar: `envelope_s`
   CalendarId calendar = no_calendar;  ///< calendar periods instead of windows of fixed length
+  Hits burst = 0;              ///< above 0: a token bucket of this size, which gains `requests` in `window_s`
+  std::uint32_t delay_ms = 0;  ///< how long a request may wait for the bucket
 
+  Bucket bucket() const {
+    return {.rate = requests, .burst = burst, .per_s = window_s, .delay_ms = delay_ms};
+  }
   LimitKind kind() const { return calendar == no_calendar ? LimitKind::fixed : LimitKind::calendar; }
   friend bool operator==(const Limit&, const Limit&) = default;
 };
@@ -150,16 +163,29 @@ struct Rule {
   /// whichever rule has the limit, and each descriptor of a request counts. This is the domain with the keys
   /// of `match`.
   std::string counted_path;
+  std::vector<std::string> ignore_case = {};  ///< keys whose values count in lower case; sorted and unique
+  std::vector<std::uint32_t> ban_s = {};      ///< how long the first, the second and further bans last
+  Statuses count_statuses = {};  ///< not empty: calls that end with another status are given back
+  std::string message = {};      ///< for denied clients; plain text
 
   /// The name in the keys of its counters, and in its runtime overrides.
   const std::string& counted_name() const { return renamed_from.empty() ? name : renamed_from; }
   /// True for its present and its first name.
   bool is_named(std::string_view text) const { return text == name || text == counted_name(); }
 
+  bool ignores_case(std::string_view key) const {
+    return std::find(ignore_case.begin(), ignore_case.end(), key) != ignore_case.end();
+  }
+
   /// The shortest window of its limits and its overrides, in seconds.
   std::uint32_t window_s_smallest() const;
   /// The calendar by which this rule counts such periods; `no_calendar` if it counts none.
   CalendarId calendar_for(Period period) const;
+  /// True if a limit of the rule or of its overrides has a `burst`.
+  bool has_bucket() const;
+  /// The limits of a runtime override, which has no field for a burst. One with the `per` of a bucket of this
+  /// rule becomes a bucket that fills in the same time.
+  std::vector<Limit> with_bursts(std::vector<Limit> given) const;
 };
 
 /// A path is mostly the name of the imported rule that matches all values, which so keeps the counters that

@@ -97,6 +97,10 @@ class Digest {
         .set(17, rule.by.value_or(std::vector<std::string>()), *this)
         .number(18, static_cast<std::uint64_t>(rule.count_denied))
         .number(30, rule.quota_mode ? 1 : 0)
+        .set(31, rule.ignore_case, *this)
+        .list(32, rule.ban_s, std::identity())
+        .list(33, rule.count_statuses, std::identity())
+        .text(34, rule.message)
         .number(19, rule.at_once ? 1 + *rule.at_once : 0)
         .number(20, rule.expected_cost)
         .number(21, rule.lease_s)
@@ -113,7 +117,7 @@ class Digest {
   }
   std::uint64_t operator()(const Limit& limit) const {
     Fields all = fields();
-    all.number(1, limit.requests).number(2, limit.window_s);
+    all.number(1, limit.requests).number(2, limit.window_s).number(5, limit.burst).number(6, limit.delay_ms);
     if (limit.kind() == LimitKind::fixed) return all.digest();
     const Calendar& calendar = calendar_of(limit.calendar);
     return all.number(3, calendar.starts_on).text(4, calendar.time_zone).digest();

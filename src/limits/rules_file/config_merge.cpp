@@ -236,6 +236,9 @@ void Merge::check_replacements() {
 std::string merging_key(const Rule& rule) {
   if (rule.quota_mode || !rule.overrides.empty() || !rule.enforcing.empty() || !rule.ignoring.empty())
     return {};
+  if (rule.has_bucket() || !rule.ban_s.empty() || !rule.count_statuses.empty() || !rule.message.empty() ||
+      !rule.ignore_case.empty())
+    return {};
   std::string key = fmt::format("{}:{}:{}:{}:{}:{}:{}:{}:{}:{}:{}:{}:{}", rule.exact, rule.unlimited,
                                 name(rule.unit), rule.expected_cost, rule.lease_s, name(rule.algorithm),
                                 name(rule.admission), name(rule.when_isolated), name(rule.when_full),

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/shown_text.hpp"
+#include "rules_file/combinations.hpp"
 #include "rules_file/foreign_file.hpp"
 #include "rules_file/yaml_reader.hpp"
 #include "yaml/line_hints.hpp"
@@ -59,8 +60,10 @@ void read_root(YamlReader& reader, const YamlNode& root, ConfigDocument& documen
     reader.error(
         *admission_place,
         "admission: expected `rules` in the same YAML document, found none; it applies only to these");
-  for (PlacedRule& placed : document.rules)
+  for (PlacedRule& placed : document.rules) {
     if (!placed.has_admission) placed.rule.admission = admission;
+    if (placed.sound) check_combinations(reader, placed.place, placed.rule);
+  }
 }
 
 ConfigDocument read_document(const YamlNode& root, std::string_view text, const std::string& file) {

@@ -23,6 +23,8 @@ class LimitReader {
     return [this, unit](const YamlNode& value) { read_amount(value, unit); };
   }
   void read_amount(const YamlNode& value, LimitUnit unit);
+  /// Call it last, because a burst has the unit of the amount.
+  void read_bucket(const YamlNode& node, Limit& limit);
 
   YamlReader& reader_;
   std::optional<LimitUnit>& unit_;
@@ -59,6 +61,48 @@ void LimitReader::read_amount(const YamlNode& value, LimitUnit unit) {
   unit_ = unit;
 }
 
+void LimitReader::read_bucket(const YamlNode& node, Limit& limit) {
+  const YamlNode* burst = node.find("burst");
+  if (const YamlNode* delay = node.find("delay")) {
+    const auto time = parse_duration(reader_.read_text(*delay));
+    if (!time || time->count() == 0 || *time > std::chrono::hours(1))
+      return reader_.expected(*delay, "limit: delay", "a time from 1ms to 1h, such as 500ms or 2s");
+    if (burst == nullptr)
+      return reader_.error(
+          delay->place(),
+          "limit: delay: expected a `burst` beside it, found none; `burst: 1` spaces all requests evenly");
+    limit.delay_ms = static_cast<std::uint32_t>(time->count());
+  }
+  if (burst == nullptr) return;
+  const LimitUnit unit = unit_.value_or(LimitUnit::requests);
+  const std::string most = format_amount(Bucket::amount_max, unit);
+  limit.burst = read_hits(reader_, *burst, "limit: burst", unit).value_or(0);
+  if (limit.burst == 0 || limit.burst > Bucket::amount_max)
+    return reader_.expected(
+        *burst, "limit: burst",
+        fmt::format("the {} that may pass at once, above 0 and at most {}", name(unit), most));
+  const auto refuse = [&](std::string_view why) {
+    reader_.error(burst->place(), fmt::format("limit: burst: {}", why));
+  };
+  if (limit.kind() == LimitKind::calendar)
+    return refuse(
+        "expected a `per` of fixed length, found a calendar period; write a second limit for the rate and "
+        "its burst");
+  if (limit.requests == 0 || limit.requests > Bucket::amount_max)
+    return refuse(fmt::format("expected a rate above 0 and at most {}, found {}; remove `burst`", most,
+                              format_amount(limit.requests, unit)));
+  const Bucket bucket = limit.bucket();
+  if (bucket.fill_ms() < Bucket::fill_ms_min)
+    return refuse(fmt::format(
+        "expected a bucket that takes at least 10ms to fill, found {}ms; raise `burst` to {}",
+        bucket.fill_ms(),
+        format_amount(divided_up(Ticks{bucket.rate} * Bucket::fill_ms_min, bucket.hit_ticks()), unit)));
+  if (bucket.fill_ms() > Bucket::fill_ms_max)
+    refuse(
+        "expected a bucket that fills within 12h, found a slower one; lower `burst`, or remove it and use "
+        "`algorithm: sliding_window`");
+}
+
 std::optional<Limit> LimitReader::read(const YamlNode& node, std::span<const Limit> of_rule) {
   std::optional<std::uint32_t> window_s;
   CalendarReader calendar(reader_);
@@ -76,6 +120,8 @@ std::optional<Limit> LimitReader::read(const YamlNode& node, std::span<const Lim
                              "whole seconds from 1s to 366d, such as 1s, 10s, 1m, 1h, 1d, 1month, or a "
                              "calendar period: day, week, month or year");
                      }},
+                    {"burst", [](const YamlNode&) {}},
+                    {"delay", [](const YamlNode&) {}},
                     {"starts_on", [&](const YamlNode& value) { calendar.read_starts_on(value); }},
                     {"time_zone", [&](const YamlNode& value) { calendar.read_time_zone(value); }},
                     {"tokens", amount(LimitUnit::tokens)},
@@ -100,7 +146,9 @@ std::optional<Limit> LimitReader::read(const YamlNode& node, std::span<const Lim
   for (const Limit& own : of_rule)
     if (own.kind() == LimitKind::calendar && own.window_s == *window_s)
       calendar.warn_of_defaults(own.calendar, node);
-  return Limit{.requests = *hits_, .window_s = *window_s, .calendar = calendar_id};
+  Limit limit{.requests = *hits_, .window_s = *window_s, .calendar = calendar_id};
+  read_bucket(node, limit);
+  return reader_.errors_count() == errors_before ? std::optional(limit) : std::nullopt;
 }
 
 }  // namespace
@@ -125,6 +173,10 @@ std::vector<Limit> read_limits(YamlReader& reader, const YamlNode& node, std::op
     const bool taken = std::any_of(limits.begin(), limits.end(),
                                    [&](const Limit& other) { return other.window_s == limit->window_s; });
     if (taken) reader.error(item.place(), "limits: two limits with the same `per`; keep the smaller one");
+    if (limit->delay_ms > 0 &&
+        std::ranges::any_of(limits, [](const Limit& other) { return other.delay_ms > 0; }))
+      reader.error(item.place(),
+                   "limits: two limits with a `delay`; keep it in the one that spaces the requests");
     limits.push_back(*limit);
   }
   return limits;

@@ -14,7 +14,13 @@
 namespace starling {
 
 /// The result is sorted by key, and empty only after an error. `what` is the beginning of error messages.
-std::vector<Matcher> read_match(YamlReader& reader, const YamlNode& node, std::string_view what);
+/// `rule` says whose case is ignored.
+std::vector<Matcher> read_match(YamlReader& reader, const YamlNode& node, std::string_view what,
+                                const Rule& rule);
+/// The same for an override or a list entry: one match for each combination of the values of its lists, so
+/// that `MatchIndex` finds each with one lookup.
+std::vector<std::vector<Matcher>> read_matches(YamlReader& reader, const YamlNode& node,
+                                               std::string_view what, const Rule& rule);
 
 /// A text for comparing matches: the same for two matches if and only if the matches are the same.
 std::string identity(const std::vector<Matcher>& match);

@@ -29,6 +29,7 @@ std::string discreet(std::string_view value) {
 }
 
 std::string discreet(const Matcher& matcher) {
+  if (matcher.kind == Matcher::Kind::list) return "[...]";
   return matcher.kind == Matcher::Kind::equal ? discreet(matcher.text) : matcher.to_string();
 }
 
@@ -105,19 +106,22 @@ void OverridesReader::read_overrides(const YamlNode& node) {
   for (const YamlNode& item : node.items()) {
     if (reader_.gives_up()) return;
     const std::size_t errors_before = reader_.errors_count();
-    Override read = read_override(item);
+    Matches matches;
+    const Override read = read_override(item, matches);
     if (reader_.errors_count() != errors_before) continue;
-    all.push_back(std::move(read));
-    lines.push_back(item.place().line);
-    const auto [first, fresh] = seen.insert(static_cast<std::uint32_t>(all.size() - 1));
-    if (!fresh)
-      reader_.error(
-          item.place(),
-          fmt::format("override: the same `match` as the override in line {}; merge the two", lines[*first]));
+    for (std::vector<Matcher>& match : matches) {
+      all.emplace_back(read).match = std::move(match);
+      lines.push_back(item.place().line);
+      const auto [first, fresh] = seen.insert(static_cast<std::uint32_t>(all.size() - 1));
+      if (!fresh)
+        reader_.error(item.place(),
+                      fmt::format("override: the same `match` as the override in line {}; merge the two",
+                                  lines[*first]));
+    }
   }
 }
 
-Override OverridesReader::read_override(const YamlNode& node) {
+Override OverridesReader::read_override(const YamlNode& node, Matches& matches) {
   const std::size_t errors_before = reader_.errors_count();
   Override read;
   bool has_match = false;
@@ -127,8 +131,8 @@ Override OverridesReader::read_override(const YamlNode& node) {
       {{"match",
         [&](const YamlNode& value) {
           has_match = true;
-          read.match = read_match(reader_, value, "override: match");
-          demand_meetable(value, "override: match", read.match);
+          matches = read_matches(reader_, value, "override: match", rule_);
+          for (const auto& match : matches) demand_meetable(value, "override: match", match);
         }},
        {"limits",
         [&](const YamlNode& value) {
@@ -165,26 +169,30 @@ void OverridesReader::read_callers(const YamlNode& node, std::string_view list, 
   for (const YamlNode& item : node.items()) {
     if (reader_.gives_up()) return;
     const std::size_t errors_before = reader_.errors_count();
-    Caller caller = read_caller(item, list);
+    std::vector<Caller> callers = read_entry(item, list);
     if (reader_.errors_count() != errors_before) continue;
-    if (!seen.insert(identity(caller)).second)
-      reader_.error(item.place(),
-                    fmt::format("{}: {} is there twice; remove one of the two", what, shown_caller(caller)));
-    out.push_back(std::move(caller));
+    for (Caller& caller : callers) {
+      if (!seen.insert(identity(caller)).second)
+        reader_.error(item.place(), fmt::format("{}: {} is there twice; remove one of the two", what,
+                                                shown_caller(caller)));
+      out.push_back(std::move(caller));
+    }
   }
 }
 
-Caller OverridesReader::read_caller(const YamlNode& node, std::string_view list) {
-  if (node.is_text()) return read_principal(node, list);
-  Caller caller;
+std::vector<Caller> OverridesReader::read_entry(const YamlNode& node, std::string_view list) {
+  if (node.is_text()) return {read_principal(node, list)};
   const std::string what = fmt::format("rule: {}", list);
   if (!node.is_map()) {
     reader_.expected(node, what, "a text such as alice, or a map such as {principal: alice}");
-    return caller;
+    return {};
   }
-  caller.match = read_match(reader_, node, what);
-  demand_meetable(node, what, caller.match);
-  return caller;
+  std::vector<Caller> callers;
+  for (std::vector<Matcher>& match : read_matches(reader_, node, what, rule_)) {
+    demand_meetable(node, what, match);
+    callers.push_back({.principal = {}, .match = std::move(match)});
+  }
+  return callers;
 }
 
 Caller OverridesReader::read_principal(const YamlNode& node, std::string_view list) {
@@ -192,7 +200,7 @@ Caller OverridesReader::read_principal(const YamlNode& node, std::string_view li
   Caller caller;
   const auto name = reader_.read_name(node, what);
   if (!name || !reader_.spend(node, name->size())) return caller;
-  caller.principal = *name;
+  caller.principal = ignores_case_of_callers(rule_) && !is_fingerprint(*name) ? lower_case(*name) : *name;
   const Reach reach = reach_of(rule_, *name);
   if (name->ends_with('*')) {
     reader_.expected(node, what,

@@ -32,8 +32,11 @@ class OverridesReader {
   void warn_of_contradictions(const YamlNode& node);
 
  private:
-  Override read_override(const YamlNode& node);
-  Caller read_caller(const YamlNode& node, std::string_view list);
+  using Matches = std::vector<std::vector<Matcher>>;
+
+  /// Returns all but the match.
+  Override read_override(const YamlNode& node, Matches& matches);
+  std::vector<Caller> read_entry(const YamlNode& node, std::string_view list);
   Caller read_principal(const YamlNode& node, std::string_view list);
   void demand_meetable(const YamlNode& node, std::string_view what, const std::vector<Matcher>& match);
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <set>
+#include <utility>
 
 #include "base/amount_text.hpp"
 #include "base/shown_text.hpp"
@@ -10,9 +11,19 @@
 #include "rules_file/limits_reader.hpp"
 #include "rules_file/match_reader.hpp"
 #include "rules_file/overrides_reader.hpp"
+#include "rules_file/penalty_reader.hpp"
 
 namespace starling {
 namespace {
+
+bool uses_key(const Rule& rule, const std::string& key) {
+  const auto has_it = [&](const auto& part) {
+    return std::ranges::count(part.match, key, &Matcher::key) > 0;
+  };
+  return has_it(rule) || (rule.by && std::ranges::binary_search(*rule.by, key)) ||
+         std::ranges::any_of(rule.overrides, has_it) || std::ranges::any_of(rule.ignoring, has_it) ||
+         std::ranges::any_of(rule.enforcing, has_it);
+}
 
 class RuleReader {
  public:
@@ -23,6 +34,7 @@ class RuleReader {
  private:
   void read_plain_keys(const YamlNode& node);
   void read_rule_match(const YamlNode& node);
+  void read_ignore_case(const YamlNode& node);
   void read_by(const YamlNode& node);
   void read_expected_cost(const YamlNode& node);
   void read_replaces(const YamlNode& node);
@@ -48,12 +60,19 @@ PlacedRule RuleReader::read(const YamlNode& node, const std::string& file) {
   const std::size_t errors_before = reader_.errors_count();
   placed_.place = node.place();
   rule_.from = fmt::format("{}:{}", file, placed_.place.line);
+  // First, because all matches depend on it.
+  if (const YamlNode* keys = node.find("ignore_case")) read_ignore_case(*keys);
   read_plain_keys(node);
   if (rule_.renamed_from == rule_.name) rule_.renamed_from.clear();  // it has its first name again
   if (by_) read_by(*by_);
   if (expected_cost_) read_expected_cost(*expected_cost_);
   if (reader_.errors_count() == errors_before) demand_the_whole(node);
   if (rule_.lease_s == 0 && (rule_.at_once || rule_.expected_cost > 0)) rule_.lease_s = lease_s_default;
+  if (!rule_.count_statuses.empty()) {
+    if (rule_.lease_s == 0) rule_.lease_s = lease_s_default;
+    // Otherwise parallel guesses would get the whole limit at each node.
+    if (!std::exchange(placed_.has_admission, true)) rule_.admission = Admission::strict;
+  }
   OverridesReader exceptions(reader_, rule_, unit_);
   if (overrides_) exceptions.read_overrides(*overrides_);
   rule_.unit = unit_.value_or(LimitUnit::requests);
@@ -128,6 +147,11 @@ void RuleReader::read_plain_keys(const YamlNode& node) {
        {"enforcing", later(enforcing_)},
        {"ignoring", later(ignoring_)},
        {"replaces", [&](const YamlNode& value) { read_replaces(value); }},
+       {"ignore_case", [](const YamlNode&) {}},
+       {"ban", [&](const YamlNode& value) { rule_.ban_s = read_ban(reader_, value); }},
+       {"count_statuses",
+        [&](const YamlNode& value) { rule_.count_statuses = read_statuses(reader_, value); }},
+       {"message", [&](const YamlNode& value) { rule_.message = read_message(reader_, value); }},
        {"renamed_from", [&](const YamlNode& value) {
           rule_.renamed_from = reader_.read_name(value, "rule: renamed_from").value_or("");
         }}});
@@ -136,13 +160,23 @@ void RuleReader::read_plain_keys(const YamlNode& node) {
 void RuleReader::read_rule_match(const YamlNode& node) {
   has_match_ = true;
   if (node.is_map() && node.entries().empty()) return;  // every descriptor
-  rule_.match = read_match(reader_, node, "match");
+  rule_.match = read_match(reader_, node, "match", rule_);
   for (const Matcher& matcher : rule_.match)
-    if (matcher.names_fingerprint())
-      reader_.error(node.place(),
-                    fmt::format("match: expected a value or a pattern, found the fingerprint {}; "
-                                "match \"*\", and name the fingerprint under `overrides`",
-                                matcher.text));
+    for (const Matcher& choice : matcher.alternatives())
+      if (choice.names_fingerprint())
+        reader_.error(node.place(),
+                      fmt::format("match: expected a value or a pattern, found the fingerprint {}; "
+                                  "match \"*\", and name the fingerprint under `overrides`",
+                                  choice.text));
+}
+
+void RuleReader::read_ignore_case(const YamlNode& node) {
+  if (!reader_.is_list(node, "rule: ignore_case", "keys", match_keys_max)) return;
+  std::set<std::string> keys;
+  for (const YamlNode& item : node.items())
+    if (auto key = reader_.read_name(item, "rule: ignore_case"); key && reader_.spend(item, key->size()))
+      keys.insert(std::move(*key));
+  rule_.ignore_case.assign(keys.begin(), keys.end());
 }
 
 /// Call this after `match` is read, because `by` is compared with its keys.
@@ -251,6 +285,11 @@ void RuleReader::warn_of_oddities(const YamlNode& node) {
                                "with every new value that it sends; add `by` with the keys that identify "
                                "callers, such as `by: [client_ip]`, or `by: []` for one limit for all",
                                in_quotes(rule_.name), shown(matcher.key)));
+  for (const std::string& key : rule_.ignore_case)
+    if (!uses_key(rule_, key))
+      reader_.warn(node.place(),
+                   fmt::format("rule: ignore_case: expected a key that the rule uses, found {}; remove it",
+                               in_quotes(key)));
   // Envoy's reference service stops at the first match, so its users may expect an exemption from all other
   // rules.
   if (rule_.unlimited && rule_.replaces.empty() && rule_.overrides.empty() && !rule_.exact)

@@ -47,9 +47,14 @@ void YamlReader::read_map(const YamlNode& node, std::string_view what, Fields fi
     };
     const auto* field = find(key);
     if (const auto unit = field == fields.end() ? parse_unit(key) : std::nullopt) field = find(name(*unit));
+    // The list of keys is long, and the message should stay a line of a log.
+    constexpr std::size_t key_bytes_shown = 40;
     if (field == fields.end())
-      error(entry.place(),
-            fmt::format("{}: unknown key {}; expected one of: {}", what, in_quotes(key), names_of(fields)));
+      error(entry.place(), fmt::format("{}: unknown key {}; expected one of: {}", what,
+                                       in_quotes(key.size() > key_bytes_shown
+                                                     ? fmt::format("{}...", key.substr(0, key_bytes_shown))
+                                                     : key),
+                                       names_of(fields)));
     else if (entry.value.is_nothing())
       tell_empty(entry, what);
     else

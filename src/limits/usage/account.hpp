@@ -53,6 +53,7 @@ struct Balance {
   Hits held = 0;
   Hits running = 0;  ///< calls
   Hits mean = 0;     ///< what each of them holds
+  std::uint64_t regained = 0;  ///< of a bucket: the `Ticks` by which `current` is rounded up
 
   Hits counted() const { return current + slid_in; }
   Hits used() const { return counted() + held; }

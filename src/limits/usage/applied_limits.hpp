@@ -18,6 +18,7 @@ struct AppliedLimits {
     Hits incurred = 0;         ///< hits that count even if the request is denied
     Hits given_back = 0;
     CounterKey beside = {};      ///< as in `Account`
+    std::uint32_t delay_ms = 0;  ///< of its bucket
     bool asks = false;           ///< for a new call
     bool has_cost = false;       ///< of a call that has ended; it may be 0
     Denial veto = Denial::none;  ///< of strict admission, if the counts allow the request
@@ -29,7 +30,17 @@ struct AppliedLimits {
   std::array<CounterRow, limits_per_request_max> rows;  ///< only probable until the limit is judged
   std::array<Claim, limits_per_request_max> claims;
 
-  Meter meter(std::size_t index) const { return {claims[index].rule->algorithm, statuses[index].kind()}; }
+  [[gnu::always_inline]] Meter meter(std::size_t index) const {
+    const LimitStatus& status = statuses[index];
+    if (status.rate == 0) return {claims[index].rule->algorithm, status.kind()};
+    return Meter({.rate = status.rate,
+                  .burst = status.limit,
+                  .per_s = status.per_s,
+                  .delay_ms = claims[index].delay_ms});
+  }
+  /// True if a request that passes is not counted here. In learning mode a bucket would otherwise never fill
+  /// again.
+  bool skips(std::size_t index) const { return statuses[index].rate > 0 && !statuses[index].allowed; }
   Account account(std::size_t index) const {
     const Claim& claim = claims[index];
     return {.counter = counters[index],

@@ -19,6 +19,9 @@ struct CallTotals {
   std::uint64_t costs_known = 0;
   std::uint64_t costs_unknown = 0;               ///< calls that have ended without such a cost
   LimitUnit unknown_unit = LimitUnit::requests;  ///< of the last cost that was not known
+  /// Calls under `count_statuses` that have ended here, with a status and without one.
+  std::uint64_t statuses_known = 0;
+  std::uint64_t statuses_unknown = 0;
 };
 
 }  // namespace starling

@@ -29,6 +29,7 @@ struct ClusterState {
   bool isolated = false;          ///< DNS lists other nodes and none of them is alive
   bool has_old_peer = false;      ///< a live peer reads only leases of format 1
   bool all_know_labels = true;    ///< all live peers read leases of format 3
+  bool is_joining = false;        ///< this node may lack counts that its peers have
   /// How long a hit may be unknown to peers (D): the same on all nodes, at least 1 ms.
   Duration peer_delay = std::chrono::milliseconds(2);
   /// By `OriginIndex`, whether the node is alive; null: all are.

@@ -20,10 +20,7 @@ constexpr Hits gap_max = 256;
 constexpr auto difference_max = static_cast<std::int64_t>(10 * older_nodes_limit_max);
 
 std::int64_t largest_share(const CounterId& id, const CounterTable& counters) {
-  Hits largest = 0;
-  counters.for_each_share(counters.find(id),
-                          [&](OriginIndex, Hits hits) { largest = std::max(largest, hits); });
-  return static_cast<std::int64_t>(largest);
+  return static_cast<std::int64_t>(counters.largest_share(id));
 }
 
 /// What a correction adds to the charges, or below 0 to the refunds.

@@ -1,5 +1,6 @@
 #include "usage/lease.hpp"
 
+#include <algorithm>
 #include <array>
 #include <cstddef>
 #include <cstring>
@@ -97,6 +98,26 @@ void write_budget(const LeasedBudget& budget, LeaseWriter& bytes) {
       bytes.varying(value);
 }
 
+void write_buckets_and_statuses(const LeasedBudget& budget, LeaseWriter& bytes) {
+  for (const LeasedLimit& limit : budget.limits) {
+    bytes.varying(limit.burst);
+    bytes.varying(limit.delay_ms);
+  }
+  bytes.varying(budget.count_statuses.size());
+  for (const std::uint16_t status : budget.count_statuses) bytes.varying(status);
+}
+
+bool read_buckets_and_statuses(LeaseReader& bytes, LeasedBudget& budget) {
+  for (LeasedLimit& limit : budget.limits) {
+    limit.burst = bytes.varying(Bucket::amount_max);
+    limit.delay_ms = static_cast<std::uint32_t>(bytes.varying(limit.burst > 0 ? Bucket::fill_ms_max : 0));
+    if (limit.burst > 0 && !limit.bucket().is_valid()) return false;
+  }
+  for (std::uint64_t left = bytes.varying(counted_statuses_max); left > 0 && bytes.is_whole(); --left)
+    budget.count_statuses.push_back(static_cast<std::uint16_t>(bytes.varying(599)));
+  return true;
+}
+
 bool read_unit_and_count(std::uint64_t both, LeasedBudget& budget) {
   budget.unit = static_cast<LimitUnit>(both >> 4);
   budget.limits.resize(both & 0xF);
@@ -138,6 +159,12 @@ bool read_budget(LeaseReader& bytes, LeasedBudget& budget) {
 }  // namespace
 
 Account LeasedBudget::account(const LeasedLimit& limit, const KeyedHash& hash, WallTime wall) const {
+  if (const Bucket bucket = limit.bucket(); bucket.burst > 0)
+    return {.counter = bucket_counter(hash, {holder.caller, holder.rule}, bucket.digest(),
+                                      Window::at(wall, bucket.window_s())),
+            .limit = bucket.burst,
+            .meter = Meter(bucket),
+            .holder = holder};
   const bool is_fixed = limit.began_s == 0;
   return {.counter = limit_counter(hash, {holder.caller, holder.rule}, limit.window_s, limit.began_s, wall),
           .limit = limit.requests,
@@ -146,9 +173,17 @@ Account LeasedBudget::account(const LeasedLimit& limit, const KeyedHash& hash, W
           .holder = holder};
 }
 
+bool Lease::needs_format_4() const {
+  return std::ranges::any_of(budgets, [](const LeasedBudget& budget) {
+    return !budget.count_statuses.empty() ||
+           std::ranges::any_of(budget.limits, [](const LeasedLimit& limit) { return limit.burst > 0; });
+  });
+}
+
 std::size_t Lease::write(const KeyedHash& hash, std::string& out) const {
   LeaseWriter bytes;
-  bytes.number(is_old ? 1 : has_rules ? 3 : 2, 1);
+  const unsigned format = is_old ? 1 : needs_format_4() ? 4 : has_rules ? 3 : 2;
+  bytes.number(format, 1);
   bytes.number(lender.value, 8);
   bytes.number(number, 6);
   bytes.number(taken_s, 5);
@@ -158,7 +193,8 @@ std::size_t Lease::write(const KeyedHash& hash, std::string& out) const {
   for (; count < std::min(budgets.size(), is_old ? old_budgets_max : budgets_max); ++count) {
     const std::size_t before = bytes.written().size();
     (is_old ? write_old_budget : write_budget)(budgets[count], bytes);
-    if (has_rules && !is_old) bytes.number(budgets[count].holder.rule.value, rule_tag_bytes);
+    if (format >= 3) bytes.number(budgets[count].holder.rule.value, rule_tag_bytes);
+    if (format == 4) write_buckets_and_statuses(budgets[count], bytes);
     if (bytes.written().size() + check_bytes <= lease_bytes_max) continue;
     bytes.cut(before);
     break;
@@ -179,9 +215,9 @@ bool Lease::read(std::string_view text, const KeyedHash& hash) {
   if (check.number(check_bytes) != (hash(content) & 0xFFFF'FFFF)) return false;
   LeaseReader bytes(content);
   const std::uint64_t format = bytes.number(1);
-  if (format < 1 || format > 3) return false;
+  if (format < 1 || format > 4) return false;
   is_old = format == 1;
-  has_rules = format == 3;
+  has_rules = format >= 3;
   lender = OriginId{bytes.number(8)};
   number = bytes.number(6);
   taken_s = bytes.number(5);
@@ -193,6 +229,7 @@ bool Lease::read(std::string_view text, const KeyedHash& hash) {
     if (has_rules) budget.holder.rule.value = static_cast<std::uint32_t>(bytes.number(rule_tag_bytes));
     for (const LeasedLimit& limit : budget.limits)
       if (!is_length(limit.window_s)) return false;
+    if (format == 4 && !read_buckets_and_statuses(bytes, budget)) return false;
   }
   return bytes.is_complete() && lender != OriginId{} && lease_s > 0 && lease_s <= lease_s_max;
 }

@@ -8,7 +8,7 @@
 ///
 /// Format 1 is that of 0.2.0. It has only the rules with `expected_cost`, and nothing about the check.
 /// Format 2 is that of 0.3.0. Format 3 adds the tag of each rule, for the label of a counter that a cost
-/// makes.
+/// makes. Format 4 adds buckets and `count_statuses`, and is written only for calls that have one of them.
 #pragma once
 
 #include <array>
@@ -33,6 +33,12 @@ struct LeasedLimit {
   std::uint64_t began_s = 0;  ///< the beginning of the period, in seconds since the epoch; 0: no calendar
   Hits charged = 0;           ///< by the check
   Hits corrections = 0;       ///< of its counter at that time
+  Hits burst = 0;             ///< as in `Limit`
+  std::uint32_t delay_ms = 0;
+
+  Bucket bucket() const {
+    return {.rate = requests, .burst = burst, .per_s = window_s, .delay_ms = delay_ms};
+  }
 
   friend bool operator==(const LeasedLimit&, const LeasedLimit&) = default;
 };
@@ -43,6 +49,7 @@ struct LeasedBudget {
   LimitUnit unit = LimitUnit::requests;
   bool slides = false;
   std::vector<LeasedLimit> limits = {};  ///< at most `limits_per_rule_max`
+  Statuses count_statuses = {};
 
   /// `wall` selects a window of fixed length.
   Account account(const LeasedLimit& limit, const KeyedHash& hash, WallTime wall) const;
@@ -65,6 +72,8 @@ struct Lease {
 
   WallTime taken_at() const { return WallTime{std::chrono::seconds(taken_s)}; }
   Window window() const { return call_window_at(taken_at(), lease_s); }
+  /// True if it has format 4, whatever the peers can read.
+  bool needs_format_4() const;
   friend bool operator==(const Lease&, const Lease&) = default;
 
   /// Replaces `out`. Returns how many of the last budgets are left out because they do not fit.

@@ -39,9 +39,9 @@ std::string_view Leases::begin(const AppliedLimits& applied, const ClusterState&
   lent_.lender = self_;
   lent_.number = open_.next_number();
   lent_.taken_s = ms_since_epoch(around.wall) / 1000;
-  lent_.is_old = around.has_old_peer;
-  lent_.has_rules = around.all_know_labels;
   list_budgets(applied, counters);
+  lent_.is_old = around.has_old_peer && !lent_.needs_format_4();
+  lent_.has_rules = around.all_know_labels;
   if (lent_.is_old) {
     relayed_.expect(lent_, around.now);
     std::erase_if(lent_.budgets, [](const LeasedBudget& budget) { return budget.holder.expected_cost == 0; });
@@ -77,14 +77,20 @@ void Leases::list_budgets(const AppliedLimits& applied, const CounterTable& coun
       if (account.holder.expected_cost > 0 && !applied.claims[i].asks) continue;  // it has its cost already
       if (budgets.empty() || budgets.back().holder != account.holder ||
           budgets.back().limits.size() == limits_per_rule_max)
-        budgets.push_back({.holder = account.holder, .unit = status.unit});
+        budgets.push_back({.holder = account.holder,
+                           .unit = status.unit,
+                           .count_statuses = applied.claims[i].rule->count_statuses});
       budgets.back().slides = budgets.back().slides || account.meter.slides();
-      const bool is_charged = status.counted && account.holder.expected_cost == 0;
-      budgets.back().limits.push_back({.requests = status.limit,
-                                       .window_s = account.counter.window.length_s,
-                                       .began_s = account.kind == LimitKind::calendar ? status.window_id : 0,
-                                       .charged = is_charged ? status.hits : 0,
-                                       .corrections = corrections_of(account.counter, counters)});
+      const bool is_charged = status.counted && account.holder.expected_cost == 0 && !applied.skips(i);
+      const Bucket& bucket = account.meter.bucket();
+      budgets.back().limits.push_back(
+          {.requests = bucket.burst > 0 ? bucket.rate : status.limit,
+           .window_s = bucket.burst > 0 ? bucket.per_s : account.counter.window.length_s,
+           .began_s = account.kind == LimitKind::calendar ? status.window_id : 0,
+           .charged = is_charged ? status.hits : 0,
+           .corrections = corrections_of(account.counter, counters),
+           .burst = bucket.burst,
+           .delay_ms = bucket.delay_ms});
     }
   }
 }
@@ -126,7 +132,7 @@ LeaseEnd Leases::receive(std::string_view text, WallTime wall, const CounterTabl
   return receipts_.has(mark) || mark.is_set(received_, wall, counters) ? LeaseEnd::repeated : LeaseEnd::ended;
 }
 
-Uncounted Leases::end(LeaseEnd how, std::span<const CallCost> costs, const AppliedLimits& applied,
+Uncounted Leases::end(LeaseEnd how, const Request& report, const AppliedLimits& applied,
                       const ClusterState& around, CounterTable& counters) {
   if (how == LeaseEnd::repeated) ++totals_.repeated;
   if (how == LeaseEnd::unknown) ++totals_.unknown;
@@ -137,7 +143,9 @@ Uncounted Leases::end(LeaseEnd how, std::span<const CallCost> costs, const Appli
   ++totals_.ended;
   const Lease& lease = received_;
   Settlement settlement(lease, hash_, usage_, around, counters);
-  const Uncounted uncounted = settlement.book(costs, applied);
+  const Uncounted uncounted = settlement.book(report, applied);
+  if (settlement.has_awaited_status())
+    ++(report.status == 0 ? totals_.statuses_unknown : totals_.statuses_known);
   if (uncounted == Uncounted::full) ++totals_.uncounted;
   if (const auto unit = settlement.unknown_unit()) {
     ++totals_.costs_unknown;
@@ -145,7 +153,7 @@ Uncounted Leases::end(LeaseEnd how, std::span<const CallCost> costs, const Appli
   } else if (settlement.has_awaited_cost()) {
     ++totals_.costs_known;
   }
-  if (lease.is_old) end_old(costs, applied, around, counters);
+  if (lease.is_old) end_old(report.costs, applied, around, counters);
   if (lease.lender == self_) release(open_.end(lease.number), around, counters);
 
   // Other calls may wait for the end of this one at its lender. And a gateway that gets no answer soon tells

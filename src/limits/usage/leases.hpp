@@ -34,8 +34,8 @@ class Leases {
   LeaseEnd receive(std::string_view text, WallTime wall, const CounterTable& counters);
   const Lease& received() const { return received_; }
   /// Ends the calls that a request reports. `how`: the result of `receive`, or `none`.
-  Uncounted end(LeaseEnd how, std::span<const CallCost> costs, const AppliedLimits& applied,
-                const ClusterState& around, CounterTable& counters);
+  Uncounted end(LeaseEnd how, const Request& report, const AppliedLimits& applied, const ClusterState& around,
+                CounterTable& counters);
 
   /// Call for each count that arrives from a peer.
   void on_joined(OriginIndex origin, CounterKey key, Hits hits) {

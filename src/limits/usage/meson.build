@@ -11,4 +11,5 @@ usage_sources = files(
   'relayed_refunds.cpp',
   'settlement.cpp',
   'sliding_window.cpp',
+  'token_bucket.cpp',
   'usage.cpp')

@@ -15,6 +15,13 @@ bool awaits_cost(const LeasedBudget& budget) {
           std::ranges::all_of(budget.limits, [](const LeasedLimit& limit) { return limit.charged <= 1; }));
 }
 
+/// A call whose status is not known stays counted, or a client could guess for free by hanging up.
+bool is_excused_by(std::uint16_t status, const Statuses& counted) {
+  return status != 0 && !counted.empty() && std::ranges::none_of(counted, [&](std::uint16_t each) {
+           return each == status || each == status / 100;
+         });
+}
+
 /// No tokens cost no money, also without prices.
 bool is_free_in(LimitUnit unit, std::span<const CallCost> costs) {
   return std::ranges::any_of(costs, [&](const CallCost& cost) {
@@ -24,13 +31,19 @@ bool is_free_in(LimitUnit unit, std::span<const CallCost> costs) {
 
 }  // namespace
 
-Uncounted Settlement::book(std::span<const CallCost> costs, const AppliedLimits& applied) {
+Uncounted Settlement::book(const Request& report, const AppliedLimits& applied) {
+  const std::span<const CallCost> costs = report.costs;
   for (std::size_t i = 0; i < applied.count; ++i)
     if (applied.claims[i].incurred > 0 && applied.statuses[i].counted)
       bookings_.push_back({.account = applied.account(i), .hits = applied.claims[i].incurred});
   bool has_limit = false;
   bool waits_for_cost = false;
   for (const LeasedBudget& budget : lease_.budgets) {
+    has_awaited_status_ = has_awaited_status_ || !budget.count_statuses.empty();
+    if (is_excused_by(report.status, budget.count_statuses)) {
+      book(budget, {.hits = hits_per_request_max, .is_refund = true});
+      continue;
+    }
     std::optional<CallCost> cost = described(budget, applied);
     const bool is_counted = cost && !cost->is_refund;
     if (const CallCost* told = cost_in(budget.unit, costs); !cost && told != nullptr) cost = *told;

@@ -20,12 +20,13 @@ class Settlement {
       : lease_(lease), hash_(hash), usage_(usage), around_(around), counters_(counters) {}
 
   /// `applied`: the limits of the descriptors that came with the lease. Their costs are counted already.
-  Uncounted book(std::span<const CallCost> costs, const AppliedLimits& applied);
+  Uncounted book(const Request& report, const AppliedLimits& applied);
   std::vector<Receipts::Booking>& bookings() { return bookings_; }
   /// True if a limit has waited for the cost of the call.
   bool has_awaited_cost() const { return has_awaited_cost_; }
   /// The unit of such a limit that has got none.
   std::optional<LimitUnit> unknown_unit() const { return unknown_unit_; }
+  bool has_awaited_status() const { return has_awaited_status_; }
 
  private:
   /// The amount that descriptors have for this budget; nothing if they have none.
@@ -44,6 +45,7 @@ class Settlement {
   std::vector<Receipts::Booking> bookings_;
   Uncounted uncounted_ = Uncounted::none;
   bool has_awaited_cost_ = false;
+  bool has_awaited_status_ = false;
   std::optional<LimitUnit> unknown_unit_;
 };
 

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "usage/token_bucket.hpp"
+
 namespace starling {
 namespace {
 
@@ -53,7 +55,7 @@ Balance Usage::balance(const Account& account, const ClusterState& around,
     balance.current = std::max(balance.current, limit_requests_max);
   if (account.meter.slides() && slides_in(id, counters))
     balance.previous = booked(id.previous(), counters).sum() + overflowed(id.previous());
-  account.meter.measure(account, around.wall, balance);
+  account.meter.measure(account, around.wall, counters, balance);
   if (account.holder.expected_cost > 0) {
     balance.running = calls_.running(account.holder, around, counters);
     balance.mean = calls_.mean_cost(account.holder, around.wall, counters);
@@ -70,6 +72,15 @@ Hits Usage::room_for_calls(const Account& account, const ClusterState& around,
 
 Uncounted Usage::charge(const Account& account, Hits hits, const ClusterState& around,
                         CounterTable& counters) {
+  if (account.meter.is_bucket()) {
+    const auto taken = TokenBucket(account.meter.bucket(), account.counter, around.wall, counters)
+                           .take(hits, around, counters, charges_);
+    if (taken)
+      charges_.add({.counter = taken->counter, .limit = taken->limit});
+    else
+      overflow_.add(account.counter, hits);
+    return taken ? Uncounted::none : Uncounted::full;
+  }
   const Balance before = balance(account, around, counters);
   const auto row = counters.add_own(account.counter, hits, around.wall);
   if (!row && row.error().code != ErrorCode::table_full) return Uncounted::no_limit;
@@ -81,6 +92,23 @@ Uncounted Usage::charge(const Account& account, Hits hits, const ClusterState& a
   charges_.add(
       {.counter = *row, .limit = before.current >= account.limit ? hits_max : before.level(account.limit)});
   return Uncounted::none;
+}
+
+bool Usage::mark_refund(const Window& window, WallTime wall, CounterTable& counters) {
+  const CounterId mark = refund_mark_in(window);
+  const CounterRow marked = counters.find(mark);
+  const bool has_marked = counters.has_own(marked) && counters.value(marked) > 0;
+  if (!has_marked && !charges_.raise(mark, 1, 0, wall, counters)) return false;
+  has_refunds_ = true;
+  return true;
+}
+
+Uncounted Usage::refill(const Account& account, Hits hits, const ClusterState& around,
+                        CounterTable& counters) {
+  // Strict admission learns by the mark that counts can fall.
+  mark_refund(Window::at(around.wall, account.counter.window.length_s), around.wall, counters);
+  return TokenBucket(account.meter.bucket(), account.counter, around.wall, counters)
+      .give_back(hits, around, counters, charges_);
 }
 
 Uncounted Usage::book_refund(const Account& account, Hits& hits, const ClusterState& around,
@@ -99,11 +127,7 @@ Uncounted Usage::book_refund(const Account& account, Hits& hits, const ClusterSt
       uses_up_share(account.counter, saturating_sub(parts.sum(), amount), counters))
     return Uncounted::too_much;
   // The mark first: without it no node would look for the refund.
-  const CounterId mark = refund_mark_in(id.window);
-  const CounterRow marked = counters.find(mark);
-  const bool has_marked = counters.has_own(marked) && counters.value(marked) > 0;
-  if (!has_marked && !charges_.raise(mark, 1, 0, around.wall, counters)) return Uncounted::full;
-  has_refunds_ = true;
+  if (!mark_refund(id.window, around.wall, counters)) return Uncounted::full;
   const auto row = counters.add_own(id, amount, around.wall);
   if (!row) return Uncounted::full;
   // Other nodes need it soon if they deny this caller.
@@ -121,6 +145,7 @@ Usage::GivenBack Usage::give_back(const Account& account, Hits hits, Duration wa
     overflow_.give_back(overflow_id(account.counter, counters), hits);
     return {.uncounted = Uncounted::full};
   }
+  if (account.meter.is_bucket()) return {.uncounted = refill(account, hits, around, counters)};
   const Uncounted uncounted = book_refund(account, hits, around, counters);
   if (uncounted != Uncounted::none || hits == 0) return {.uncounted = uncounted};
   return {.rest = refunds_.wait({.account = account,
@@ -138,13 +163,16 @@ void Usage::send_at_once(const Account& account, const CounterTable& counters) {
   }
 }
 
-Uncounted Usage::correct(std::span<const Account> accounts, Hits used, WallTime wall,
+Uncounted Usage::correct(std::span<const Account> accounts, Hits used, const ClusterState& around,
                          CounterTable& counters) {
+  const auto is_bucket = [](const Account& account) { return account.meter.is_bucket(); };
+  if (used > 0 && std::ranges::any_of(accounts, is_bucket)) return Uncounted::no_limit;
   has_refunds_ = true;
   ++corrections_seen_;
   Correction correction(counters);
   Uncounted uncounted = Uncounted::none;
-  for (const Account& account : accounts) uncounted = std::max(uncounted, correction.add(account, used));
+  for (const Account& account : accounts)
+    if (!is_bucket(account)) uncounted = std::max(uncounted, correction.add(account, used));
   for (const Account& account : accounts) {
     const auto clear = [&](const CounterId& id) {
       if (booked(id, counters).sum() > 0)
@@ -154,7 +182,11 @@ Uncounted Usage::correct(std::span<const Account> accounts, Hits used, WallTime 
     // For nodes of 0.2.0, which let the previous window slide into a corrected one.
     if (account.meter.slides()) clear(account.counter.previous());
   }
-  return uncounted == Uncounted::none ? correction.book(wall, charges_) : uncounted;
+  if (uncounted == Uncounted::none) uncounted = correction.book(around.wall, charges_);
+  for (const Account& account : accounts)
+    if (is_bucket(account) && uncounted == Uncounted::none)
+      uncounted = refill(account, balance(account, around, counters).current, around, counters);
+  return uncounted;
 }
 
 void Usage::mark_gave_way(const Window& next, WallTime wall, CounterTable& counters) {

@@ -25,12 +25,12 @@ class Usage {
 
   Balance balance(const Account& account, const ClusterState& around, const CounterTable& counters) const;
   /// The same where the row of the counter is known. Most accounts are that counter alone.
-  Balance balance(const AppliedLimits& applied, std::size_t index, const ClusterState& around,
-                  const CounterTable& counters) const {
+  [[gnu::always_inline]] Balance balance(const AppliedLimits& applied, std::size_t index,
+                                         const ClusterState& around, const CounterTable& counters) const {
     const Rule& rule = *applied.claims[index].rule;
     if (has_refunds_ || (applied.rows[index] == no_counter_row && !overflow_.empty()) || rule.lease_s != 0 ||
-        rule.algorithm != Algorithm::fixed_window || applied.claims[index].beside != CounterKey{})
-        [[unlikely]]
+        rule.algorithm != Algorithm::fixed_window || applied.statuses[index].rate != 0 ||
+        applied.claims[index].beside != CounterKey{}) [[unlikely]]
       return balance(applied.account(index), around, counters);
     const Hits stored = counters.value(applied.rows[index]);
     return {.stored = stored, .current = stored};
@@ -57,8 +57,10 @@ class Usage {
                       CounterTable& counters);
   /// Peers get this node's charges and refunds of the account without the usual wait.
   void send_at_once(const Account& account, const CounterTable& counters);
-  /// Sets what is counted, as far as this node knows it: in all of the accounts, or in none.
-  Uncounted correct(std::span<const Account> accounts, Hits used, WallTime wall, CounterTable& counters);
+  /// Sets what is counted, as far as this node knows it: in all of the windows, or in none. A bucket can only
+  /// be set to 0; else the result is `no_limit`.
+  Uncounted correct(std::span<const Account> accounts, Hits used, const ClusterState& around,
+                    CounterTable& counters);
 
   /// Call when counters of the window before `next` have given way here.
   void mark_gave_way(const Window& next, WallTime wall, CounterTable& counters);
@@ -100,6 +102,9 @@ class Usage {
  private:
   /// True if a sliding limit adds the window before `current`.
   bool slides_in(const CounterId& current, const CounterTable& counters) const;
+  /// False if the table has no room for the mark.
+  bool mark_refund(const Window& window, WallTime wall, CounterTable& counters);
+  Uncounted refill(const Account& account, Hits hits, const ClusterState& around, CounterTable& counters);
   /// Lowers `hits` by what it books.
   Uncounted book_refund(const Account& account, Hits& hits, const ClusterState& around,
                         CounterTable& counters);

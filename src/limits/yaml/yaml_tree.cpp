@@ -6,6 +6,7 @@
 #include <yaml-cpp/yaml.h>
 
 #include <algorithm>
+#include <charconv>
 #include <istream>
 #include <optional>
 #include <streambuf>
@@ -31,6 +32,33 @@ class TextBuffer final : public std::streambuf {
     setg(begin, begin, begin + text.size());
   }
 };
+
+/// The code unit of a `\uXXXX` at the beginning of `text`; 0 if there is none.
+std::uint32_t escaped_unit(std::string_view text) {
+  std::uint32_t unit = 0;
+  if (text.size() >= 6 && text.starts_with("\\u"))
+    std::from_chars(text.data() + 2, text.data() + 6, unit, 16);
+  return unit;
+}
+
+/// JSON writes a character above U+FFFF as two escapes (RFC 8259, section 7), which yaml-cpp refuses. This
+/// makes one escape of each pair.
+std::string with_joined_surrogates(std::string_view text) {
+  std::string joined;
+  while (!text.empty()) {
+    const std::uint32_t high = escaped_unit(text) - 0xD800;
+    const std::uint32_t low = high < 0x400 ? escaped_unit(text.substr(6)) - 0xDC00 : 0x400;
+    if (low < 0x400) {
+      joined += fmt::format("\\U{:08X}", 0x10000 + (high << 10U) + low);
+      text.remove_prefix(12);
+    } else {
+      const std::string_view next = text.substr(0, text.front() == '\\' ? 2 : 1);
+      joined += next;
+      text.remove_prefix(next.size());
+    }
+  }
+  return joined;
+}
 
 class TreeBuilder final : public YAML::EventHandler {
  public:
@@ -265,6 +293,7 @@ tl::expected<std::span<const YamlNode>, YamlError> YamlTree::read(std::string_vi
   if (text.size() > bounds.bytes_max)
     return tl::unexpected(YamlError{{.file = origin.before.file},
                                     fmt::format("expected at most {} bytes, found more", bounds.bytes_max)});
+  const std::size_t faults_before = faults_.size();
   TreeBuilder builder(*memory_, bounds, origin, faults_);
   try {
     TextBuffer buffer(text);
@@ -280,6 +309,11 @@ tl::expected<std::span<const YamlNode>, YamlError> YamlTree::read(std::string_vi
         YamlError{builder.place_of(exception.mark),
                   fmt::format("expected at most {} levels of nesting, found more", bounds.depth_max)});
   } catch (const YAML::Exception& exception) {
+    if (exception.msg.starts_with(YAML::ErrorMsg::INVALID_UNICODE))
+      if (const std::string joined = with_joined_surrogates(text); joined != text) {
+        faults_.resize(faults_before);
+        return read(joined, bounds, origin);
+      }
     return tl::unexpected(YamlError{builder.place_of(exception.mark),
                                     fmt::format("{}{}", yaml_syntax_error, shown(exception.msg))});
   }

@@ -9,6 +9,7 @@ const amount = (number, unit = "requests") => (["requests", "tokens", "bytes"].i
 const limitText = (row) => {
   if (row.window_s === 0) return `${whole(row.limit)} at once`;
   const unit = (row.unit ?? "requests") === "requests" ? "" : ` ${row.unit}`;
+  if (row.rate !== undefined) return `${amount(row.rate, row.unit)}${unit} per ${row.per} (burst ${amount(row.limit, row.unit)})`;
   const [suffix, length] = Object.entries({ w: 604_800, d: 86_400, h: 3600, m: 60, s: 1 }).find(([, each]) => row.window_s % each === 0); // as in rules
   return `${amount(row.limit, row.unit)}${unit} per ${row.per ?? row.window_s / length + suffix}`;
 };

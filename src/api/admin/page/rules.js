@@ -2,9 +2,11 @@
 
 const rulesShownMax = 100;
 
+const bucketText = (limit) => (limit.burst === undefined ? "" : ` (burst ${limit.burst}${limit.delay === undefined ? "" : `, delay ${limit.delay}`})`);
+
 function limitsText(limits, atOnce) {
   if (atOnce !== undefined && limits !== "unlimited") return [...limits.length > 0 ? [limitsText(limits)] : [], `${whole(atOnce)} at once`].join(", ");
-  return limits === "unlimited" ? limits : limits.map((limit) => `${limit.amount?.replace(/^\d+/, whole) ?? whole(limit.requests)} per ${limit.per}`).join(", ");
+  return limits === "unlimited" ? limits : limits.map((limit) => `${limit.amount?.replace(/^\d+/, whole) ?? whole(limit.requests)} per ${limit.per}${bucketText(limit)}`).join(", ");
 }
 
 function matchText(match) {
@@ -127,6 +129,7 @@ class RulesTable {
     for (const key of ["algorithm", "admission", "when_isolated", "when_full"]) pairs.push([key.replace("_", " "), rule[key].value + from(rule[key].from)]);
     if (rule.expected_cost !== undefined) pairs.push(["Expected cost", shown(rule.expected_cost)]);
     if (rule.lease !== undefined) pairs.push(["Lease", shown(rule.lease)]);
+    for (const key of ["ignore_case", "count_statuses", "ban", "message"]) if (rule[key] !== undefined) pairs.push([key.replace("_", " "), shown([rule[key]].flat().join(", "), 200)]);
     rule.overrides.forEach((each, at) => {
       const what = [];
       if (each.limits !== undefined) what.push(limitsText(each.limits));

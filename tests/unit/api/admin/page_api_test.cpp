@@ -45,6 +45,10 @@ struct PageNode final : AdminService {
                                                  std::string_view, std::optional<std::uint32_t>) override {
     return 0;
   }
+  tl::expected<bool, std::string> lift_ban(const Request& /*request*/, std::string_view /*rule*/,
+                                           std::string_view /*by*/) override {
+    return false;
+  }
   std::vector<OverrideView> corrections() const override { return {}; }
   bool clear_override(const RuntimeOverride&, const std::string&) override { return false; }
 };

@@ -145,7 +145,9 @@ TEST_SUITE("wire.sealed") {
                         .sent_ns = 6,
                         .counts_as = {7},
                         .stakes = std::vector<Stake>(stakes_per_claim_max + 1),
-                        .ceilings = std::vector<Ceiling>(stakes_per_claim_max + 1, {.refunded = 1}),
+                        .ceilings = std::vector<Ceiling>(
+                            stakes_per_claim_max + 1,
+                            {.refunded = 1, .floor = 0xFFFF'0000'0002, .previous_floor = 0x8000'FFFF'0003}),
                         .relay_to = {8},
                         .relayed_from = {9}};
       const auto bytes = voice.encoder.encode(claim);
@@ -154,6 +156,7 @@ TEST_SUITE("wire.sealed") {
       const Claim& read = *decoder.claim().value();
       CHECK(read.stakes.size() == (is_answer ? 0 : stakes_per_claim_max));
       CHECK(read.ceilings.size() == (is_answer ? stakes_per_claim_max : 0));
+      if (is_answer) CHECK(read.ceilings.back() == claim.ceilings.back());
     }
   }
 }

@@ -1,4 +1,5 @@
 unit_sources = files(
+  'bans_test.cpp',
   'by_test.cpp',
   'calendar_limits_test.cpp',
   'call_rules_test.cpp',
@@ -11,6 +12,7 @@ unit_sources = files(
   'limiter_properties_test.cpp',
   'limiter_several_test.cpp',
   'limiter_test.cpp',
+  'lists_and_case_test.cpp',
   'reported_costs_test.cpp',
   'rule_tallies_test.cpp',
   'spinnaker_semantics_test.cpp',

@@ -100,7 +100,7 @@ TEST_SUITE("rules_file.config_file_combinations") {
 
   TEST_CASE("a faulty match is told once, without what follows from it") {
     check_errors(
-        rule("{p: [a]}",
+        rule("{p: {a}}",
              "exact: true\n    enforcing: [alice]\n    overrides: [{match: {p: a}, learning: true}]"),
         {"3:16: match: p: expected a text"});
   }
@@ -128,7 +128,7 @@ TEST_SUITE("rules_file.config_file_combinations") {
                      short_rule("b", "{p: y}", ", replaces: [a]"),
                  {"3:75: rule: replaces: a cycle: \"a\" replaces \"b\" replaces the first"});
     // A rule with another fault is still known by its name.
-    check_errors("rules:\n" + short_rule("a", "{p: x}", ", replaces: [b]") + short_rule("b", "{p: [y]}"),
+    check_errors("rules:\n" + short_rule("a", "{p: x}", ", replaces: [b]") + short_rule("b", "{p: {y}}"),
                  {"3:26: match: p: expected a text"});
   }
 

@@ -160,9 +160,9 @@ TEST_SUITE("rules_file.config_file_rule") {
       check_errors(text("[~]"), {column(1) + "expected a text such as alice, or a map"});
       check_errors(text("['']"), {column(1) + "expected a text of 1 to 256 bytes, found \"\""});
       check_errors(text("[{}]"), {column(1) + "expected 1 to 16 keys, found 0"});
-      check_errors(text("[{p: [a]}]"),
+      check_errors(text("[{p: {a}}]"),
                    {column(5) +
-                    "p: expected a text, a pattern with `*`, or a network such as 10.0.0.0/8, found a list"});
+                    "p: expected a text, a pattern with `*`, or a network such as 10.0.0.0/8, found a map"});
       check_errors(
           text("[\"al*\"]"),
           {column(1) + "expected a complete value (write a prefix as {KEY: \"al*\"}), found \"al*\""});

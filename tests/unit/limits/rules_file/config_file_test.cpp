@@ -206,8 +206,8 @@ rules:
     check_errors(with_match("text"), {"4:12: match: expected a map, found \"text\""});
     CHECK(errors_of(with_match("{}")).empty());
     check_errors(with_match("{p: }"), {"4:13: match: p: expected a value, found nothing"});
-    check_errors(with_match("{p: [a]}"), {"4:16: match: p: expected a text, a pattern with `*`, or a network "
-                                          "such as 10.0.0.0/8, found a list"});
+    check_errors(with_match("{p: {a}}"), {"4:16: match: p: expected a text, a pattern with `*`, or a network "
+                                          "such as 10.0.0.0/8, found a map"});
     check_errors(with_match("{'': a}"),
                  {"4:13: match: a key: expected a text of 1 to 256 bytes, found \"\""});
     std::string keys;
@@ -294,7 +294,7 @@ rules:
 
   TEST_CASE("all errors of a file are told at once, in its order") {
     check_errors(
-        "domain: []\nrulez: []\nrules:\n  - name: a\n    match: {p: [a], q: [x]}\n    limits: [{requests: "
+        "domain: []\nrulez: []\nrules:\n  - name: a\n    match: {p: {a}, q: {x}}\n    limits: [{requests: "
         "-1, per: "
         "0s}, {requests: 1, per: 1s}]\n    x: y\n  - {}\nsettings: 5\n",
         {"1:9: domain", "2:1: the file: unknown key", "5:16: match: p", "5:24: match: q",

@@ -33,6 +33,9 @@ Lease drawn(Random& random) {
            .window_s = static_cast<std::uint32_t>(1 + random.below(std::uint64_t{366} * 86400)),
            .charged = lease.is_old ? 0 : random.below(hits_per_request_max),
            .corrections = lease.is_old ? 0 : random.below(5)});
+    if (!lease.has_rules || budget.limits.empty() || random.chance(0.9)) continue;
+    budget.count_statuses = {4, 503};
+    budget.limits[0] = {.requests = 1 + random.below(50), .burst = 1 + random.below(1000), .delay_ms = 70};
   }
   return lease;
 }

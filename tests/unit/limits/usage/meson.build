@@ -3,4 +3,5 @@ unit_sources = files(
   'lease_test.cpp',
   'refunds_test.cpp',
   'sliding_window_test.cpp',
+  'token_bucket_test.cpp',
 )

@@ -1,0 +1,124 @@
+#include "admin/bans_api.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "admin/admin_json.hpp"
+#include "admin/json_body.hpp"
+#include "base/shown_text.hpp"
+#include "rules/matching.hpp"
+
+namespace starling::admin {
+namespace {
+
+/// Error: the status and the message.
+using BanAnswer = tl::expected<Json, std::pair<int, std::string>>;
+
+BanAnswer ban_refusal(int status, std::string message) {
+  return tl::unexpected(std::pair(status, std::move(message)));
+}
+
+const Rule* banning_rule(const RuleSet& set, std::string_view name) {
+  const auto rule = std::ranges::find(set.rules, name, &Rule::name);
+  return rule == set.rules.end() || rule->ban_s.empty() ? nullptr : &*rule;
+}
+
+BanAnswer list_bans(AdminService& service, std::string_view raw, http::QueryScratch& scratch) {
+  const auto parameters = http::parse_query(raw, scratch);
+  if (!parameters) return ban_refusal(400, parameters.error());
+  TopQuery query{.rule = {}, .by = TopQuery::By::ban};
+  for (const Entry& each : *parameters) {
+    if (each.key != "rule")
+      return ban_refusal(400, fmt::format("query: expected rule, found {}", in_quotes(each.key)));
+    if (banning_rule(*service.rules(), each.value) == nullptr)
+      return ban_refusal(
+          400, fmt::format("rule: expected the name of a rule with `ban`, found {}", in_quotes(each.value)));
+    query.rule = each.value;
+  }
+  const TopView view = service.top(query);
+  Json bans = Json::array();
+  for (const TopRow& row : view.rows)
+    bans.push_back({{"rule", row.rule},
+                    {"principal", row.named ? Json(row.principal) : Json(nullptr)},
+                    {"key", fmt::format("{:016x}", row.key.value)},
+                    {"step", row.ban_step},
+                    {"ends_in_s", row.used}});
+  return Json{{"bans", std::move(bans)},
+              {"complete", view.complete},
+              {"cut", view.rows.size() == top_rows_max},
+              {"unnamed", view.unnamed},
+              {"asking", view.asking}};
+}
+
+/// The list names only the keys that distinguish callers. This adds the others; each matcher fits its own
+/// text.
+void add_fixed_keys(const Rule& rule, std::vector<Entry>& entries) {
+  for (const Matcher& matcher : rule.match) {
+    bool is_of_caller = false;
+    for_each_caller_key(rule,
+                        [&](std::string_view key) { is_of_caller = is_of_caller || key == matcher.key; });
+    if (!is_of_caller && find_entry({entries}, matcher.key) == nullptr)
+      entries.push_back({.key = matcher.key, .value = matcher.alternatives().front().text});
+  }
+}
+
+BanAnswer lift_ban(AdminService& service, std::string_view body) {
+  const auto document = parse_object(body);
+  if (!document) return ban_refusal(400, document.error());
+  for (const auto& [key, value] : document->items())
+    if (key != "rule" && key != "match" && key != "set_by")
+      return ban_refusal(400, fmt::format("unknown key {}; expected rule, match and set_by", in_quotes(key)));
+  const auto rules = service.rules();
+  const JsonBody name = document->value("rule", JsonBody());
+  const Rule* rule = name.is_string() ? banning_rule(*rules, name.get_ref<const std::string&>()) : nullptr;
+  if (rule == nullptr)
+    return ban_refusal(400,
+                       fmt::format("rule: expected the name of a rule with `ban`, found {}", found(name)));
+  const JsonBody by = document->value("set_by", JsonBody(""));
+  if (!by.is_string()) return ban_refusal(400, fmt::format("set_by: expected a text, found {}", found(by)));
+  const JsonBody match = document->value("match", JsonBody::object());
+  if (!match.is_object() ||
+      !std::all_of(match.begin(), match.end(), [](const JsonBody& each) { return each.is_string(); }))
+    return ban_refusal(400, fmt::format(R"(match: expected the caller, such as {{"user":"alice"}}, found {})",
+                                        found(match)));
+  std::vector<Entry> entries;
+  for (auto each = match.begin(); each != match.end(); ++each)
+    entries.push_back({.key = each.key(), .value = each->get_ref<const std::string&>()});
+  add_fixed_keys(*rule, entries);
+  const auto resolved = service.resolve(rule->domain, entries, rule->name);
+  if (!resolved) return ban_refusal(404, resolved.error());
+  const Descriptor descriptor{.entries = *resolved};
+  const auto lifted =
+      service.lift_ban({.domain = rule->domain, .descriptors = std::span(&descriptor, 1), .hits = 0},
+                       rule->name, by.get_ref<const std::string&>());
+  if (!lifted) return ban_refusal(400, lifted.error());
+  if (!*lifted)
+    return ban_refusal(404, fmt::format("rule {} has not banned this caller; give each KEY=VALUE that "
+                                        "`starling ban list` shows as a word of its own",
+                                        in_quotes(rule->name)));
+  return Json{{"rule", rule->name}, {"lifted", true}};
+}
+
+}  // namespace
+
+void BansApi::on_request(const http::RequestView& request, http::Response& response) {
+  const bool reads = request.method == "GET" || request.method == "HEAD";
+  if (!reads && request.method != "DELETE") {
+    response.set_message(405, "expected GET, HEAD or DELETE").add_header("Allow", "GET, HEAD, DELETE");
+    return;
+  }
+  if (const auto refusal = access_.refusal(request); refusal && !reads) {
+    response.set_message(403, *refusal);
+    return;
+  }
+  const BanAnswer answer =
+      reads ? list_bans(service_, request.query, scratch_) : lift_ban(service_, request.body);
+  if (answer) return set_document(response, *answer);
+  response.set_message(answer.error().first, answer.error().second);
+}
+
+}  // namespace starling::admin

@@ -1,0 +1,51 @@
+/// Denies banned callers, and bans those that a limit of a rule with `ban` denies.
+///
+/// Only an enforced denial for a spent limit begins a ban. Requests during a ban write nothing, so they
+/// neither prolong it nor cost packets.
+#pragma once
+
+#include <cstdint>
+
+#include "base/keyed_hash.hpp"
+#include "usage/applied_limits.hpp"
+#include "usage/ban.hpp"
+#include "usage/charge.hpp"
+
+namespace starling {
+
+/// By this node, since its start.
+struct BanTotals {
+  std::uint64_t begun = 0;
+  std::uint64_t without_room = 0;  ///< denials that began no ban, because the rule has too many
+};
+
+class Bans {
+ public:
+  /// After a lift, until all nodes know that the caller's counts are reset too.
+  static constexpr std::uint64_t grace_s = 5;
+
+  /// Both must outlive this.
+  Bans(const KeyedHash& hash, Charges& charges) : hash_(hash), charges_(charges) {}
+
+  /// The ban of the caller under the rule of limit `index`.
+  CounterId id_of(const AppliedLimits& applied, std::size_t index, WallTime wall) const {
+    return ban_counter(hash_, {applied.claims[index].caller, applied.counters[index].label.rule()}, wall);
+  }
+  /// Call after the limits are judged. Returns true if a caller is banned.
+  bool deny(AppliedLimits& applied, WallTime wall, const CounterTable& counters) const;
+  /// Call when a request is denied for good. Returns true if a ban has begun.
+  bool begin(AppliedLimits& applied, WallTime wall, CounterTable& counters);
+  /// False if it could not be stored.
+  bool lift(const CounterId& id, WallTime wall, CounterTable& counters);
+
+  const BanTotals& totals() const { return totals_; }
+
+ private:
+  bool write(const CounterId& id, const Ban& ban, WallTime wall, CounterTable& counters);
+
+  const KeyedHash& hash_;
+  Charges& charges_;
+  BanTotals totals_;
+};
+
+}  // namespace starling

@@ -1,0 +1,95 @@
+#include "rules_file/combinations.hpp"
+
+#include <algorithm>
+#include <array>
+
+#include "rules/duration_text.hpp"
+#include "rules/matching.hpp"
+
+namespace starling {
+namespace {
+
+struct RuleTrait {
+  std::string_view name;
+  bool is_there = false;
+};
+struct Clash {
+  RuleTrait one;
+  RuleTrait other;
+  std::string_view remedy;
+};
+
+bool any_limit(const Rule& rule, bool (*test)(const Limit&)) {
+  const auto has_one = [&](const auto& part) { return std::ranges::any_of(part.limits, test); };
+  return has_one(rule) || std::ranges::any_of(rule.overrides, has_one);
+}
+
+auto clashes_of(const Rule& rule) {
+  const RuleTrait burst{"`burst`", rule.has_bucket()};
+  const RuleTrait delay{"`delay`", any_limit(rule, [](const Limit& limit) { return limit.delay_ms > 0; })};
+  const RuleTrait ban{"`ban`", !rule.ban_s.empty()};
+  const RuleTrait statuses{"`count_statuses`", !rule.count_statuses.empty()};
+  const RuleTrait calendar{"a calendar period", any_limit(rule, [](const Limit& limit) {
+                             return limit.kind() == LimitKind::calendar;
+                           })};
+  const RuleTrait no_limits{"a rule without `limits`", !any_limit(rule, [](const Limit&) { return true; })};
+  const RuleTrait counts_denied{"`count_denied: all`", rule.count_denied == CountDenied::all};
+  const RuleTrait quota_mode{"`quota_mode`", rule.quota_mode};
+  const RuleTrait expected_cost{"`expected_cost`", rule.expected_cost > 0};
+  constexpr std::string_view two_rules = "write a rule for each of the two";
+  return std::to_array<Clash>({
+      {burst,
+       {"`algorithm: sliding_window`", rule.algorithm == Algorithm::sliding_window},
+       "remove `algorithm`, because a bucket has no window"},
+      {burst, {"`admission: guarded`", rule.admission == Admission::guarded}, "use `admission: strict`"},
+      {burst, {"`when_isolated: share`", rule.when_isolated == WhenIsolated::share}, "use `local` or `deny`"},
+      {burst, counts_denied, "use `ban` to keep a caller denied"},
+      {burst, quota_mode, two_rules},
+      {delay, statuses, two_rules},
+      {delay, ban, "give `ban` a rule of its own, with a higher limit"},
+      {delay,
+       {"`admission: strict`", rule.admission == Admission::strict},
+       "remove `delay`, and let workers wait with `starling check --wait` or by Retry-After-Ms"},
+      {delay, {"`at_once`, `expected_cost` or `lease`", rule.lease_s > 0}, two_rules},
+      {ban, no_limits, "add the limit that a caller must not break"},
+      {ban, calendar, two_rules},
+      {ban, counts_denied, "remove `count_denied`, because a ban keeps the caller denied"},
+      {ban, quota_mode, two_rules},
+      {statuses, no_limits, "add a limit for such requests"},
+      {statuses,
+       {"other units than `requests`", rule.unit != LimitUnit::requests},
+       "report a cost of 0 for calls that are free"},
+      {statuses, expected_cost, "report a cost of 0 for calls that are free"},
+      {statuses, counts_denied, "use `ban` to keep a caller denied"},
+      {statuses, quota_mode, two_rules},
+  });
+}
+
+void warn_of_odd_ban(YamlReader& reader, Place place, const Rule& rule) {
+  std::uint64_t spent_s = 0;
+  for (const Limit& limit : rule.limits)
+    spent_s = std::max<std::uint64_t>(
+        spent_s, limit.burst > 0 ? divided_up(limit.window_s, limit.requests) : limit.window_s);
+  if (rule.ban_s.front() < spent_s)
+    reader.warn(place, fmt::format("rule: ban: the limit may still be used up after the first ban, and then "
+                                   "the next request begins another one; write at least {}",
+                                   format_duration(std::chrono::seconds(spent_s))));
+  bool has_callers = false;
+  for_each_caller_key(rule, [&](std::string_view) { has_callers = true; });
+  if (!has_callers)
+    reader.warn(place,
+                "rule: ban: all callers of this rule share one counter, so they are banned together; add a "
+                "key such as `client_ip: \"*\"`");
+}
+
+}  // namespace
+
+void check_combinations(YamlReader& reader, Place place, const Rule& rule) {
+  for (const auto& [one, other, remedy] : clashes_of(rule))
+    if (one.is_there && other.is_there)
+      return reader.error(place,
+                          fmt::format("rule: {} does not work with {}; {}", one.name, other.name, remedy));
+  if (!rule.ban_s.empty()) warn_of_odd_ban(reader, place, rule);
+}
+
+}  // namespace starling
