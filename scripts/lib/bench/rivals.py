@@ -69,10 +69,13 @@ def ratelimit(folder: pathlib.Path, host: str, redis_host: str) -> list[object]:
 def _contenders(binary: pathlib.Path, folder: pathlib.Path, host: str) -> dict[str, Contender]:
     write_rules(folder, limit)
     node = [binary, "node", "--bind", host, "--config", folder / "rules.yaml"]
+    bucket = folder / "bucket.yaml"
+    bucket.write_text((folder / "rules.yaml").read_text().replace("per: 1h", f"per: 1h, burst: {limit}"))
     request = rate_limit_request("caller-0000")
     return {
         "node": Contender({port: [*node, "--headers", "none"]}, method, request),
         "with headers": Contender({port: node}, method, request),
+        "bucket": Contender({port: [*node[:-1], bucket, "--headers", "none"]}, method, request),
         "ratelimit + Redis": Contender({6379: redis(folder, host), port: ratelimit(folder, host, host)}, method, request),
         "Gubernator": Contender({
             port: ["env", f"GUBER_GRPC_ADDRESS={host}:{port}", f"GUBER_ADVERTISE_ADDRESS={host}:{port}", f"GUBER_HTTP_ADDRESS={host}:8080",
@@ -122,10 +125,13 @@ def summarize(raw: dict[str, Any]) -> dict[str, Any]:
     rows.append(("p99", f"p99 at {steady_rate:,}/s", "us", {"ratio_at_most": 1}))
     figures = [figure(what, unit, [each[key] for each in raw["node"]], other=name, other_values=[each[key] for each in rounds],
                       **({} if name == "with headers" else goal))
-               for key, what, unit, goal in rows for name, rounds in raw.items() if name != "node" and key in rounds[0]]
+               for key, what, unit, goal in rows for name, rounds in raw.items() if name not in ("node", "bucket") and key in rounds[0]]
+    figures.append(figure("token bucket, 10 x 10", "/s", [each["10 x 10"] for each in raw["bucket"]], other="throttlecrab",
+                          other_values=[each["10 x 10"] for each in raw["throttlecrab"]], ratio_at_least=2))
     return {"figures": figures, "text": table(figures) + """
 Connections x streams of h2load, which has one core; the server, with its Redis, has the other. One caller, always allowed. The node has
 `--headers none`, because the rivals send no headers either; "with headers" is its default. envoyproxy/ratelimit is that of January 2026 with
 a pipeline window of 150 us, Gubernator is 2.21, throttlecrab 0.4.40. The client for p99 (open loop) cannot read Gubernator's answers.
+The token bucket has the same rate and burst as throttlecrab, which is a GCRA; the other rows have a fixed window.
 To wake another process costs more on a virtual machine, so the distance to Redis is smaller on bare metal.
 """}
