@@ -76,7 +76,7 @@ class ExtAuthz(EnvoyCase):
         self.app()
         envoy = self.envoy(config, [node])
         answers = [envoy.get(target, {"X-Forwarded-For": f"9.9.9.{number}"}).status
-                   for number, target in enumerate(("/login", "/login/", "/login;x"))]
+                   for number, target in enumerate(("/login", "/LOGIN/", "/login;x"))]
         self.assertEqual(answers, [200, 200, 429])
         self.assertEqual(node.counters(client_ip="9.9.9.0"), [])
 

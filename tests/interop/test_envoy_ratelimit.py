@@ -148,7 +148,7 @@ class RateLimit(EnvoyCase):
 
     def test_another_spelling_of_a_path_has_the_same_limit(self):
         (_,), _, envoy = self.start({"login": "[{requests: 4, per: 30d}]"})
-        spellings = ("/x/../login", "//login", "/%6cogin", "/login/", "/login;x")
+        spellings = ("/x/../login", "//login", "/%6cogin", "/LOGIN/", "/login;x")
         self.assertEqual([envoy.get(each).status for each in spellings], [200] * 4 + [429])
 
     def test_a_limit_that_comes_with_the_request(self):

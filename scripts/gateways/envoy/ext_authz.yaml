@@ -81,7 +81,7 @@ static_resources:
                           # Headers that the client gets with a denial (without this list: all) ...
                           allowed_client_headers:
                             patterns:
-                              - {exact: retry-after, ignore_case: true}
+                              - {prefix: retry-after, ignore_case: true}
                               - {exact: content-type, ignore_case: true}
                               - {prefix: ratelimit, ignore_case: true}
                               - {prefix: x-ratelimit, ignore_case: true}

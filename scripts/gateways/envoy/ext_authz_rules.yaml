@@ -7,7 +7,8 @@ rules:
     match: {client_ip: "*"}                       # X-Client-Address, written by Envoy
     limits: [{requests: 1000, per: 1m}]           # with `learning: true`, it counts and reports but never denies
   - name: login
-    match: {path: "/login*", client_ip: "*"}      # for many apps, /login/ and /login;x are the same page
-    by: [client_ip]                               # one counter per address, whatever follows /login
+    # For many apps, /login/, /login;x and /LOGIN are the same page. The values of a list share one counter.
+    match: {path: [/login, "/login/*", "/login;*"], client_ip: "*"}
+    ignore_case: [path]
     limits: [{requests: 5, per: 1m}, {requests: 60, per: 1h}]
     admission: strict                             # exactly the limit, also for parallel requests

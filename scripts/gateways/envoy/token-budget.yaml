@@ -87,11 +87,12 @@ static_resources:
                             local noted, headers = response:streamInfo():dynamicMetadata():get("starling") or {}, response:headers()
                             local call = usage.new(noted.method, noted.request_bytes, noted.path)
                             local is_read = call:begin(tonumber(headers:get(":status")), function(name) return headers:get(name) end)
-                            note(response, "usage", call:report())
+                            local status = "&status=" .. headers:get(":status") -- for rules with `count_statuses`
+                            note(response, "usage", call:report() .. status)
                             if not is_read then return end
                             for piece in response:bodyChunks() do
                               call:feed(piece:getBytes(0, piece:length()))
-                              note(response, "usage", call:report())
+                              note(response, "usage", call:report() .. status)
                             end
                           end
                   - name: envoy.filters.http.ratelimit

@@ -5,6 +5,8 @@
 --         txn.starling_principal   the caller to count
 --         txn.starling_secret      if set, the node does not show the principal; not needed if that is X-Api-Key or Authorization
 --         txn.starling_ask_twice   if set, a denial for one second is asked again after a pause; calls.cfg says why
+--         txn.starling_wait_ms     the longest `delay` of a rule that the action sleeps for, by default 30000; 0 denies instead.
+--                                  Nodes that do not know `delay` take this for one more key, so their `exact` rules need 0
 -- Output: txn.starling_verdict     `allowed`; `denied`, also if HAProxy is too busy to ask; `nonsense` (the principal is too long, or
 --                                  the node refused the check as invalid); or `unavailable` (no node answered)
 --         txn.starling_<name>      the headers for the client, in lower case and with _ instead of -
@@ -20,6 +22,7 @@ local relay_timeout_s = 3
 local timeout_s = 1 -- for a busy node; if it is short, a flood outruns the check. A node that is gone refuses at once
 local kept_max = 64 -- connections that each thread keeps open to a node
 local turn_pause_ms_max = 40 -- Lua in HAProxy 2.6 cannot wake another request, so those that wait look again
+local default_wait_ms = 30000
 local second_try_pause_ms = 100
 local watch_interval_ms = 100
 local principal_bytes_max = 1024 -- a longer one may not fit into a request when escaped
@@ -29,7 +32,7 @@ local told = {
   "ratelimit-policy", "ratelimit", "x-ratelimit-limit", "x-ratelimit-remaining", "x-ratelimit-reset",
   "x-ratelimit-limit-requests", "x-ratelimit-remaining-requests", "x-ratelimit-reset-requests",
   "x-ratelimit-limit-tokens", "x-ratelimit-remaining-tokens", "x-ratelimit-reset-tokens",
-  "retry-after", "x-should-retry", "starling-begins-anew", "starling-lease",
+  "retry-after", "retry-after-ms", "x-should-retry", "starling-begins-anew", "starling-lease",
 }
 
 -- Escapes all bytes with a meaning in a query, so that a client cannot add parameters to the check.
@@ -184,7 +187,9 @@ end)
 local function question(txn, principal)
   local secret = txn:get_var("txn.starling_secret")
     or principal == txn.f:req_fhdr("x-api-key") or principal == txn.f:req_fhdr("authorization")
-  return "GET /v1/check?principal=" .. escaped(principal) .. " HTTP/1.1\r\nHost: starling\r\n"
+  local wait_ms = tonumber(txn:get_var("txn.starling_wait_ms") or default_wait_ms)
+  return "GET /v1/check?principal=" .. escaped(principal) .. (wait_ms > 0 and "&starling-wait=" .. wait_ms .. "ms" or "")
+    .. " HTTP/1.1\r\nHost: starling\r\n"
     .. (secret and "Starling-Secret: principal\r\n" or "")
     .. (principal == txn.f:src() and "Starling-Address: principal\r\n" or "") .. "\r\n" -- an IPv6 network is one client
 end
@@ -223,6 +228,11 @@ core.register_action("starling", { "http-req" }, function(txn)
     return
   end
   local verdict = answer and verdict_of(answer.status) or "unavailable"
+  if verdict == "allowed" and answer.headers["starling-wait"] then
+    -- Before the verdict is set: a client can abort the action by closing, and must not skip its wait in that way.
+    if answer.headers["starling-lease"] then txn:set_var("txn.starling_lease", answer.headers["starling-lease"]) end
+    core.msleep(tonumber(answer.headers["starling-wait"]))
+  end
   txn:set_var("txn.starling_verdict", verdict)
   txn:unset_var("txn.starling_retry_after")
   if verdict == "unavailable" then

@@ -19,12 +19,14 @@
 # With these settings, everyone who may create an Ingress can add any nginx configuration. The snippets are two more annotations:
 #     nginx.ingress.kubernetes.io/configuration-snippet: |
 #       auth_request_set $starling_retry_after $upstream_http_retry_after;
+#       auth_request_set $starling_retry_after_ms $upstream_http_retry_after_ms;
 #       error_page 403 = @starling_denied;
 #     nginx.ingress.kubernetes.io/server-snippet: |
 #       location @starling_denied {
 #         if ($starling_retry_after = "") { return 403; }
 #         default_type application/json;
 #         add_header Retry-After $starling_retry_after always;
+#         add_header Retry-After-Ms $starling_retry_after_ms always;
 #         return 429 '{"message":"rate limit exceeded"}';
 #       }
 
