@@ -3,7 +3,7 @@
 
 A row of a recipe's `text` block has columns that are two or more spaces apart:
 
-    METHOD TARGET, circumstance, ...      200×3 429      a header or the body of each of these answers (optional)
+    METHOD TARGET, circumstance, ...      200×3 429      a header or a part of the body of each of these answers (optional)
 
 The test of a recipe is named after its heading. It runs the printed rows, and then rows of its own for what the prose promises.
 """
@@ -169,6 +169,11 @@ class RecipeCase(GatewayCase):
         self.expect(*rows)
         return rows
 
+    def run_printed_command(self):
+        name, *arguments = shlex.split(self.local(self.take("sh")))
+        done = self.starling(*arguments, "--server", self.nodes[0].address)
+        self.assertEqual((name, done.returncode), ("starling", 0), done.stderr)
+
     def sender(self, circumstances):
         """(address, headers)"""
         source, headers = self.client_address(), {}
@@ -194,7 +199,8 @@ class RecipeCase(GatewayCase):
         with client:
             answer = self.last_answer = client.request(method, target, **headers)
         for content in contents:
-            self.assertIn(content, [answer.body.decode(), *map(": ".join, answer.headers.items())])
+            if content not in map(": ".join, answer.headers.items()):
+                self.assertIn(content, answer.body.decode())
         return str(answer.status)
 
 
@@ -245,6 +251,21 @@ class WithNginx(RecipeCase):
         return "OK"
 
     @recipe
+    def test_a_rate_and_a_burst(self):
+        self.start()
+        self.expect_printed()
+        self.assertLessEqual(int(self.last_answer.headers["Retry-After-Ms"]), 10_000)
+
+    @recipe
+    def test_ban_a_client(self):
+        self.start()
+        self.expect_printed()
+        self.expect("GET /, from 203.0.113.1  429")
+        self.assertGreater(int(self.last_answer.headers["Retry-After"]), window_s)
+        self.run_printed_command()
+        self.expect("GET /, from 203.0.113.1  200")
+
+    @recipe
     def test_count_only_failed_logins(self):
         self.start(3, more_rules=f'  - {{name: general, match: {{principal: "*"}}, limits: [{{requests: 40, per: {window}}}]}}\n')
         self.expect_printed()
@@ -280,9 +301,7 @@ class WithNginx(RecipeCase):
     def test_allow_and_block_lists(self):
         self.start()
         node, = self.nodes
-        name, *arguments = shlex.split(self.local(self.take("sh")))
-        done = self.starling(*arguments, "--server", node.address)
-        self.assertEqual((name, done.returncode), ("starling", 0), done.stderr)
+        self.run_printed_command()
         self.expect_printed()
         self.expect("GET /, from 198.51.100.7, X-Forwarded-For: 10.0.0.1  429")
         self.lines += self.quoted("starling_fail")
@@ -306,11 +325,16 @@ class WithNginx(RecipeCase):
         self.assertLessEqual({"Retry-After", "RateLimit", "X-RateLimit-Limit"}, set(self.last_answer.headers))
 
     @recipe
-    def test_one_limit_for_each_route_or_id(self):
+    def test_one_limit_for_several_methods_or_paths(self):
         self.start()
         self.expect_printed()
-        self.expect("POST /orders, from 203.0.113.1  200", "GET /projects/7, from 203.0.113.1  429", "HEAD /Search  429",
-                    "GET /projects/7/..%2F9  200")
+        self.expect("POST /orders, from 203.0.113.1  200", "POST /a/../orders/  429", "POST /about  200")
+
+    @recipe
+    def test_one_limit_for_each_id(self):
+        self.start()
+        self.expect_printed()
+        self.expect("GET /projects/7, from 203.0.113.1  429", "GET /projects/7/..%2F9  200")
         self.assertEqual(self.last_answer.json()["target"], "/projects/9")
 
     @recipe
@@ -369,7 +393,7 @@ class Page(unittest.TestCase):
         self.assertCountEqual(read_recipes(), tests)
 
     def test_every_window_is_the_one_whose_end_the_tests_watch(self):
-        self.assertEqual(set(re.findall(r"\bper: (\w+)", "".join(read_recipes().values()))), {window})
+        self.assertEqual(set(re.findall(r"\bper: (\w+)\b(?!, burst)", "".join(read_recipes().values()))), {window})
 
 
 if __name__ == "__main__":
