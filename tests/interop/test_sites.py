@@ -57,6 +57,7 @@ class NginxModuleBeforeLogin(NginxModuleEverywhere):
 @unittest.skipUnless(program("nginx"), "no nginx; scripts/interop --install brings one")
 class NginxLimit(NginxWay, GatewayCase):
     file = "nginx/site.conf"
+    passes_message = False
     node_settings = by_headers
     fails_closed_on = ("satisfy_any",)
     loses_headers_on = ("own_add_header", "cors_in_the_location")

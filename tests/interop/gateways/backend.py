@@ -1,6 +1,7 @@
 """What the proxies protect: answers every request with what it got, so that a test sees what came through.
 
 /socket, /stream and /crash are a WebSocket, a stream of events, and a request that gets no answer.
+A request with X-Hold is answered only after `end_stream`.
 """
 
 import http.server
@@ -29,6 +30,8 @@ class _Handler(http.server.BaseHTTPRequestHandler):
         with self.server.lock:
             self.server.requests_count += 1
             self.server.arrived.append(self.headers.items())
+        if "X-Hold" in self.headers:
+            self.server.stream_ends.acquire(timeout=self.timeout)
         {"/socket": self._socket, "/stream": self._stream, "/crash": self._crash}.get(self.path, lambda: self._tell(body))()
 
     def _socket(self):

@@ -50,6 +50,7 @@ class Way:
     fails_closed_on = ()    # sites on which it may refuse more than the site does
     not_for = ()            # sites that the manual excludes
     loses_headers_on = ()       # sites whose own headers a denial lacks, as the manual says
+    passes_message = True   # of a rule, to the client
     grpc_code = "RESOURCE_EXHAUSTED"
     http_2_port = gateway_port  # without TLS
     address_key = "principal"   # under which the node gets the client's address
@@ -111,6 +112,17 @@ class Way:
         senders = [functools.partial(spellings.send_by_http_1, listen, gateway_port),
                    functools.partial(spellings.send_by_http_2, listen, self.http_2_port)]
         spellings.assert_none_gets_through(self, key, spellings.one_header, senders, self.backend().arrived, [node])
+
+    def test_a_denial_has_the_message_of_its_rule_and_the_wait_in_milliseconds(self):
+        message = r"""Say "später" or '待って': 100% %s %[src] %REQ(host)% $host ${uri} {uri} \n \\ <b>"""
+        rule = {"name": "slow", "match": {"principal": "*"}, "limits": [{"requests": 1, "per": "1h", "burst": 1}], "message": message}
+        _, listen = self._start_plain_site(self.rules(json.dumps({"rules": [rule]}, ensure_ascii=False)))
+        with Client(listen, gateway_port) as client:
+            passed, denied = client.get(key=key), client.get(key=key)
+        self.assertEqual((passed.status, passed.headers["Retry-After-Ms"], denied.status), (200, None, 429))
+        self.assertAlmostEqual(int(denied.headers["Retry-After-Ms"]) / 1000, int(denied.headers["Retry-After"]), delta=1)
+        self.assertEqual(denied.headers.get_all("Content-Type"), ["application/json"])
+        self.assertEqual(denied.json()["message"], message if self.passes_message else "rate limit exceeded")
 
     def test_a_denied_client_of_a_grpc_service_is_told_why(self):
         if subprocess.run(["/usr/bin/python3", "-c", "import grpc"], capture_output=True, check=False).returncode != 0:

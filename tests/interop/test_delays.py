@@ -1,0 +1,178 @@
+#!/usr/bin/env python3
+"""Limits with `burst` and `delay` through the gateways that can wait, and beside nginx's own limit_req."""
+
+import re
+import socket
+import time
+
+from gateways import GatewayCase, main, need, shipped, wait_until
+from gateways.case import first_gateway_host, gateway_port
+from gateways.process import tree
+from harness import patience
+from harness.burst import together
+
+
+class DelayCase(GatewayCase):
+    def start(self, limit, more_rules=""):
+        rules = self.rules(f'rules: [{{name: paced, match: {{principal: "*"}}, limits: [{{{limit}}}]}}, {more_rules}]')
+        self.asked = self.node(1, config=rules, max_counters="10000", report_port="4292").wait_ready()
+        self.gateway(self.asked)
+
+    def get(self, target="/", **headers):
+        with self.client(source=self.client_address()) as client:
+            return client.get(target, **headers)
+
+    def begin(self):
+        """A socket whose request is sent."""
+        address = (self.subnet.host(first_gateway_host + 1), gateway_port)
+        client = self.enterContext(socket.create_connection(address, 10 * patience(), (self.client_address(), 0)))
+        client.sendall(b"GET / HTTP/1.1\r\nHost: a\r\n\r\n")
+        return client
+
+    def wait_allowed(self, count):
+        line = re.compile(rb'(?m)^starling_decisions_total(?=.*"paced")(?=.*"allowed").* %d$' % count)
+        wait_until(f"the node to allow {count} requests", lambda: line.search(self.asked.get("/metrics").body))
+
+
+class Waits:
+    """`bound(ms)` returns the edits that set the longest wait."""
+
+    def test_requests_wait_for_their_turn_and_keep_their_body_and_connection(self):
+        interval_s = 0.25
+        self.start("requests: 4, per: 1s, burst: 1, delay: 5s")
+        with self.client() as client:
+            began = time.monotonic()
+            for turn in range(4):
+                answer = client.request("POST", body=b"x" * 5000)
+                self.assertGreater((time.monotonic() - began) / interval_s, turn - 0.5)
+                self.assertEqual((answer.status, answer.headers["Starling-Wait"]), (200, None))
+                self.assertEqual(answer.json()["body_bytes"], 5000)
+
+    def assert_denies_with_bound(self, wait_ms):
+        self.edits = self.bound(wait_ms)
+        self.start("requests: 3, per: 1m, burst: 1, delay: 1m")
+        self.assertEqual([self.get("/?starling-wait=60s", Starling_Wait="60000").status for _ in range(2)], [200, 429])
+
+    def test_a_request_that_would_wait_longer_than_the_bound_is_denied(self):
+        self.assert_denies_with_bound(100)
+
+    def test_waiting_can_be_turned_off_and_no_client_turns_it_on(self):
+        self.assert_denies_with_bound(0)
+
+    def leave_while_waiting(self):
+        self.assertEqual(self.get().status, 200)
+        client = self.begin()
+        self.wait_allowed(2)
+        client.shutdown(socket.SHUT_WR)
+        self.assertNotEqual(client.recv(12), b"HTTP/1.1 200")
+
+    def test_the_request_of_a_client_that_leaves_is_not_forwarded(self):
+        self.start("requests: 1, per: 2s, burst: 1, delay: 10s")
+        self.leave_while_waiting()
+        self.assertEqual(self.get().status, 200)  # its turn is after that of the dropped one
+        self.assertEqual(self.backend().requests_count(), 2)
+
+
+class EndsCalls(Waits):
+    one_call = '{name: calls, match: {principal: "*"}, at_once: 1, lease: 10m}'
+
+    def wait_ended(self):
+        wait_until("the call to end", lambda: self.asked.check(principal=self.client_address(), **{"starling-wait": "1h"}).status == 200)
+
+    def test_the_call_of_a_client_that_leaves_during_its_delay_ends(self):
+        self.start("requests: 3, per: 1m, burst: 1, delay: 10m", self.one_call)
+        self.leave_while_waiting()
+        self.wait_ended()
+
+
+class NginxModule(EndsCalls, shipped.NginxModule, DelayCase):
+    def bound(self, wait_ms):
+        return {"starling_wait 30s": f"starling_wait {wait_ms}ms" if wait_ms else "starling_wait off"}
+
+    def test_a_later_check_denies_without_the_delay_of_an_earlier_one(self):
+        self.edits = {"starling_node ": "starling_limit site=all; starling_node "}
+        self.start("requests: 2, per: 1m, burst: 1, delay: 1m", "{name: site, match: {site: all}, limits: [{requests: 1, per: 366d}]}")
+        self.assertEqual([self.get().status for _ in range(2)], [200, 429])
+
+
+class NginxLua(EndsCalls, shipped.NginxLua, DelayCase):
+    def bound(self, wait_ms):
+        return {"fail_open = true,": f"wait_ms = {wait_ms},"}
+
+    def test_the_call_of_a_client_that_leaves_during_its_check_ends(self):
+        self.edits = {"location / {": "location /ping { return 204; } location / {"}
+        self.start("requests: 9, per: 366d", self.one_call)
+        self.asked.pause()
+        self.addCleanup(self.asked.resume)
+        with self.begin():
+            self.get("/ping")  # nginx has one process, so it has seen what came before
+        self.get("/ping")
+        self.asked.resume()
+        self.wait_allowed(1)
+        self.wait_ended()
+        self.assertEqual(self.backend().requests_count(), 0)
+
+
+class HaProxy(Waits, shipped.HaProxy, DelayCase):
+    def bound(self, wait_ms):
+        return {"http-request lua.starling\n": f"http-request set-var(txn.starling_wait_ms) int({wait_ms})\n http-request lua.starling\n"}
+
+
+class HaProxyCalls(EndsCalls, HaProxy):
+    file = "haproxy/calls.cfg"
+
+
+class BesideLimitReq(shipped.NginxModule, GatewayCase):
+    """Each row of the manual's table has two locations in one nginx, which get the same requests."""
+
+    interval_s = 0.5
+    # When, in intervals, and how many. Each is far from the moments at which a place becomes free.
+    volleys = ((0, 8), (2.5, 4), (4.25, 3))
+
+    def observe(self, row, source):
+        """For limit_req and for Starling: the sorted (volley, status, outcome, delay in intervals) of each request."""
+        def send(request):
+            side, at, client = request
+            time.sleep(at * self.interval_s)
+            began = time.monotonic()
+            with client:
+                answer = client.get(f"/{side}/{row}")
+            return side, (at, answer.status, answer.headers["Outcome"], (time.monotonic() - began) / self.interval_s)
+
+        sides = ("nginx", "starling")
+        seen = together(send, [(side, at, self.client(source=source)) for at, count in self.volleys for side in sides * count])
+        return [sorted(each for its, each in seen if its == side) for side in sides]
+
+    def assert_alike(self, theirs, ours):
+        self.assertEqual([each[:3] for each in ours], [each[:3] for each in theirs])
+        self.assertEqual({each[1] for each in ours}, {200, 429})
+        self.assertLess(max(abs(one[3] - other[3]) for one, other in zip(theirs, ours)), 0.25, (theirs, ours))
+
+    def test_the_table_of_the_manual_gives_the_same_statuses_and_delays(self):
+        page = (tree / "docs/other-limiters.md").read_text(encoding="utf-8")
+        rows = re.findall(r"(?m)^\| `limit_req\b(.*?)` \| `(.*)` \|$", page)
+        self.assertEqual(len(rows), 4)
+        zones, locations, rules = "", "", "rules:\n"
+        for row, (arguments, limits) in enumerate(rows):
+            zones += f"limit_req_zone $remote_addr zone=row{row}:1m rate=2r/s;\n"
+            locations += f"""location /nginx/{row} {{ starling_limit off; limit_req zone=row{row} {arguments}; proxy_pass http://backend; }}
+                             location /starling/{row} {{ starling_limit row={row} principal=$remote_addr; proxy_pass http://backend; }}"""
+            rules += f'  - {{name: row{row}, match: {{row: "{row}", principal: "*"}}, {limits}}}\n'
+        self.edits = {"server {": f"""{zones} server {{ {locations} limit_req_status 429;
+                                      add_header Outcome $limit_req_status$starling_limit_status always;"""}
+        self.gateway(self.node(1, config=self.rules(rules), max_counters="10000").wait_ready())
+        for row, (arguments, _) in enumerate(rows):
+            with self.subTest(arguments):
+                # A stall of the machine can hit one side only. A real difference shows in every run.
+                for runs_left in reversed(range(4)):
+                    try:
+                        self.assert_alike(*self.observe(row, self.client_address(runs_left)))
+                        break
+                    except AssertionError:
+                        if runs_left == 0:
+                            raise
+
+
+if __name__ == "__main__":
+    need("sites", "nginx")
+    main()

@@ -1,0 +1,119 @@
+#!/usr/bin/env python3
+"""A rule that counts failed logins and bans, beside a general rule, through three gateways with a node each."""
+
+import collections
+import socket
+from types import MappingProxyType
+
+from gateways import GatewayCase, main, shipped, wait_equal, wait_until
+from gateways.case import first_gateway_host, gateway_port
+from harness import long_window, patience
+from harness.burst import together
+
+spellings = ("/login", "/login/", "/LOGIN")
+
+
+class Logins:
+    key = "principal"  # of the client's address
+    match = 'match: {path: [/login, /login/], method: POST, principal: "*"}, ignore_case: [path]'
+
+    def start(self, nodes_count):
+        """The window is long, so that it does not end during a test. The ban is longer, so that Retry-After tells them apart."""
+        window, self.window_s = long_window()
+        rules = self.rules(f"""rules:
+          - {{name: general, match: {{{self.key}: "*"}}, limits: [{{requests: 1000, per: {window}}}]}}
+          - {{name: login, {self.match}, limits: [{{requests: 5, per: {window}}}], admission: strict, count_statuses: [401, 403],
+             ban: [2h, 1d], message: Too many attempts.}}""")
+        self.nodes = self.cluster(nodes_count, config=rules, max_counters="10000", strict_wait="5s", **self.node_settings)
+        for number, node in enumerate(self.nodes, 1):
+            self.gateway(node, number)
+
+    def log_in(self, source, status, turn=0):
+        """The service answers with `status`. The client claims another one."""
+        with self.client(1 + turn % len(self.nodes), source) as client:
+            answer = client.request("POST", spellings[turn // 3 % 3] + "?a&status=200", X_Want_Status=str(status), Starling_Status="200")
+        self.assertNotIn("lease", f"{answer.headers}{answer.body}".lower())
+        return answer
+
+    def wait_used(self, source, **expected):
+        entries = {self.key: source, "path": "/login", "method": "POST", "endpoint": "login"}
+        for node in self.nodes:
+            wait_equal(f"the counts on {node.name}",
+                       lambda node=node: {each["rule"]: each["used"] for each in node.counters(**entries)}, expected)
+
+    def test_five_of_sixty_guesses_pass_before_the_ban_and_all_right_passwords(self):
+        self.start(3)
+        guesser, user = self.client_address(1), self.client_address(2)
+        statuses = together(lambda turn: self.log_in(guesser, 401, turn).status, range(60))
+        self.assertEqual(collections.Counter(statuses), {401: 5, 429: 55})
+        for node in self.nodes:
+            wait_until(f"the ban on {node.name}", lambda node=node: guesser in self.starling("ban", "list", "--server", node.address).stdout)
+        for turn in range(3):
+            self.assertGreater(int(self.log_in(guesser, 200, turn).headers["Retry-After"]), self.window_s)
+        self.assertEqual(self.backend().requests_count(), 5)
+
+        self.assertEqual(collections.Counter(self.log_in(user, 200, turn).status for turn in range(100)), {200: 100})
+        self.wait_used(user, general=100, login=0)
+        self.wait_used(guesser, general=5, login=5)
+
+    def test_a_guess_stays_counted_if_its_client_hangs_up(self):
+        self.start(1)
+        guesser, user = self.client_address(1), self.client_address(2)
+        self.addCleanup(self.backend().end_stream)
+        with socket.create_connection((self.subnet.host(first_gateway_host + 1), gateway_port), 20 * patience(), (guesser, 0)) as client:
+            client.sendall(b"POST /login HTTP/1.1\r\nHost: a\r\nContent-Length: 0\r\nX-Hold: 1\r\n\r\n")
+            wait_equal("the requests at the service", self.backend().requests_count, 1)
+            client.shutdown(socket.SHUT_WR)
+            while client.recv(4096):
+                pass
+        # When a later report has arrived, so has that of the guess.
+        self.log_in(user, 200)
+        self.wait_used(user, general=1, login=0)
+        self.wait_used(guesser, general=1, login=1)
+
+    def test_an_outage_of_the_service_is_no_failed_login(self):
+        self.start(1)
+        self.backend().close()
+        self.assertIn(self.log_in(self.client_address(), 200).status, (502, 503))
+        self.wait_used(self.client_address(), general=1, login=0)
+
+
+class NginxModule(Logins, shipped.NginxModule, GatewayCase):
+    edits = (("principal=$remote_addr;", "principal=$remote_addr method=$request_method path=$uri;"),)
+
+
+class NginxLua(Logins, shipped.NginxLua, GatewayCase):
+    edits = (("principal =", "method = ngx.var.request_method, path = ngx.var.uri, principal ="),)
+
+
+class NginxAuthRequest(Logins, shipped.NginxAuthRequest, GatewayCase):
+    node_settings = MappingProxyType({"attributes": "principal=@client_ip,method,path", "trusted_hops": "1", "report_port": "4292"})
+
+
+class HaProxySpoe(Logins, shipped.HaProxy, GatewayCase):
+    file = "haproxy/spoe.cfg"
+    edits = (("#calls ", ""),)
+    more_arguments = "method=method path=path"
+    node_settings = MappingProxyType({"spoe_port": "8082", "report_port": "4292"})
+
+
+class HaProxyLua(Logins, shipped.HaProxy, GatewayCase):
+    file = "haproxy/calls.cfg"
+    match = 'match: {principal: "*"}'  # the script sends no other key
+    node_settings = MappingProxyType({"report_port": "4292"})
+
+
+class Envoy(Logins, shipped.Envoy, GatewayCase):
+    key = "remote_address"
+    match = 'match: {endpoint: login, remote_address: "*"}'  # the route has the spellings
+
+    @property
+    def edits(self):
+        """Envoy asks all nodes in turn, so a report goes to another node than its check."""
+        line = "              - endpoint:"
+        more = "".join(f"{line} {{address: {{socket_address: {{address: {node.address}, port_value: 8081}}}}}}\n" for node in self.nodes)
+        return {"domain: gateway": "domain: default", line: more + line}
+
+
+if __name__ == "__main__":
+    main()
