@@ -96,14 +96,27 @@ static_resources:
                         - actions: [{remote_address: {}}]
                       routes:
                         # This route has its own rate_limits, which replace those of the virtual host. It matches a prefix
-                        # because for many apps, /login/ and /login;x are the same page.
-                        - match: {prefix: /login}
+                        # because for many apps, /login/, /login;x and /LOGIN are the same page.
+                        - match: {prefix: /login, case_sensitive: false}
                           route:
                             cluster: app
                             rate_limits:
                               - actions:
                                   - generic_key: {descriptor_key: endpoint, descriptor_value: login}
                                   - remote_address: {}
+                              # For a rule with `count_statuses`: reports how the request has ended. Envoy's own 4xx become 0, which
+                              # means unknown, because a client can cause them. Without a lease from the check, nothing is sent.
+                              - apply_on_stream_done: true
+                                actions:
+                                  - metadata:
+                                      descriptor_key: starling-lease
+                                      metadata_key: {key: envoy.filters.http.ratelimit, path: [{key: starling-lease}]}
+                                  - extension:
+                                      name: envoy.rate_limit_descriptors.expr
+                                      typed_config:
+                                        "@type": type.googleapis.com/envoy.extensions.rate_limit_descriptors.expr.v3.Descriptor
+                                        descriptor_key: starling-status
+                                        text: "response.code_details == 'via_upstream' || response.code >= 500 ? response.code : 0"
                         # An expensive route: each request counts as 5 hits. Envoy (1.33 or later) sends hits_addend only from
                         # rate_limits in this place; in those of a `route` it ignores the field. These rate_limits also replace
                         # those of the virtual host. Keep remote_address: it is the only limit for requests without a key.
