@@ -76,7 +76,7 @@ class Nginx(ClusterCase):
         return self.node(1, config=self.rules(f'rules: [{{name: r, match: {{client_ip: "*"}}, {keys}}}]')).wait_ready()
 
     def test_limit_req_lets_a_burst_pass_and_then_its_rate(self):
-        node = self.start("limit_req")
+        node = self.start("limit_req burst=5 nodelay")
         self.assertEqual([node.check(client_ip="10.0.0.1", hits=hits).status for hits in ("7", "6", "6")], [429, 200, 429])
         wait_until("room for one more", lambda: node.check(client_ip="10.0.0.1").status == 200)
 
