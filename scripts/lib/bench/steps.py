@@ -15,6 +15,7 @@ import tempfile
 
 from bench import (
     book,
+    cluster,
     core,
     front_step,
     gateways,
@@ -31,11 +32,11 @@ from bench import (
 from bench.processes import BenchError, need
 
 modules = {"core": core, "frontends": front_step, "memory": memory, "latency": latency, "idle": idle, "swarm": swarm, "stalls": stalls, "tls": tls,
-           "gateways": gateways, "rivals": rivals, "strict": strict, "parallel": parallel}
+           "gateways": gateways, "rivals": rivals, "strict": strict, "cluster": cluster, "parallel": parallel}
 # The programs that each step needs from scripts/build; `core` builds more.
 node, load = "src/app/starling", "tests/load/starling-load"
 built = {"core": (), "frontends": (node, load, "tests/bench/bare_http", "tests/bench/bare_grpc"), "memory": (node,), "latency": (node, load, "tests/bench/count_delay"), "idle": (node,), "swarm": (node,), "stalls": (node, load), "tls": (node,),
-         "gateways": (node,), "rivals": (node, load), "strict": (node, load), "parallel": (node,)}
+         "gateways": (node,), "rivals": (node, load), "strict": (node, load), "cluster": (node, load), "parallel": (node,)}
 plotter = pathlib.Path(__file__).resolve().parent / "plot.py"
 
 
@@ -53,7 +54,7 @@ def check(names, build_dir):
 def absent(options: argparse.Namespace) -> dict[str, str]:
     """The steps that `all` leaves out, and why. Rivals come from outside the distribution."""
     reasons = {}
-    for name in ("rivals", "strict"):
+    for name in ("rivals", "strict", "cluster"):
         try:
             check([name], options.build_dir)
         except BenchError as problem:

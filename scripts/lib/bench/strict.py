@@ -27,18 +27,23 @@ def check() -> None:
         raise BenchError(f"expected service_cmd in PATH, found none; {rivals.installs['service_cmd']}")
 
 
-def _start(who: str, hosts: list[str], build: pathlib.Path, folder: pathlib.Path, running: contextlib.ExitStack) -> None:
-    if who == rival:
-        running.callback(Server(rivals.redis(folder, hosts[0]), None, (hosts[0], 6379), folder / "redis.log").stop)
-        for host in hosts:
-            running.callback(Server(rivals.ratelimit(folder, host, hosts[0]), None, (host, rivals.port), folder / f"{host}.log").stop)
-        return
+def start_rival(hosts: list[str], folder: pathlib.Path, running: contextlib.ExitStack) -> list[Server]:
+    servers = [Server(rivals.redis(folder, hosts[0]), None, (hosts[0], 6379), folder / "redis.log")]
+    running.callback(servers[0].stop)
+    for host in hosts:
+        servers.append(Server(rivals.ratelimit(folder, host, hosts[0]), None, (host, rivals.port), folder / f"{host}.log"))
+        running.callback(servers[-1].stop)
+    return servers
+
+
+def start_nodes(hosts: list[str], build: pathlib.Path, folder: pathlib.Path, running: contextlib.ExitStack) -> list[Node]:
     nodes = []
     for host in hosts:
         nodes.append(Node(build / "src/app/starling", host, folder, ",".join(hosts), folder / "rules.yaml", headers="none"))
         running.callback(nodes[-1].kill)
     for node in nodes:
         node.wait("readiness among all", lambda each: each.ready() and each.alive_count() == len(hosts), 30)
+    return nodes
 
 
 def _rate(case: str, host: str, build: pathlib.Path, folder: pathlib.Path, seconds: float) -> float:
@@ -57,7 +62,10 @@ def _round(case: str, who: str, build: pathlib.Path, folder: pathlib.Path, secon
     hosts = [f"{prefix}.{number}" for number in (1, 2, 3)]
     rivals.write_rules(folder, limits[case], who)
     with contextlib.ExitStack() as running, ThreadPoolExecutor(len(hosts)) as clients:
-        _start(who, hosts, build, folder, running)
+        if who == rival:
+            start_rival(hosts, folder, running)
+        else:
+            start_nodes(hosts, build, folder, running)
         list(clients.map(lambda host: _rate(case, host, build, folder, seconds / 4), hosts))  # warms up
         return sum(clients.map(lambda host: _rate(case, host, build, folder, seconds), hosts))
 

@@ -1,0 +1,157 @@
+"""`scripts/bench cluster`: what a whole cluster spends on a request, beside as many envoyproxy/ratelimit with one Redis.
+
+The rival must be in PATH, as for `scripts/bench rivals`.
+"""
+
+import argparse
+import contextlib
+import functools
+import json
+import pathlib
+import re
+import subprocess
+import time
+from collections.abc import Callable, Sequence
+from typing import Any, NamedTuple
+
+from bench import rivals, strict
+from bench.figures import figure, table
+from bench.frontends import rate_limit_request
+from bench.nodes import Node, network
+from bench.processes import BenchError, run_client
+from bench.tls import method
+from launch.process import Process
+
+programs = (*strict.programs, ("ss", "iproute2"))
+check = strict.check
+rate = 1000
+udp_header_bytes, tcp_header_bytes = 28, 52  # with IPv4, and with TCP's timestamps
+Totals = dict[str, float]
+
+
+class Callers(NamedTuple):
+    prefix: str  # of their names, which selects the rule
+    limit: int
+    admission: str = "optimistic"
+
+
+zipf, new, new_strict = "Zipf, 60/1m", "all new, 5/1m", "all new, 5/1m, strict"
+cases = {zipf: Callers("zipf", 60), new: Callers("new", 5), new_strict: Callers("strict", 5, "strict")}
+
+
+def _write_rules(folder: pathlib.Path) -> None:
+    rules = [{"name": each.prefix, "match": {"principal": f"{each.prefix}*"}, "admission": each.admission,
+              "limits": [{"requests": each.limit, "per": "1m"}]} for each in cases.values()]
+    (folder / "rules.yaml").write_text(json.dumps({"domain": "bench", "rules": rules}))
+    descriptors = [{"key": "principal", "value": f"{each.prefix}*", "rate_limit": {"unit": "minute", "requests_per_unit": each.limit}}
+                   for each in cases.values()]
+    (folder / "ratelimit/config").mkdir(parents=True)
+    (folder / "ratelimit/config/bench.yaml").write_text(json.dumps({"domain": "bench", "descriptors": descriptors}))
+
+
+class Cluster(NamedTuple):
+    processes: Sequence[Process]
+    traffic: Callable[[], Totals]  # between its processes, since their start
+
+    def cpu_us(self) -> float:
+        return 1e6 * sum(each.cpu_s() for each in self.processes)
+
+    def memory_mib(self) -> float:
+        """Without the code, which processes on one machine share."""
+        statuses = "".join(pathlib.Path(f"/proc/{each.pid()}/status").read_text(encoding="utf-8") for each in self.processes)
+        return sum(map(int, re.findall(r"RssAnon:\s+(\d+)", statuses))) / 1024
+
+
+def _gossip(nodes: list[Node]) -> Totals:
+    sent = [(name, value) for node in nodes for name, value in node.metrics().items() if 'direction="sent"' in name]
+    packets = [(name, value) for name, value in sent if name.startswith("starling_gossip_packets_total")]
+    payload = sum(value for name, value in sent if name.startswith("starling_gossip_bytes_total"))
+    return {"packets": sum(value for name, value in packets if '"heartbeat"' not in name),
+            "bytes": payload + udp_header_bytes * sum(value for _, value in packets)}
+
+
+def _redis_traffic(host: str) -> Totals:
+    sockets = subprocess.run(["ss", "-tinH", "src", f"{host}:6379"], capture_output=True, text=True, check=True).stdout
+    packets = sum(map(int, re.findall(r"\bsegs_(?:in|out):(\d+)", sockets)))
+    return {"packets": packets, "bytes": sum(map(int, re.findall(r"\bbytes_(?:sent|received):(\d+)", sockets))) + tcp_header_bytes * packets}
+
+
+def _start_nodes(hosts: list[str], build: pathlib.Path, folder: pathlib.Path, running: contextlib.ExitStack) -> Cluster:
+    nodes = strict.start_nodes(hosts, build, folder, running)
+    return Cluster(nodes, lambda: _gossip(nodes))
+
+
+def _load(callers: Callers, run: str, hosts: list[str], build: pathlib.Path, folder: pathlib.Path, seconds: float) -> float:
+    """Returns the number of answered requests. `run` makes the callers new ones."""
+    message = folder / "message"
+    message.write_bytes(rate_limit_request(f"{callers.prefix}{run}-000000"))
+    targets = [word for host in hosts for word in ("--target", f"{host}:{rivals.port}")]
+    result = json.loads(run_client([build / "tests/load/starling-load", "--protocol", "grpc", "--path", method, "--request", message, *targets,
+                                    "--connections", 4, "--seconds", seconds, "--rate", rate, "--callers", 1_000_000,
+                                    *(["--zipf", 1] if callers == cases[zipf] else [])], 1))
+    if result["failed"] or not result["requests"]:
+        raise BenchError(f"expected answers that allow or deny, found {result['failed']} others among {result['requests']}")
+    return float(result["requests"])
+
+
+def _spent(cluster: Cluster, work: Callable[[], float]) -> Totals:
+    """For each unit of the work. Asking for the traffic costs CPU, so that is read outside."""
+    before = cluster.traffic()
+    cpu_before = cluster.cpu_us()
+    units = work()
+    cpu_us = cluster.cpu_us() - cpu_before
+    return {"cpu": cpu_us / units, "units": units} | {key: (value - before[key]) / units for key, value in cluster.traffic().items()}
+
+
+def _rest(seconds: float) -> float:
+    time.sleep(seconds)
+    return seconds
+
+
+def _round(who: str, count: int, build: pathlib.Path, folder: pathlib.Path, seconds: float) -> dict[str, Totals]:
+    prefix = network(count)
+    hosts = [f"{prefix}.{number}" for number in range(1, count + 1)]
+    with contextlib.ExitStack() as running:
+        cluster = (Cluster(strict.start_rival(hosts, folder, running), lambda: _redis_traffic(hosts[0])) if who == strict.rival
+                   else _start_nodes(hosts, build, folder, running))
+        _load(cases[zipf], "warm", hosts, build, folder, seconds / 4)
+        _rest(min(seconds, 1))
+        found = {"idle": _spent(cluster, lambda: _rest(seconds / 2))}
+        for name, callers in cases.items():
+            if who == strict.rival and name == new_strict:
+                found[name] = found[new]  # it has one kind of admission
+                continue
+            found[name] = _spent(cluster, functools.partial(_load, callers, "", hosts, build, folder, seconds))
+            found[name]["rate"] = found[name]["units"] / seconds
+        return found | {"end": {"memory": cluster.memory_mib()}}
+
+
+def measure(options: argparse.Namespace, folder: pathlib.Path, progress: Callable[[str], None]) -> dict[str, Any]:
+    rounds, seconds, counts = (1, 0.4, [3]) if options.quick else (3, 4.0, [3, 10, 30])
+    _write_rules(folder)
+    raw: dict[str, Any] = {str(count): {"nodes": [], strict.rival: []} for count in counts}
+    for number in range(rounds):
+        for count in counts:
+            for who, results in raw[str(count)].items():
+                progress(f"cluster: round {number + 1} of {rounds}, {count} x {who}")
+                results.append(_round(who, count, options.build_dir, folder, seconds))
+    return raw
+
+
+def summarize(raw: dict[str, Any]) -> dict[str, Any]:
+    goals: dict[tuple[str, str, str], dict[str, float]] = {
+        ("3", zipf, "cpu"): {"ratio_at_most": 0.5}, ("10", zipf, "cpu"): {"ratio_at_most": 0.5}, ("30", zipf, "cpu"): {"ratio_at_most": 1},
+        ("30", new, "packets"): {"at_most": 4}}
+    rows = [(case, key, f"{case}: {title}", unit) for case in cases
+            for key, title, unit in (("cpu", "CPU", "us"), ("packets", "packets", ""), ("bytes", "bytes", "B"))]
+    rows += [("idle", "cpu", "idle: CPU", "us/s"), ("end", "memory", "memory", "MiB")]
+    figures = [figure(f"{count} nodes, {title}", unit, [each[case][key] for each in results["nodes"]], other=strict.rival,
+                      other_values=[each[case][key] for each in results[strict.rival]], **goals.get((count, case, key), {}))
+               for count, results in raw.items() for case, key, title, unit in rows]
+    figures += [figure(f"{count} nodes, idle: bytes", "B/s", [each["idle"]["bytes"] for each in results["nodes"]]) for count, results in raw.items()]
+    least = min(each[case]["rate"] for results in raw.values() for rounds in results.values() for each in rounds for case in cases)
+    return {"figures": figures, "text": table(figures) + f"""
+Sums of all processes, for one request. They share the machine, and get {rate:,} gRPC requests a second in all; the slowest run answered
+{least:,.0f}. Zipf is over a million callers. CPU and bytes include heartbeats, and packets do not. Bytes include the headers of IP and UDP or
+TCP. The client's own traffic is left out. Memory is what the processes hold after all cases, without their code.
+"""}
