@@ -62,6 +62,17 @@ rules:
     algorithm: sliding_window
     when_isolated: deny
 )",
+    R"(
+rules:
+  - name: per-principal
+    match: {principal: "*"}
+    limits: [{requests: 3, per: 1s, burst: 2}]
+    ban: [1s, 1m]
+  - name: path
+    match: {path: "/a*"}
+    limits: [{requests: 10, per: 10s, burst: 3, delay: 2s}]
+    admission: strict
+)",
 };
 
 const RuleSet& rules(std::size_t which) {

@@ -33,6 +33,11 @@ rules:
     limits: [{requests: 1, per: 10s}]
     learning: true
     when_full: deny
+  - name: login
+    match: {path: [/login, "/u/{id}"], user: "*"}
+    ignore_case: [user]
+    limits: [{requests: 1, per: 10s, burst: 2}]
+    ban: [1s, 1m]
 )";
 
 class EngineService final : public CheckService {

@@ -81,6 +81,8 @@ def programs():
     write("engine", "little-egress", MEET + b"".join(step(DECIDE, 64 + 4, 2, 97 + n, 98, engine=2) for n in range(20))
           + step(RUN, 250) * 3 + step(RUN_SECONDS, 2) + step(LOOK, 8, engine=1) + step(RUN, 250))
     write("engine", "rules", MEET + b"".join(step(RULES, n) + decide(0, n, times=5) for n in (1, 2, 0)))
+    write("engine", "buckets-and-bans", MEET + b"".join(step(RULES, 4, engine=e) for e in range(3))
+          + b"".join(decide(e, 0, times=4) + step(RUN, 250) for e in range(3)))
     write("engine", "leave", MEET + decide(0, 0, times=3) + step(LEAVE) + step(FINISH_LEAVE, 50)
           + step(RUN, 200) + step(RUN_SECONDS, 2))
     write("engine", "restart", MEET + decide(0, 2, times=3) + step(RESTART, 0) + step(RESOLVE, EVERYBODY)

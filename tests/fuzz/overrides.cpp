@@ -1,4 +1,4 @@
-// PUT, DELETE and GET of /v1/overrides on the admin API, with an engine behind it. The first byte says who
+// PUT, DELETE and GET of /v1/overrides and /v1/bans, with an engine behind them. The first byte says who
 // asks how; the rest is the body, or the query of a GET. What is set can be read back, sent again and taken
 // away; what is refused changes nothing.
 #include <memory>
@@ -69,9 +69,9 @@ class Admin final : public AdminService, private Effects {
     if (!corrected) return tl::unexpected<std::string>("refused");
     return *corrected;
   }
-  tl::expected<bool, std::string> lift_ban(const Request& /*request*/, std::string_view /*rule*/,
-                                           std::string_view /*by*/) override {
-    return false;
+  tl::expected<bool, std::string> lift_ban(const Request& request, std::string_view rule,
+                                           std::string_view by) override {
+    return engine_.lift_ban(request, rule, by, now_, wall_, *this).value_or(false);
   }
   std::vector<OverrideView> corrections() const override { return engine_.corrections(wall_); }
 
@@ -105,10 +105,10 @@ struct Api {
   Response response;
 
   json ask(std::string_view method, std::string_view body, std::string_view query = {},
-           bool from_afar = false) {
+           bool from_afar = false, std::string_view path = "/v1/overrides") {
     const Header headers[] = {{.name = "Host", .value = "127.0.0.1:9090"},
                               {.name = "Content-Type", .value = "application/json"}};
-    RequestView request{.method = method, .path = "/v1/overrides", .query = query, .headers = headers};
+    RequestView request{.method = method, .path = path, .query = query, .headers = headers};
     request.body = body;
     request.from = {from_afar ? Address::v4(192, 0, 2, 1) : Address::v4(127, 0, 0, 1), 40'000};
     response.clear();
@@ -182,6 +182,12 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t byte
       REQUIRE_THAT(api.response.status() == 403 && api.admin.digest() == before);
       return 0;
     }
+    case 7:
+      api.ask("GET", "", text, false, "/v1/bans");
+      REQUIRE_THAT(api.response.status() == 200 || api.response.status() == 400);
+      api.ask("DELETE", text, "", false, "/v1/bans");
+      REQUIRE_THAT(api.response.status() == 404 || api.response.status() == 400);  // nobody is banned
+      return 0;
     default:
       try_set(api, text);
       return 0;
