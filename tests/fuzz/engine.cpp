@@ -70,8 +70,11 @@ rules:
     ban: [1s, 1m]
   - name: path
     match: {path: "/a*"}
-    limits: [{requests: 10, per: 10s, burst: 3, delay: 2s}]
+    limits: [{requests: 10, per: 10s, burst: 3}]
     admission: strict
+  - name: delayed
+    match: {path: "*"}
+    limits: [{requests: 10, per: 10s, burst: 3, delay: 2s}]
 )",
 };
 
