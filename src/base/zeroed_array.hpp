@@ -17,6 +17,17 @@
 
 #include "base/check.hpp"
 
+// LeakSanitizer looks for pointers in a mapping only if it is told to. Fuzzers ask it while tables live.
+#ifdef __has_feature
+#if __has_feature(address_sanitizer)
+#include <sanitizer/lsan_interface.h>
+#define STARLING_LEAK_ROOT(verb, begin, bytes) __lsan_##verb##_root_region(begin, bytes)
+#endif
+#endif
+#ifndef STARLING_LEAK_ROOT
+#define STARLING_LEAK_ROOT(verb, begin, bytes) (void)0
+#endif
+
 namespace starling {
 
 /// A `Row` of zero bytes must be a valid unused row.
@@ -32,6 +43,7 @@ class ZeroedArray {
         mmap(nullptr, bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
     if (memory == MAP_FAILED) throw std::bad_alloc();
     rows_ = {static_cast<Row*>(memory), Unmap{bytes}};
+    STARLING_LEAK_ROOT(register, memory, bytes);
   }
 
   std::size_t size() const { return size_; }
@@ -48,7 +60,9 @@ class ZeroedArray {
     STARLING_CHECK(size <= size_);
     std::size_t& bytes = rows_.get_deleter().bytes;
     if (mremap(rows_.get(), bytes, bytes_for(size), 0) == MAP_FAILED) return;  // then all rows are kept
+    STARLING_LEAK_ROOT(unregister, rows_.get(), bytes);
     bytes = bytes_for(size);
+    STARLING_LEAK_ROOT(register, rows_.get(), bytes);
     size_ = size;
   }
   /// Prefetches a row for writing, if it exists.
@@ -59,7 +73,10 @@ class ZeroedArray {
  private:
   struct Unmap {
     std::size_t bytes;
-    void operator()(Row* rows) const { munmap(rows, bytes); }
+    void operator()(Row* rows) const {
+      STARLING_LEAK_ROOT(unregister, rows, bytes);
+      munmap(rows, bytes);
+    }
   };
   /// A mapping cannot be empty.
   static std::size_t bytes_for(std::size_t size) { return size == 0 ? 1 : size * sizeof(Row); }
