@@ -35,6 +35,9 @@ constexpr std::uint64_t nodes_max = 1000;
 constexpr std::uint64_t windows_max = 100'000;
 constexpr double load_max = 10'000;
 constexpr double requests_per_window_max = 1e8;
+constexpr std::uint32_t callers_max = 10'000'000;
+/// Each node may hold a counter for each request. So many take about 3 GB.
+constexpr std::uint64_t crowd_counters_max = 20'000'000;
 constexpr std::uint64_t seeds_max = 1'000'000'000;
 constexpr Duration delay_max = std::chrono::seconds(10);
 constexpr Duration sync_min = milliseconds(1);
@@ -44,6 +47,7 @@ constexpr Duration sync_max = std::chrono::hours(1);
 struct Simulate {
   sim::ExperimentOptions experiment;
   sim::CallOptions calls;  ///< what only simulations of calls need
+  sim::CrowdOptions crowd;
   Format format = Format::table;
   bool has_two_delays = false;
   bool chaos = false;
@@ -177,6 +181,12 @@ std::optional<std::string> take_load(Simulate& flags, std::string_view text) {
   return std::nullopt;
 }
 
+std::optional<std::string> take_callers(Simulate& flags, std::string_view text) {
+  flags.crowd.callers = parse_number<std::uint32_t>(text).value_or(0);
+  if (text == "new" || (flags.crowd.callers >= 1 && flags.crowd.callers <= callers_max)) return std::nullopt;
+  return fmt::format("new, or a number of callers from 1 to {}", callers_max);
+}
+
 std::optional<std::string> take_loss(Simulate& flags, std::string_view text) {
   const auto percent = parse_with_suffix(text, "%");
   if (!percent || !(*percent >= 0 && *percent <= 100)) return "a percentage from 0% to 100%, such as 1%";
@@ -239,6 +249,15 @@ std::vector<FlagSpec> flag_specs() {
       {"--burst", "N", "Makes the limit a token bucket of this size, as in rules",
        whole<Hits>(1, Bucket::amount_max, [](Simulate& f) -> Hits& { return f.experiment.limit.burst; })},
       {"--load", "TIMES", "Requests per window, as a multiple of the limit [default: 10x]", take_load},
+      {"--callers", "N|new",
+       "Simulate many callers, and show what a request costs: N callers, of which number i has weight 1/i "
+       "(Zipf), or a new one for each request",
+       take_callers},
+      {"--rate", "N", "With --callers: requests a second, of all together [default: 1000]",
+       whole<std::uint32_t>(1, 10'000'000,
+                            [](Simulate& f) -> std::uint32_t& { return f.crowd.requests_per_s; })},
+      {"--seconds", "N", "With --callers: how long, from the beginning of a window [default: 60]",
+       whole<std::uint32_t>(1, 3600, [](Simulate& f) -> std::uint32_t& { return f.crowd.seconds; })},
       {"--spread", "even|zipf|one-node|burst|one-region|moving",
        "How requests are spread over the nodes: even; zipf (node i has weight 1/i); one-node; burst (even, "
        "but all in the first tenth of the window); one-region; moving (one node, another every 3.3 windows) "
@@ -313,12 +332,33 @@ bool simulates_calls(const Simulate& flags) {
                      [&](std::string_view name) { return flags.is_given(name); });
 }
 
+void check_callers(const Simulate& flags) {
+  if (!flags.is_given("--callers")) {
+    for (const char* name : {"--rate", "--seconds"})
+      if (flags.is_given(name))
+        throw CLI::ValidationError(name,
+                                   "expected together with --callers; without it, use --load and --windows");
+    return;
+  }
+  for (const char* name : {"--load", "--windows"})
+    if (flags.is_given(name))
+      throw CLI::ValidationError(name, "expected --rate and --seconds instead, because of --callers");
+  for (const char* name : {"--scheme", "--burst"})
+    if (flags.is_given(name))
+      throw CLI::ValidationError(name, "expected either this or --callers, found both");
+  if (const auto count = flags.crowd.requests_count() * flags.experiment.nodes; count > crowd_counters_max)
+    throw CLI::ValidationError(
+        "--callers", fmt::format("expected at most {} for nodes x rate x seconds, found {}; lower --seconds",
+                                 crowd_counters_max, count));
+}
+
 /// Checks that need several flags.
 void check_together(const Simulate& flags) {
+  check_callers(flags);
   const sim::ExperimentOptions& options = flags.experiment;
   const double hits_each = simulates_calls(flags) ? static_cast<double>(flags.calls.cost) : 1;
   const double requests = static_cast<double>(options.limit.requests) * options.load / hits_each;
-  if (requests > requests_per_window_max)
+  if (requests > requests_per_window_max && !flags.is_given("--callers"))
     throw CLI::ValidationError(
         "--load", fmt::format("expected at most {:.0f} requests per window, found {} x {} of --limit",
                               requests_per_window_max, options.load, options.limit.requests));
@@ -340,7 +380,7 @@ void check_together(const Simulate& flags) {
                                                    "everything else from the seed",
                                                    flags.chaos ? "--chaos" : "--restarts"));
   if (simulates_calls(flags))
-    for (const char* name : {"--scheme", "--admission", "--sync", "--regions", "--burst"})
+    for (const char* name : {"--scheme", "--admission", "--sync", "--regions", "--burst", "--callers"})
       if (flags.is_given(name))
         throw CLI::ValidationError(name, "expected no flag for calls, such as --call-cost, beside this one");
   if (options.limit.burst > 0 && !options.limit.bucket().is_valid())
@@ -385,7 +425,18 @@ int run_calls(const Simulate& flags) {
   return 0;
 }
 
+int run_callers(const Simulate& flags) {
+  sim::CrowdResult result;
+  {
+    ProgressBar bar;
+    result = sim::run_crowd(flags.experiment, flags.crowd, [&](double share) { bar.show(share); });
+  }
+  print(crowd_json(flags.experiment, flags.crowd, result), flags.format, render_crowd);
+  return 0;
+}
+
 int run(const Simulate& flags) {
+  if (flags.is_given("--callers")) return run_callers(flags);
   if (simulates_calls(flags)) return run_calls(flags);
   if (flags.chaos)
     return flags.seeds ? run_chaos_band(flags.seeds->first, flags.seeds->second)

@@ -47,9 +47,13 @@ std::string cell(const Json& value, std::string_view unit) {
   return fmt::format("{:.{}f}{}", number, std::abs(number) < 1000 ? 2 : 0, unit);
 }
 
-}  // namespace
+std::string unsettled_note(const Json& document) {
+  if (flag_of(document, "settled")) return {};
+  return "\nSome nodes did not find each other before the load began; the packet loss is too high for useful "
+         "results.\n";
+}
 
-Json simulation_json(const sim::ExperimentOptions& options, const sim::ExperimentResult& result) {
+Json parameters_json(const sim::ExperimentOptions& options) {
   const bool gossip = options.scheme == sim::Scheme::gossip;
   const std::string sync =
       options.fixed_interval ? render_delay(*options.fixed_interval) : std::string("adaptive");
@@ -71,11 +75,17 @@ Json simulation_json(const sim::ExperimentOptions& options, const sim::Experimen
     parameters["delay_within"] = render_delay(options.regions.delay_within);
   }
   if (options.limit.burst > 0) parameters["burst"] = options.limit.burst;
+  return parameters;
+}
+
+}  // namespace
+
+Json simulation_json(const sim::ExperimentOptions& options, const sim::ExperimentResult& result) {
   Json purposes = Json::object();
   for (std::size_t purpose = 0; purpose < purposes_count; ++purpose)
     purposes[std::string(starling::name(static_cast<Purpose>(purpose)))] =
         rounded(result.packets_by_purpose[purpose]);
-  return {{"parameters", std::move(parameters)},
+  return {{"parameters", parameters_json(options)},
           {"settled", result.settled},
           {"offered", result.offered},
           {"admitted", result.admitted},
@@ -129,11 +139,47 @@ std::string render_simulation(const Json& document) {
     rows.insert(rows.end(),
                 {single("requests that wait", "waited_pct", " %"), row("their wait", "wait_ms", " ms")});
   out += render_table({"", "MEAN", "P50", "P99", "MAX"}, rows);
-  if (!flag_of(document, "settled"))
-    out +=
-        "\nSome nodes did not find each other before the load began; the packet loss is too high for useful "
-        "results.\n";
-  return out;
+  return out + unsettled_note(document);
+}
+
+Json crowd_json(const sim::ExperimentOptions& options, const sim::CrowdOptions& crowd,
+                const sim::CrowdResult& result) {
+  Json parameters = parameters_json(options);
+  parameters.erase("load");
+  parameters.erase("windows");
+  parameters["callers"] = crowd.callers == 0 ? Json("new") : Json(crowd.callers);
+  parameters["rate"] = crowd.requests_per_s;
+  parameters["seconds"] = crowd.seconds;
+  return {{"parameters", std::move(parameters)},
+          {"settled", result.settled},
+          {"offered", result.offered},
+          {"admitted", result.admitted},
+          {"limits_used_up", result.spent_count},
+          {"excess", result.excess},
+          {"excess_most", result.excess_most},
+          {"packets_per_request", rounded(result.others.packets)},
+          {"bytes_per_request", rounded(result.others.bytes)},
+          {"heartbeat_packets_per_request", rounded(result.heartbeats.packets)},
+          {"heartbeat_bytes_per_request", rounded(result.heartbeats.bytes)}};
+}
+
+std::string render_crowd(const Json& document) {
+  const auto said = [&](std::string_view key) { return text_of(member(document, "parameters"), key); };
+  const auto row = [&](const char* label, const std::string& prefix) {
+    return std::vector<std::string>{label, cell(member(document, prefix + "packets_per_request"), ""),
+                                    cell(member(document, prefix + "bytes_per_request"), "")};
+  };
+  return fmt::format(
+      "{} node(s), limit {}, {} callers, {} requests a second for {} s\n"
+      "admission {}, delay {}, loss {}, seed {}\n\n{}\n"
+      "{} of {} requests were admitted. Callers used up their limit {} time(s).\n"
+      "{} request(s) passed beyond it, at most {} for one caller and window.\n{}",
+      said("nodes"), said("limit"), said("callers"), said("rate"), said("seconds"), said("admission"),
+      said("delay"), said("loss"), said("seed"),
+      render_table({"ALL NODES, PER REQUEST", "PACKETS", "BYTES"},
+                   {row("without heartbeats", ""), row("heartbeats", "heartbeat_")}),
+      text_of(document, "admitted"), text_of(document, "offered"), text_of(document, "limits_used_up"),
+      text_of(document, "excess"), text_of(document, "excess_most"), unsettled_note(document));
 }
 
 }  // namespace starling::cli

@@ -4,6 +4,7 @@
 #include <string>
 
 #include "cli/output.hpp"
+#include "sim/crowd_experiment.hpp"
 #include "sim/experiment.hpp"
 
 namespace starling::cli {
@@ -14,5 +15,10 @@ Json simulation_json(const sim::ExperimentOptions& options, const sim::Experimen
 
 /// Renders that document as text. A pure function.
 std::string render_simulation(const Json& document);
+
+/// The same two for `--callers`.
+Json crowd_json(const sim::ExperimentOptions& options, const sim::CrowdOptions& crowd,
+                const sim::CrowdResult& result);
+std::string render_crowd(const Json& document);
 
 }  // namespace starling::cli

@@ -223,6 +223,7 @@ inline void Side::restart(OriginId origin, const RuleSet& rules) {
   options.seed = origin.value;
   options.has_neighborhood = true;
   options.counters_max = World::counters_max;
+  options.large_nodes_min = 2;  // so that three engines have watchers
   options.components_max = World::components_max;
   options.runtime_overrides_max = World::live_max;
   options.keys = keys;

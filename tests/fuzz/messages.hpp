@@ -73,6 +73,15 @@ inline wire::Delta make_delta(Input& input, const Scene& scene) {
     delta.entries.push_back(entry);
   }
   delta.to = Version{(form & 16U) != 0 ? input.number() : version};
+  const std::size_t hints_count = delta.to == delta.from && delta.entries.empty() ? form / 32U : 0;
+  for (std::size_t i = 0; i < hints_count; ++i) {
+    delta.hints.push_back({.counter = input.number(),
+                           .row = input.number32(),
+                           .remaining = input.number32(),
+                           .hits = input.number32(),
+                           .wait_us = input.number32()});
+    delta.alarms.push_back(input.number32());
+  }
   return delta;
 }
 
@@ -112,6 +121,7 @@ inline wire::Heartbeat make_heartbeat(Input& input, const Scene& scene) {
   if (input.done()) return heartbeat;
   heartbeat.features = input.flag() ? wire::own_features : input.number32();
   heartbeat.overdue_ms = input.number32();
+  heartbeat.wants_holdings = input.flag();
   heartbeat.clues = input.number();
   heartbeat.roster = input.number();
   return heartbeat;

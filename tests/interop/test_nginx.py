@@ -2,6 +2,7 @@
 """nginx with auth_request, as scripts/gateways/nginx has it; at the end three of them with three nodes behind one limit."""
 
 import datetime
+import re
 import threading
 
 from gateways import (
@@ -15,6 +16,7 @@ from gateways import (
     need,
     nginx_conf,
 )
+from gateways.process import tree
 
 nginx, = need("nginx", "nginx")
 folder = "/etc/nginx/starling/"
@@ -51,9 +53,28 @@ class Nginx(Contract, GatewayCase):
             substitutes[NODE] = f"{gone} max_fails=0; server {substitutes[NODE]} max_fails=0"
         if variant == "deny":  # what somebody may add to the same location
             substitutes["proxy_pass http://backend;"] = f"deny {self.client_address(9)}; proxy_pass http://backend;"
+        if variant == "split":
+            clusters, asking = re.findall(r"(?s)```nginx\n(.*?)```", (tree / "docs/sizing.md").read_text(encoding="utf-8"))
+            substitutes["upstream backend"] = re.sub(r"10\.0\.0\.(\d)", lambda host: self.subnet.host(int(host[1])), clusters) + "upstream backend"
+            copied("nginx/check.conf", scratch / "check.conf", {"proxy_pass http://starling/v1/check?deny_status=403;": asking})
         copied("nginx/site.conf", scratch / "site.conf", substitutes)
         config = nginx_conf(scratch, connections=100 if variant == "cramped" else 4096)
         return Process([nginx, "-p", scratch, "-e", "stderr", "-c", config], self.directory / f"{scratch.name}.log")
+
+    def test_callers_that_are_split_over_two_clusters_get_their_limit_once(self):
+        rules = self.rules("rules: [{name: each, match: {principal: '*'}, limits: [{requests: 3, per: year}], admission: strict}]")
+        clusters = [[self.node(number, config=rules, cluster=f"part-{numbers[0]}", max_counters="10000", **self.node_settings,
+                               neighborhood_host=",".join(map(self.subnet.host, numbers))) for number in numbers] for numbers in ((1, 2), (3, 4))]
+        for number, nodes in enumerate(clusters, 1):
+            self.wait_together(nodes)
+            self.gateway(nodes[0], number, "split")
+        homes = []
+        with self.client(1) as first, self.client(2) as second:
+            for key in (f"key-{number}" for number in range(40)):
+                self.assertEqual([client.get("/", key=key).status for client in (first, second) * 3], [200] * 3 + [429] * 3)
+                homes.append([nodes[0].check(principal=key).status for nodes in clusters])
+        self.assertEqual(homes.count([429, 200]) + homes.count([200, 429]), 40)
+        self.assertTrue(10 <= homes.count([429, 200]) <= 30, homes)
 
     def test_ask_conf_fails_closed_with_a_503_too(self):
         self._node_goes_and_comes_back("ask-closed", lambda answer: self.assertEqual(answer.status, 503))

@@ -10,6 +10,7 @@ sim_tests = executable('sim_tests',
   'hostile_test.cpp',
   'isolation_test.cpp',
   'joins_test.cpp',
+  'large_test.cpp',
   'late_test.cpp',
   'lifecycle_test.cpp',
   'liveness_test.cpp',
@@ -27,6 +28,7 @@ sim_tests = executable('sim_tests',
   dependencies: [sim_dep, fmt_dep], link_whole: doctest_main, override_options: sim_tests_options)
 
 # In parts, so that they can run at the same time.
-test('sim', sim_tests, args: '-tse=sim.strict,sim.joins,sim.bucket', suite: 'sim', timeout: 400)
+test('sim', sim_tests, args: '-tse=sim.strict,sim.joins,sim.bucket,sim.large', suite: 'sim', timeout: 400)
 test('sim bucket', sim_tests, args: '-ts=sim.bucket', suite: 'sim', timeout: 300)
+test('sim large', sim_tests, args: '-ts=sim.large', suite: 'sim', timeout: 300)
 test('sim strict', sim_tests, args: '-ts=sim.strict,sim.joins', suite: 'sim', timeout: 300)

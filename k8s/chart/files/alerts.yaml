@@ -517,9 +517,10 @@ groups:
           description: >-
             A node has one thread for requests, so it uses one core. Above 90%, answers and gossip are delayed. Next: `kubectl -n
             {{ $labels.namespace }} exec {{ $labels.pod }} -c starling -- starling nodes` shows the decisions per second of each
-            node. Add nodes with `kubectl -n {{ $labels.namespace }} scale WORKLOAD --replicas=COUNT` (a DaemonSet needs more
+            node. Below ten nodes, add nodes with `kubectl -n {{ $labels.namespace }} scale WORKLOAD --replicas=COUNT` (a DaemonSet needs more
             machines instead). With Helm, upgrade with a higher value `replicas` instead: Helm 4 refuses to upgrade what was scaled
             by hand. Spread the gateways' connections evenly, and set no CPU limit below one core (throttling).
+            Beyond ten, more nodes help little: split the callers over several clusters (docs/sizing.md).
           runbook: k8s/README.md#starlingloopsaturated
       - alert: StarlingLoopStalls
         expr: >-

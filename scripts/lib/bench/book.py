@@ -104,8 +104,11 @@ def extract(record):
         ours, others = zip(*find(step, pattern), strict=True)
         rows.append(f"| {title} | {' '.join(ours[0].split())} | {'<br>'.join(others)} | `{step}` |")
     ways = [row for row in find("gateways", r"(?s)\| gateway \|.*?(?=\n\n)")[0].splitlines() if "| files of " not in row]
-    steps = dict.fromkeys([step for step, *_ in extracted] + ["gateways"])
-    return {"node": "\n".join(rows), "gateways": "\n".join(ways), "conditions": "\n".join(f"- {conditions(step)}" for step in steps)}
+    costs = ["| cluster and callers | Starling | ratelimit + Redis |", "|---|---|---|"]
+    costs += [f"| {what} | {ours} | {theirs.partition(': ')[2]} |" for what, ours, theirs in find("cluster", r"(\d+ nodes, (?!idle)[^|]*): CPU" + _cells)]
+    steps = dict.fromkeys([step for step, *_ in extracted] + ["cluster", "gateways"])
+    return {"node": "\n".join(rows), "cluster": "\n".join(costs),
+            "gateways": "\n".join(ways), "conditions": "\n".join(f"- {conditions(step)}" for step in steps)}
 
 
 def write(tree, step, text):

@@ -67,7 +67,8 @@ Engine::Engine(EngineOptions options, RuleSet rules, Instant now)
                                       .window_s_smallest = limiter_.rules().window_s_smallest(),
                                       .rules_digest = rules_digest(limiter_.rules(), hash_),
                                       .installation = options_.installation,
-                                      .asks_dns = options_.unlisted_timeout > Duration::zero()},
+                                      .asks_dns = options_.unlisted_timeout > Duration::zero(),
+                                      .large_nodes_min = options_.large_nodes_min},
                   random_),
       gossip_(Gossip::Options{.self = options_.origin,
                               .cluster_tag = hash_.cluster_tag(),
@@ -307,9 +308,12 @@ void Engine::settle(Instant now, WallTime wall) {
 
 void Engine::publish(std::span<const Charge> charges, Instant now) {
   for (const Charge& charge : charges)
-    gossip_.on_admitted(
-        charge.counter,
-        {.own = store_.own(charge.counter), .limit = charge.limit, .wait_max = charge.wait_max}, now);
+    gossip_.on_admitted(charge.counter,
+                        {.own = store_.own(charge.counter),
+                         .limit = charge.limit,
+                         .wait_max = charge.wait_max,
+                         .may_hold = charge.may_hold},
+                        now);
 }
 
 CountedDecision Engine::decide(const Request& request, Instant now, WallTime wall, BeginsCall begins,

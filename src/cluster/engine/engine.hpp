@@ -74,6 +74,7 @@ struct EngineOptions {
   std::optional<Duration> heartbeat_interval;  ///< nullopt: 200 ms below 50 live nodes, otherwise 1 s
   Duration sync_interval = std::chrono::milliseconds(500);                  ///< between periodic flushes
   std::size_t late_per_beat_min = PublishQueue::late_per_beat_min_default;  ///< see `PublishQueue::Options`
+  std::uint32_t large_nodes_min = large_nodes_min_default;                  ///< see `Membership::is_large`
   SyncMode sync_mode = SyncMode::adaptive;
   Duration flush_coalesce = std::chrono::microseconds(500);  ///< minimum time between two urgent flushes
   /// Then the node is ready even if peers are missing. While counts keep arriving it waits on, unless

@@ -37,6 +37,11 @@ class CatchUp {
   Version target_of(OriginId origin) const;
   /// Grows when a target is set, and when counts below one arrive.
   std::uint64_t steps_count() const { return steps_count_; }
+  /// True while this class needs the peer's holdings.
+  bool wants_holdings(OriginId peer) const {
+    const auto source = sources_.find(peer);
+    return !targets_.empty() || source == sources_.end() || !source->second.is_complete;
+  }
   /// True if the slices of the peer's holdings repeat, and one is still missing. It comes once per round.
   bool has_missed_holdings(OriginId peer) const;
 

@@ -9,6 +9,10 @@
 /// The rule is applied again when hits of peers arrive, because they can bring the limit near. Above the
 /// limit of a rule in learning mode, hits wait for the periodic flush: no decision depends on them.
 ///
+/// With more nodes than a quarter of what remains, the share is less than two hits, and each request would
+/// cost a packet to each peer. So large clusters *hold* a single hit (`is_single_and_safe`), and tell further
+/// ones only to two nodes (`watchers.hpp`).
+///
 /// Source: Cormode, Muthukrishnan, Yi, "Algorithms for distributed functional monitoring" (2008).
 #pragma once
 
@@ -45,6 +49,21 @@ constexpr Urgency urgency(Hits unpublished, Hits remaining, std::uint32_t nodes_
   const Wide kept = (Wide{unpublished} + 1) * (std::uint64_t{flush_divisor} * std::max(nodes_count, 1U));
   if (unpublished > 0 && kept > remaining) return Urgency::now;
   return kept * late_divisor > remaining ? Urgency::soon : Urgency::late;
+}
+
+/// True if the limit is not reached even if each node holds a single hit, as this one does.
+constexpr bool is_single_and_safe(Hits unpublished, Hits remaining, std::uint32_t nodes_count) {
+  return unpublished == 1 && remaining > nodes_count;
+}
+
+/// True if hits that are `Urgency::now`, on one node or on several, can wait no longer. `remaining` does not
+/// count them. Each node may hold some hits in silence. Of the rest, a third and at least three hits stay for
+/// the requests that pass until all nodes know.
+constexpr bool is_alarming(std::uint32_t unpublished, std::uint32_t remaining, std::uint32_t nodes_count) {
+  const std::uint32_t silent_each =
+      remaining > nodes_count + 1 ? std::max(remaining / (flush_divisor * nodes_count), 1U) : 0;
+  const std::uint32_t room = remaining - silent_each * nodes_count;
+  return Hits{unpublished} + std::max(room / 3, 3U) >= room;
 }
 
 }  // namespace starling

@@ -32,17 +32,26 @@ Gossip::Gossip(Options options, GossipStore& store, Membership& membership, Rand
       pager_(store),
       delta_cache_(pager_, options.self),
       outbox_(options.cluster_tag, options.sealer, options.egress_bytes_per_s),
+      watchers_(options.self, store, membership, queue_, outbox_),
       succession_(options.self) {}
 
-Urgency Gossip::urgency_of(const GossipStore::Own& own, Hits limit) const {
+inline Urgency Gossip::urgency_of(CounterRow counter, const Held& held, Instant now) {
   const std::uint32_t nodes_count = membership_.nodes_count();
   if (leaving_) return Urgency::now;
   if (nodes_count == 1 || options_.sync_mode == SyncMode::fixed) return Urgency::soon;
-  return urgency(own.hits - own.published, saturating_sub(limit, own.value), nodes_count);
+  const Hits unpublished = held.own.hits - held.own.published;
+  const Hits remaining = saturating_sub(held.limit, held.own.value);
+  const Urgency found = urgency(unpublished, remaining, nodes_count);
+  if (!membership_.is_large()) return found;
+  queue_.set_may_hold(counter, held.may_hold);
+  if (found != Urgency::now || !held.may_hold) return found;
+  const bool waits = is_single_and_safe(unpublished, remaining, nodes_count) ||
+                     watchers_.takes(counter, held.own, held.limit, now);
+  return waits ? Urgency::soon : Urgency::now;
 }
 
 void Gossip::on_admitted(CounterRow counter, const Held& held, Instant now) {
-  const Urgency urgency = urgency_of(held.own, held.limit);
+  const Urgency urgency = urgency_of(counter, held, now);
   if (urgency == Urgency::late && held.wait_max > Duration::zero()) {
     queue_.add_late(counter, held.limit, now + held.wait_max, now);
   } else {
@@ -55,7 +64,10 @@ void Gossip::on_admitted(CounterRow counter, const Held& held, Instant now) {
 void Gossip::reconsider(CounterRow joined, Instant now) {
   const std::optional<Hits> limit = queue_.limit_of_waiting(joined);
   if (!limit) return;
-  const Urgency urgency = urgency_of(store_.own(joined), store_.is_just_corrected(joined) ? 0 : *limit);
+  const Held held{.own = store_.own(joined),
+                  .limit = store_.is_just_corrected(joined) ? 0 : *limit,
+                  .may_hold = queue_.is_held(joined)};
+  const Urgency urgency = urgency_of(joined, held, now);
   if (urgency != Urgency::late) queue_.add(joined, *limit, urgency == Urgency::now, now);
 }
 
@@ -94,7 +106,8 @@ void Gossip::send_everything(Instant now, Effects& effects) {
 
 /// Merges all entries that can be merged. Of several errors it returns table_full, by which the caller knows
 /// that counts are missing.
-Result<void> Gossip::join(OriginIndex index, std::span<const wire::DeltaEntry> entries, Instant now) {
+Result<void> Gossip::join(OriginIndex index, std::span<const wire::DeltaEntry> entries, Instant now,
+                          bool is_urgent) {
   Origin& origin = origins_[index];
   Result<void> outcome;
   std::array<Result<GossipStore::Joined>, GossipStore::joined_max> all_joined;
@@ -114,6 +127,7 @@ Result<void> Gossip::join(OriginIndex index, std::span<const wire::DeltaEntry> e
         if (entry.version <= joined[i]->published_before) continue;  // a repeated entry, or an outdated one
         origin.log.move(joined[i]->counter, joined[i]->published_before, entry.version);
         if (entry.version <= origin.saved) origin.saved = Version{entry.version.value - 1};
+        if (is_urgent) watchers_.heat(joined[i]->counter, now);
         reconsider(joined[i]->counter, now);
       } else {
         const bool missed = entry.version > origin.watermark && !store_.is_over(entry);
@@ -142,8 +156,10 @@ Result<void> Gossip::on_delta(const wire::Delta& delta, const Address& from, boo
   // The first counts of a joining node may arrive before the heartbeat that makes it a peer here.
   const bool believed = !is_repeated && (sender != nullptr || delta.sender == delta.origin) &&
                         membership_.speaks_from(delta.sender, from);
-  if (believed && stream != streams_.end() && sender != nullptr && delta.recipient == options_.self)
+  if (believed && stream != streams_.end() && sender != nullptr && delta.recipient == options_.self) {
     on_ack(stream->second, *sender, delta.ack, now, effects);
+    watchers_.on_delta(delta, now);
+  }
   if (delta.entries.empty() && delta.to == delta.from) {  // an ack, or the answer that nothing is held there
     Origin* pulled = delta.origin == delta.sender ? nullptr : origins_.find(delta.origin);
     if (believed && pulled != nullptr && pulled->id != options_.self)
@@ -158,7 +174,7 @@ Result<void> Gossip::on_delta(const wire::Delta& delta, const Address& from, boo
   const auto index = origins_.intern(delta.origin);
   if (!index) return tl::unexpected(index.error());
   look_for_clash(*index, delta, now);
-  const Result<void> outcome = join(*index, delta.entries, now);
+  const Result<void> outcome = join(*index, delta.entries, now, !delta.patient);
   origins_.note_held(*index);
   Origin& origin = origins_[*index];
   // Refused entries do not hold the watermark back: sending them again helps only when there is room. But
@@ -282,6 +298,7 @@ void Gossip::forget(CounterRow counter, OriginIndex origin, Version version) {
 
 void Gossip::on_tick(Instant now, Effects& effects) {
   catch_up_.follow();
+  watchers_.follow(now);
   // Apart, because only a single packet overtakes the older counts on their way to a peer.
   flush_urgent(now, effects);
   flush_lazy(now, effects);
@@ -295,12 +312,12 @@ void Gossip::on_tick(Instant now, Effects& effects) {
 
 Instant Gossip::next_deadline() const {
   const Instant stream = watched_.empty() ? never : watched_.begin()->first;
-  return std::min({queue_.next_deadline(), stream, next_sweep_, far_.at});
+  return std::min({queue_.next_deadline(), stream, next_sweep_, far_.at, watchers_.next_deadline()});
 }
 
 Instant Gossip::next_urgent() const {
   const Instant stream = watched_.empty() ? never : watched_.begin()->first;
-  return std::min({queue_.urgent_at(), stream, far_.at});
+  return std::min({queue_.urgent_at(), stream, far_.at, watchers_.next_deadline()});
 }
 
 void Gossip::drop_stale_rows(Instant now) {

@@ -7,10 +7,11 @@
 /// exchanged between each pair of peers and have a constant size.
 ///
 /// - New counts go directly to every peer, as soon as the flush rule demands (`flush_rule.hpp`,
-///   `publish_queue.hpp`).
+///   `publish_queue.hpp`, `watchers.hpp`).
 /// - Free space in a packet repeats entries that are not acknowledged (`delta_pager.hpp`). What stays
 ///   unacknowledged for a retransmission timeout is sent again from the peer's watermark.
-/// - When there is more to send than allowed, less important packets wait (`egress.hpp`).
+/// - When there is more to send than allowed, less important packets wait (`egress.hpp`), and
+///   flushes grow (`flush_pace.hpp`).
 /// - A joining node (ack 0) is simply a peer that is far behind: it is sent everything, at the pace of its
 ///   acks (`transfer_window.hpp`). `catch_up.hpp` tells when it has all.
 /// - Heartbeats carry a rotating slice of (origin, watermark). A node that sees that a peer holds more of an
@@ -39,6 +40,7 @@
 #include "gossip/catch_up.hpp"
 #include "gossip/delta_cache.hpp"
 #include "gossip/delta_pager.hpp"
+#include "gossip/flush_pace.hpp"
 #include "gossip/flush_rule.hpp"
 #include "gossip/origin_table.hpp"
 #include "gossip/outbox.hpp"
@@ -46,6 +48,7 @@
 #include "gossip/store.hpp"
 #include "gossip/stream.hpp"
 #include "gossip/succession.hpp"
+#include "gossip/watchers.hpp"
 #include "membership/membership.hpp"
 
 namespace starling {
@@ -88,6 +91,7 @@ class Gossip {
     GossipStore::Own own;  ///< the counter after the admission
     Hits limit = 0;        ///< the limit that applies to the counter
     Duration wait_max{};   ///< how long its hits may stay unpublished while they change no decision
+    bool may_hold = false;  ///< a large cluster may hold them, or send only hints
   };
   /// Call after this node has admitted hits in `counter`.
   void on_admitted(CounterRow counter, const Held& held, Instant now);
@@ -191,8 +195,10 @@ class Gossip {
   static constexpr std::uint32_t pull_packets_min = 16;  ///< the least window for the answer to a pull
   static constexpr std::uint32_t deltas_per_ack = 8;
 
-  Urgency urgency_of(const GossipStore::Own& own, Hits limit) const;
-  Result<void> join(OriginIndex index, std::span<const wire::DeltaEntry> entries, Instant now);
+  /// May hand the counter to the watchers.
+  Urgency urgency_of(CounterRow counter, const Held& held, Instant now);
+  Result<void> join(OriginIndex index, std::span<const wire::DeltaEntry> entries, Instant now,
+                    bool is_urgent = false);
   void reconsider(CounterRow joined, Instant now);
   void publish(std::span<const CounterRow> counters, Instant now);
   void publish_everything(Instant now);
@@ -250,6 +256,8 @@ class Gossip {
   DeltaPager pager_;
   DeltaCache delta_cache_;
   Outbox outbox_;
+  Watchers watchers_;
+  FlushPace pace_;                      // of urgent flushes
   std::map<OriginId, Stream> streams_;  // of live peers
   GossipCounts counts_;
   struct FarPush {
@@ -263,6 +271,7 @@ class Gossip {
   // Deadlines of streams; those of former peers stay for at most 2 s.
   std::set<std::pair<Instant, OriginId>> watched_;
   Instant next_sweep_{};
+  Instant lags_until_{};
   Succession succession_;
   OriginIndex continued_ = own_origin;  // the origin under which this node counts in long windows
   Version continued_sent_;

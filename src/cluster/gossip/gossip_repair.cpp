@@ -12,6 +12,8 @@ using std::chrono::seconds;
 
 /// An origin whose packets arrive gets this much time to close a gap itself before other peers are asked.
 constexpr Duration repair_delay = seconds(1);
+/// For so long after a pull, all peers are asked to list their holdings.
+constexpr Duration lag_lasts = seconds(2);
 constexpr Duration pull_patience_min = milliseconds(100);
 constexpr Duration pull_patience_max = milliseconds(2000);
 
@@ -23,11 +25,16 @@ void Gossip::compose(OriginId to, Instant now, wire::Heartbeat& heartbeat) {
   const Origin* origin = origins_.find(to);
   heartbeat.ack = origin == nullptr ? Version{} : origin->watermark;
   const auto stream = streams_.find(to);
-  if (stream == streams_.end()) return;
-  heartbeat.lists_holdings = true;
+  if (stream == streams_.end()) {
+    heartbeat.lists_holdings = false;
+    return;
+  }
+  stream->second.on_acked();
+  heartbeat.wants_holdings = now < lags_until_ || catch_up_.wants_holdings(to);
   if (const Duration overdue = queue_.overdue(now); overdue > Egress::depth)
     heartbeat.overdue_ms =
         static_cast<std::uint32_t>(std::min<Duration>(overdue, std::chrono::hours(24)) / milliseconds(1));
+  if (!heartbeat.lists_holdings) return;
   const std::size_t rows = origins_.rows_count();
   const std::size_t count = origins_.held_count() - (origin != nullptr && origin->is_held ? 1 : 0);
   heartbeat.holdings_count = static_cast<std::uint32_t>(count);
@@ -46,7 +53,6 @@ void Gossip::compose(OriginId to, Instant now, wire::Heartbeat& heartbeat) {
     if (held.is_held && held.id != to && &held != continued) list(held);
     ++next;
   }
-  stream->second.on_acked();
 }
 
 void Gossip::on_holdings(const Peer& peer, const wire::Heartbeat& heartbeat, Instant now, Effects& effects) {
@@ -117,6 +123,7 @@ void Gossip::pull(Origin& origin, const Peer& from, Version after, Instant now, 
   if (origin.pull_until > now) return;  // a peer was asked and may still answer
   // The next heartbeat with holdings leads to a new attempt.
   if (!outbox_.may_send(Purpose::repair, now)) return;
+  lags_until_ = now + lag_lasts;
   origin.pulled_from = from.origin;
   if (origin.pull_packets_left != 0) origin.pull_window.on_lost();
   origin.pull_packets_left = origin.pull_packets = from.can(wire::Feature::long_pulls)

@@ -20,12 +20,15 @@ constexpr std::size_t entries_per_datagram = 56;
 }  // namespace
 
 void Gossip::flush_urgent(Instant now, Effects& effects) {
+  watchers_.send(now, effects);
+  if (queue_.urgent_at() <= now && now < pace_.next()) queue_.postpone_urgent(pace_.next());
   if (queue_.urgent_at() <= now && !outbox_.may_send(Purpose::urgent, now))
     queue_.postpone_urgent(outbox_.next(Purpose::urgent));
   due_.clear();
   queue_.take_urgent(now, due_);
   if (due_.empty()) return;
   ++counts_.urgent_flushes;
+  pace_.on_flush(streams_.size(), streams_.size(), now);
   send_due(Purpose::urgent, now, effects);
 }
 
@@ -57,10 +60,12 @@ void Gossip::send_urgent(Instant now, Effects& effects) {
 
 void Gossip::push_to_all(Version before, Purpose purpose, Instant now, Effects& effects) {
   for (auto& [origin, stream] : streams_) {
-    const Peer* peer = membership_.find(origin);
+    Peer* peer = membership_.find(origin);
     if (peer == nullptr || !peer->live()) continue;
     if (waits_for_relay(stream, *peer, before, purpose, now)) continue;
+    const Version sent = stream.sent;
     send_new(stream, *peer, purpose, before, now, effects);
+    if (stream.sent > sent && stream.timeouts == 0) peer->flushed_at = now;
     if (purpose != Purpose::urgent || stream.sent > before) continue;
     // This peer is still being sent older counts. Urgent ones do not wait behind them: the peer merges them
     // on receipt. They are not recorded as sent, so they are sent again in version order.
@@ -131,7 +136,7 @@ void Gossip::send_delta(wire::Delta& delta, const Peer& peer, Purpose purpose, E
   }
   delta.sender = options_.self;
   delta.recipient = peer.origin;
-  delta.patient = delta.relay != wire::Relay::none && purpose == Purpose::lazy;
+  delta.patient = purpose == Purpose::lazy;
   delta.ack = held_of(peer.origin);
   counts_.entries_sent += delta.entries.size();
   outbox_.send(delta, peer.sync, purpose, effects);

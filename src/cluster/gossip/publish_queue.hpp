@@ -65,6 +65,13 @@ class PublishQueue {
     return hits_of_rough(item.limit);
   }
 
+  /// Remembers `Gossip::Held::may_hold` until the counter is gone.
+  void set_may_hold(CounterRow counter, bool may_hold) { items_[counter.value].may_hold = may_hold; }
+  /// True if that is set, and the counter waits for the next periodic flush or a later one. Takes any number.
+  bool is_held(CounterRow counter) const {
+    return counter.value < items_.size() && items_[counter.value].may_hold && limit_of_waiting(counter);
+  }
+
   /// The counter is gone; its row may be reused for another one.
   void forget(CounterRow counter);
 
@@ -79,7 +86,7 @@ class PublishQueue {
   /// When urgent and lazy counters fall due; `never` if there are none.
   Instant urgent_at() const { return flush_at_; }
   Instant lazy_at() const { return lazy_.empty() && late_.empty() ? never : beat_at_; }
-  /// The egress limit allows no sending before `until`.
+  /// Nothing may be sent before `until`.
   void postpone_urgent(Instant until) { flush_at_ = until; }
   void postpone_lazy(Instant until) {
     overdue_since_ = std::min(overdue_since_, std::exchange(beat_at_, until));
@@ -101,6 +108,7 @@ class PublishQueue {
     Queued queued : 2 = Queued::no;
     bool in_lazy_list : 1 = false;
     bool in_late_list : 1 = false;
+    bool may_hold : 1 = false;
   };
   static_assert(sizeof(Item) == 4);
 

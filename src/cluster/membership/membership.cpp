@@ -3,15 +3,17 @@
 #include <algorithm>
 #include <utility>
 
+#include "membership/quiet_link.hpp"
+
 namespace starling {
 namespace {
 
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
-constexpr Duration interval_small_cluster = milliseconds(200);
-constexpr Duration interval_large_cluster = seconds(1);
-constexpr std::uint32_t small_cluster_nodes_max = 50;
+constexpr Duration interval_fast = milliseconds(200);
+constexpr Duration interval_slow = seconds(1);
+constexpr std::uint32_t slow_nodes_min = 50;
 /// Heartbeats that become due between two ticks are sent together.
 constexpr int ticks_per_interval = 4;
 constexpr Duration tick_max = milliseconds(250);
@@ -54,13 +56,17 @@ Candidate* learn_alive(AddressBook& book, const Endpoint& endpoint, Instant now,
 
 Duration Membership::heartbeat_interval() const {
   if (options_.heartbeat_interval) return *options_.heartbeat_interval;
-  return nodes_count() < small_cluster_nodes_max ? interval_small_cluster : interval_large_cluster;
+  return nodes_count() < slow_nodes_min ? interval_fast : interval_slow;
 }
 
 /// Holdings travel in heartbeats, and lost packets are repeated with them. At one a second, a join would time
 /// out.
-bool Membership::is_joining_large() const {
-  return is_joining_ && !options_.heartbeat_interval && nodes_count() >= small_cluster_nodes_max;
+bool Membership::is_joining_slow_cluster() const {
+  return is_joining_ && !options_.heartbeat_interval && nodes_count() >= slow_nodes_min;
+}
+
+bool Membership::is_quiet(const Peer* peer, Instant now) const {
+  return peer != nullptr && is_large() && !is_joining_ && is_settled(*peer, now);
 }
 
 Patience Membership::patience(const Peer& peer) const {
@@ -377,7 +383,7 @@ void Membership::on_tick(Instant now, Effects& effects, Due& due) {
   update_peer_delay(now);
   find_region();
   ask_about_the_silent(now, due);
-  const Duration interval = is_joining_large() ? interval_small_cluster : heartbeat_interval();
+  const Duration interval = is_joining_slow_cluster() ? interval_fast : heartbeat_interval();
   greet(now, interval, due);
   census_stale_ = census_stale_ || (last_tick_ < cached_until_ && cached_until_ <= now);
   last_tick_ = now;
@@ -394,6 +400,9 @@ void Membership::greet(Instant now, Duration interval, Due& due) {
     if (next == all.end()) next = all.begin();
     auto& [endpoint, candidate] = *next++;
     if ((candidate.next_heartbeat > now && !is_hurried(candidate, now)) || !candidate.worth_asking())
+      continue;
+    if (const Peer* peer = find(candidate.origin);
+        is_quiet(peer, now) && has_delta_instead(*peer, candidate.last_heartbeat, interval, now))
       continue;
     if (!candidate.proven && !candidate.is_self && ++greetings > greetings_per_tick_max) {
       if (greetings == greetings_per_tick_max + 1) first_left_out = endpoint;
@@ -489,6 +498,7 @@ void Membership::introduce_self(wire::NodeState state, Instant now, WallTime wal
   out.software = options_.software;
   out.features = wire::own_features;
   out.state = state;
+  out.lists_holdings = true;
   out.sync_port = options_.sync_port;
   out.wall = wall;
   out.rules = options_.rules_digest;
@@ -535,8 +545,8 @@ void Membership::compose(const Endpoint& to, wire::NodeState state, Instant now,
   if (candidate->unanswered_count < 1000) ++candidate->unanswered_count;
   Peer* recipient = find(candidate->origin);
   out.wants_answer = recipient != nullptr && recipient->live()
-                         ? now - recipient->last_heard > patience(*recipient).suspect || is_joining_large() ||
-                               candidate->is_asked_again
+                         ? now - recipient->last_heard > patience(*recipient).suspect ||
+                               is_joining_slow_cluster() || candidate->is_asked_again
                          : is_hurried(*candidate, now);
   out.welcome = foreigners_.welcome_for(*candidate, now);
   if (!candidate->proven) return;  // an answer must not be larger than three times its question
@@ -545,6 +555,11 @@ void Membership::compose(const Endpoint& to, wire::NodeState state, Instant now,
   if (recipient != nullptr && recipient->heartbeat == to)
     out.number = recipient->number_sent = HeartbeatLoss::after(recipient->number_sent);
   vacancies_.compose(out);
+  if (recipient != nullptr && is_large()) {
+    out.lists_holdings = !is_quiet(recipient, now) || now >= recipient->next_lists;
+    if (!out.lists_holdings) return;
+    recipient->next_lists = now + random_.jittered(lists_pause(nodes_count()), 1.0);
+  }
 
   // A rotating sample of the live peers, so that every peer learns of every other within N / sample
   // heartbeats.

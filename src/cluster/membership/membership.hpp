@@ -43,6 +43,7 @@
 namespace starling {
 
 inline constexpr std::size_t peers_max = 1024;
+inline constexpr std::uint32_t large_nodes_min_default = 8;
 
 class Membership {
  public:
@@ -63,6 +64,7 @@ class Membership {
     std::uint64_t rules_digest = 0;  ///< sent to peers; 0: no digest
     Installation installation = {};
     bool asks_dns = false;  ///< the neighborhood has names, whose addresses may come from a cache
+    std::uint32_t large_nodes_min = large_nodes_min_default;  ///< see `is_large`
   };
 
   Membership(Options options, Random& random)
@@ -141,7 +143,8 @@ class Membership {
     if (Candidate* candidate = addresses_.find(at)) candidate->is_asked_again = is_wanted;
   }
 
-  /// Fills in the fields of membership in a heartbeat to `to`, and records it as sent.
+  /// Fills in the fields of membership in a heartbeat to `to`, and records it as sent. Its `lists_holdings`
+  /// says whether gossip should list them.
   void compose(const Endpoint& to, wire::NodeState state, Instant now, WallTime wall, wire::Heartbeat& out);
   /// Writes an answer to `heard.stranger` at `to`. By echoing it, the stranger can prove that it is there.
   /// The state of the live peer at this address does not change.
@@ -165,6 +168,9 @@ class Membership {
   std::uint64_t live_changes() const { return live_changes_; }
   /// Live nodes, this one included.
   std::uint32_t nodes_count() const { return live_count_ + 1; }
+  /// True if a packet to each peer costs so much that nodes save packets and bytes where they can.
+  bool is_large() const { return nodes_count() >= options_.large_nodes_min; }
+  std::uint32_t large_nodes_min() const { return options_.large_nodes_min; }
   /// Live nodes, and in addition those that DNS lists but that neither answer nor are vacant.
   /// Addresses that are known to belong to one node count once; any other address counts as a node.
   std::uint32_t known_count() const { return census().known_count; }
@@ -232,7 +238,9 @@ class Membership {
   static Instant written_at(const wire::Heartbeat& heartbeat);
   /// False if the heartbeat was delayed, perhaps on purpose, for so long that its sender may be dead by now.
   bool is_timely(const wire::Heartbeat& heartbeat, Instant now) const;
-  bool is_joining_large() const;
+  bool is_joining_slow_cluster() const;
+  /// True if heartbeats to the peer may leave something out (`quiet_link.hpp`).
+  bool is_quiet(const Peer* peer, Instant now) const;
   Patience patience(const Peer& peer) const;
   void update_peer_delay(Instant now);
   void find_region();

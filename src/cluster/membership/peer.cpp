@@ -17,6 +17,7 @@ void Peer::on_heartbeat(const wire::Heartbeat& heard, Instant written, Instant n
     region = heard.region;
     overdue = std::chrono::milliseconds(heard.overdue_ms);
     features = wire::features_of(heard);
+    wants_holdings = heard.wants_holdings;
     version = heard.version;  // not the highest one ever reported: one false value must not stay forever
   }
 }

@@ -100,6 +100,9 @@ struct Peer {
   std::uint64_t installation = 0;  ///< as it reports; 0: none
   std::uint32_t features = 0;     ///< likewise
   Duration overdue{};             ///< likewise
+  bool wants_holdings = false;    ///< likewise
+  Instant next_lists{};           ///< when a heartbeat to it has addresses and holdings again, at the latest
+  Instant flushed_at{};           ///< when this node has last sent it new counts
   bool was_listed = false;        ///< by DNS, at any time
 
   /// Alive or suspect: it is sent packets and counted in N.

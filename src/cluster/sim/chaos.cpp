@@ -239,6 +239,8 @@ void Chaos::draw_tables() {
   // A small minimum makes nodes defer counts, as a node with thousands of callers does. It is derived from
   // the seed instead of drawn, so that the other draws of a seed do not change.
   if (report_.seed % 2 != 0) options_.engine.late_per_beat_min = report_.seed % 5;
+  // Likewise: these few nodes behave as a large cluster does.
+  if (report_.seed % 3 == 0) options_.engine.large_nodes_min = 2;
   if (random_.chance(0.2)) options_.engine.egress_bytes_per_s = 500'000;
   if (random_.chance(0.6)) cast_.overrides = 1 + random_.below(30);
   if (random_.chance(0.2)) options_.engine.runtime_overrides_max = 2 + random_.below(8);

@@ -36,6 +36,27 @@ Hits share_of(Hits limit, std::size_t nodes, NodeIndex index) {
 
 }  // namespace
 
+SimulationOptions ExperimentOptions::simulation(std::uint64_t simulation_seed) const {
+  SimulationOptions made;
+  made.seed = simulation_seed;
+  made.nodes = nodes;
+  made.link = link;
+  made.check_every_step = false;
+  made.connected = scheme == Scheme::gossip;
+  made.cluster_limit = limit.requests;
+  made.rules.rules[0].limits = {limit};
+  made.rules.rules[0].admission = admission;
+  made.engine.counters_max = counters_per_node;
+  made.engine.components_max = counters_per_node * static_cast<std::uint32_t>(nodes);
+  // As an operator does between regions.
+  made.engine.strict_wait = std::max(strict_wait_default, 16 * (link.delay + link.jitter));
+  if (fixed_interval) {
+    made.engine.sync_mode = SyncMode::fixed;
+    made.engine.sync_interval = *fixed_interval;
+  }
+  return made;
+}
+
 Experiment::Experiment(const ExperimentOptions& options) : options_(options) {
   const double limit = static_cast<double>(options_.limit.requests);
   // Separate seeds, so that watching hits does not change the load.
@@ -47,24 +68,7 @@ Experiment::Experiment(const ExperimentOptions& options) : options_(options) {
                            .admitted_per_window = limit * std::min(1.0, options_.load),
                            .near_limit_per_window = limit * near_limit_share,
                            .seed = convergence_seed});
-  SimulationOptions simulation;
-  simulation.seed = simulation_seed;
-  simulation.nodes = options_.nodes;
-  simulation.link = options_.link;
-  simulation.check_every_step = false;
-  simulation.connected = options_.scheme == Scheme::gossip;
-  simulation.cluster_limit = options_.limit.requests;
-  simulation.rules.rules[0].limits = {options_.limit};
-  simulation.rules.rules[0].admission = options_.admission;
-  simulation.engine.counters_max = counters_per_node;
-  simulation.engine.components_max = counters_per_node * static_cast<std::uint32_t>(options_.nodes);
-  // As an operator does between regions.
-  simulation.engine.strict_wait =
-      std::max(strict_wait_default, 16 * (options_.link.delay + options_.link.jitter));
-  if (options_.fixed_interval) {
-    simulation.engine.sync_mode = SyncMode::fixed;
-    simulation.engine.sync_interval = *options_.fixed_interval;
-  }
+  SimulationOptions simulation = options_.simulation(simulation_seed);
   simulation.on_delta = [this](NodeIndex from, NodeIndex to) {
     convergence_->on_delta(*simulation_, from, to);
   };

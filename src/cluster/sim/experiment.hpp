@@ -32,6 +32,8 @@ constexpr std::string_view name(Scheme scheme) {
   return scheme == Scheme::gossip ? "gossip" : "split";
 }
 
+struct SimulationOptions;
+
 struct ExperimentOptions {
   std::size_t nodes = 10;
   Limit limit{.requests = 1000, .window_s = 1};
@@ -44,6 +46,9 @@ struct ExperimentOptions {
   std::optional<Duration> fixed_interval;  ///< empty: the flush rule decides when to publish
   std::uint32_t windows = 30;              ///< windows to measure
   std::uint64_t seed = 1;
+
+  /// This cluster, with room for one principal.
+  SimulationOptions simulation(std::uint64_t simulation_seed) const;
 };
 
 struct ExperimentResult {

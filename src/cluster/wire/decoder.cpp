@@ -62,6 +62,24 @@ Result<void> read_groups(const fb::Delta& table, Delta& out) {
   return {};
 }
 
+Result<void> read_hints(const fb::Delta& table, Delta& out) {
+  out.hints.clear();
+  out.alarms.clear();
+  if (out.from != out.to) return {};
+  if (!is_aligned(table.hints())) return fail(ErrorCode::malformed);
+  if (table.hints() != nullptr)
+    for (const fb::Hint* hint : *table.hints())
+      out.hints.push_back({.counter = hint->counter(),
+                           .row = hint->row(),
+                           .remaining = hint->remaining(),
+                           .hits = hint->hits(),
+                           .wait_us = hint->wait_us()});
+  if (table.alarms() != nullptr) out.alarms.assign(table.alarms()->begin(), table.alarms()->end());
+  if (std::max(out.hints.size(), out.alarms.size()) > hints_per_delta_max)
+    return tl::unexpected(bad(Field::entries_count));
+  return {};
+}
+
 Endpoint endpoint_of(const fb::PeerAddress& from) {
   Endpoint endpoint{.address = {}, .port = from.heartbeat_port()};
   std::copy_n(from.address()->begin(), endpoint.address.bytes.size(), endpoint.address.bytes.begin());
@@ -127,6 +145,7 @@ Result<const Delta*> Decoder::delta() {
   if (delta_.from > delta_.to) return tl::unexpected(bad(Field::version_range));
   const auto read = read_groups(*table, delta_);
   if (!read) return tl::unexpected(read.error());
+  if (const auto hints = read_hints(*table, delta_); !hints) return tl::unexpected(hints.error());
   return &delta_;
 }
 
@@ -205,6 +224,7 @@ Result<const Heartbeat*> Decoder::heartbeat() {
   out.roster = table->roster();
   out.features = table->features();
   out.overdue_ms = table->overdue_ms();
+  out.wants_holdings = table->wants_holdings();
   out.number = table->number();
   out.region = table->region();
   out.installation = table->installation();

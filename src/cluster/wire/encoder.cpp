@@ -108,9 +108,16 @@ void Encoder::build(const Delta& delta) {
     left_count = others_count;
   }
   const auto groups_at = groups_count == 0 ? 0 : builder_.CreateVector(groups.data(), groups_count);
+  std::vector<fb::Hint> hints;
+  hints.reserve(delta.hints.size());
+  for (const Hint& hint : delta.hints)
+    hints.emplace_back(hint.counter, hint.row, hint.remaining, hint.hits, hint.wait_us);
+  const auto hints_at = hints.empty() ? 0 : builder_.CreateVectorOfStructs(hints);
+  const auto alarms_at = delta.alarms.empty() ? 0 : builder_.CreateVector(delta.alarms);
   builder_.Finish(fb::CreateDelta(builder_, delta.sender.value, delta.origin.value, delta.from.value,
                                   delta.to.value, groups_at, delta.recipient.value, delta.ack.value,
-                                  delta.partial, delta.patient, static_cast<std::uint8_t>(delta.relay)));
+                                  delta.partial, delta.patient, static_cast<std::uint8_t>(delta.relay),
+                                  hints_at, alarms_at));
 }
 
 std::span<const std::byte> Encoder::encode(const Delta& delta) {
@@ -182,7 +189,7 @@ std::span<const std::byte> Encoder::encode(const Heartbeat& heartbeat) {
       heartbeat.rules, own_at, static_cast<fb::Heirship>(heartbeat.heirship), bequests_at,
       heartbeat.counts_as.value, heartbeat.corrections, heartbeat.number, heartbeat.region, heartbeat.clues,
       heartbeat.installation, static_cast<fb::Welcome>(heartbeat.welcome), vacancies_at, heartbeat.roster,
-      heartbeat.features, heartbeat.overdue_ms));
+      heartbeat.features, heartbeat.overdue_ms, heartbeat.wants_holdings));
   return finish(Kind::heartbeat);
 }
 

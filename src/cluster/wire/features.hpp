@@ -23,6 +23,7 @@ enum class Feature : std::uint32_t {
       1U << 9U,  ///< it labels its counts, claims and clues with their rule, and reads leases of format 3
   long_pulls = 1U << 10U,      ///< it answers a pull with as many packets as that asks for
   relayed_claims = 1U << 11U,  ///< it passes on claims, and takes those that were passed on
+  large_clusters = 1U << 12U,  ///< it takes hints and alarms, and says when it wants holdings
 };
 
 template <class... Features>
@@ -34,7 +35,7 @@ inline constexpr std::uint32_t features_of_0_3 = bits_of(
     Feature::secrets, Feature::large_limits, Feature::leases, Feature::claims, Feature::installations);
 inline constexpr std::uint32_t own_features =
     bits_of(Feature::overrides, Feature::corrections, Feature::vitals, Feature::regions, Feature::labels,
-            Feature::long_pulls, Feature::relayed_claims) |
+            Feature::long_pulls, Feature::relayed_claims, Feature::large_clusters) |
     features_of_0_3;
 
 /// Versions up to 0.3.0 do not have the field. What they can do follows from the fields that they send.

@@ -27,6 +27,7 @@ inline constexpr std::size_t name_bytes_max = 63;
 inline constexpr std::size_t software_bytes_max = 31;
 inline constexpr std::size_t peers_per_heartbeat_max = 8;
 inline constexpr std::size_t holdings_per_heartbeat_max = 24;
+inline constexpr std::size_t hints_per_delta_max = 36;  ///< and as many alarms
 inline constexpr std::size_t own_addresses_max = 4;
 inline constexpr std::size_t bequests_per_heartbeat_max = 2;
 inline constexpr std::size_t vacancies_per_heartbeat_max = 2;
@@ -116,6 +117,17 @@ struct DeltaEntry {
 
 enum class Relay : std::uint8_t { none, wanted, done };
 
+/// Unpublished hits, as told to a watcher (`gossip/watchers.hpp`).
+struct Hint {
+  std::uint64_t counter = 0;    ///< a hash of the key and the window
+  std::uint32_t row = 0;        ///< of the counter at the sender
+  std::uint32_t remaining = 0;  ///< of the limit, without these hits
+  std::uint32_t hits = 0;
+  std::uint32_t wait_us = 0;  ///< until the sender's next periodic flush
+
+  friend bool operator==(const Hint&, const Hint&) = default;
+};
+
 struct Delta {
   OriginId sender;
   OriginId origin;
@@ -128,6 +140,8 @@ struct Delta {
   bool patient = false;             ///< the ack may wait for the next heartbeat
   std::vector<DeltaEntry> entries;  ///< by version, ascending
   Relay relay = Relay::none;        ///< to the other nodes of the recipient's region
+  std::vector<Hint> hints = {};     ///< only if `from` equals `to`; likewise the next
+  std::vector<std::uint32_t> alarms = {};  ///< rows of the recipient that it should publish now
 
   friend bool operator==(const Delta&, const Delta&) = default;
 };
@@ -218,6 +232,7 @@ struct Heartbeat {
   std::uint64_t roster = 0;  ///< 1 + the end of the sender's roster; 0: it keeps none
   std::uint32_t features = 0;  ///< read them with `features_of`
   std::uint32_t overdue_ms = 0;  ///< for so long the egress limit has held back counts of the sender
+  bool wants_holdings = false;   ///< in every heartbeat, because the sender may lack counts
 
   /// The fullest heartbeat has no room for all peers beside the later fields.
   std::size_t peers_max() const {
@@ -227,7 +242,9 @@ struct Heartbeat {
            (names_installation ? 1 : 0) - (vacancies.empty() ? 0 : 4) -
            (roster != 0 || features != 0 ? 1 : 0);
   }
-  std::size_t holdings_max() const { return holdings_per_heartbeat_max - (overdue_ms != 0 ? 1 : 0); }
+  std::size_t holdings_max() const {
+    return holdings_per_heartbeat_max - (overdue_ms != 0 || wants_holdings ? 1 : 0);
+  }
 
   friend bool operator==(const Heartbeat&, const Heartbeat&) = default;
 };

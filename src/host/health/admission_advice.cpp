@@ -75,7 +75,8 @@ void advise_on_unproved(const NodeStatus& status, AdviceList& out) {
                                                       : "Raise --strict-wait and the gateway's timeout. In a "
                                                         "program that embeds the node, use `decide_then`.");
   denied("strict_crowded", Incident::strict_crowded, "too many others were waiting",
-         "Add nodes, or use `admission: strict` for fewer requests.");
+         "Use `admission: strict` for fewer requests, or split the callers over several clusters "
+         "(docs/sizing.md).");
 }
 
 }  // namespace

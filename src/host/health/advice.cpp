@@ -98,10 +98,15 @@ void Adviser::on_standstill() {
                     time_text(static_cast<std::int64_t>(stood.recent)), lately),
                 .remedy = "It got no CPU. Look for a paused or moved machine, a CPU limit of its container, "
                           "or swapping."});
+  // Each node merges the counts of all requests. From here on that costs more than its own decisions.
+  constexpr std::uint32_t helpful_nodes_max = 10;
   if (!status_.goes_on(Incident::stood_still, AdviceList::over_soon))
     event(Incident::loop_busy, "loop_busy", AdviceList::over_soon,
           "This node was overloaded for {} second(s) {}, so responses were late.",
-          "Add nodes or CPU, or check what else runs on this machine.");
+          status_.counts.nodes_count < helpful_nodes_max
+              ? "Add nodes or CPU, or check what else runs on this machine."
+              : "Give it a whole core, and spread the requests evenly. In a cluster of this size more nodes "
+                "help little: split the callers over several clusters (docs/sizing.md).");
 }
 
 void Adviser::on_calls() {

@@ -87,9 +87,9 @@ Words words_of(Incident incident) {
           LogLevel::warn, seconds(10),
           "an override is for a rule that this node does not have; it applies on nodes that have the rule"};
     case Incident::loop_busy:
-      return {
-          LogLevel::warn, seconds(60),
-          "the event loop was busy for more than 90 % of a second, so responses are late: add nodes or CPU"};
+      return {LogLevel::warn, seconds(60),
+              "the event loop was busy for more than 90 % of a second, so responses are late: `starling "
+              "status` says what helps"};
     case Incident::unmatched:
       return {LogLevel::warn, seconds(600), "requests matched no rule, so nothing limited them"};
     case Incident::forwarded_ignored:

@@ -286,11 +286,16 @@ inline void Limiter::count(std::size_t index, Hits hits, const ClusterState& aro
   status.remaining = saturating_sub(status.remaining, hits);
   const Rule& rule = *applied.claims[index].rule;
   const bool slides = Meter(rule.algorithm, status.kind()).slides();
+  // `guarded` counts unsent hits against its share. The last hits of a sliding window decide in the next one.
+  constexpr std::uint64_t last_ms = 1000;
+  const bool may_hold = rule.admission != Admission::guarded &&
+                        !(slides && applied.counters[index].window.remaining_ms(around.wall) <= last_ms);
   usage_.charges().add({.counter = row,
                         .limit = level,
                         .is_first = is_first,
                         .wait_max = std::chrono::milliseconds(slides ? 0 : status.reset_ms),
-                        .status = static_cast<std::uint8_t>(index)});
+                        .status = static_cast<std::uint8_t>(index),
+                        .may_hold = may_hold});
   // `when_isolated: share` too, because the cluster may split at any time.
   if (rule.when_isolated == WhenIsolated::share) guard_.follow(row);
   if (rule.admission == Admission::guarded)

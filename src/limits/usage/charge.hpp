@@ -23,6 +23,8 @@ struct Charge {
   /// window, because the hits still count after that.
   std::chrono::milliseconds wait_max{};
   std::uint8_t status = 0;  ///< index in the decision's `limits`
+  /// Peers need these hits only to see that the counter reaches `limit`, so large clusters may hold more.
+  bool may_hold = false;
 };
 
 class Charges {

@@ -84,6 +84,9 @@ TEST_SUITE("cli.simulate") {
         {"--sync 2h", "from 1ms"},
         {"--windows 0", "from 1 to 100000"},
         {"--windows 100001", "from 1 to 100000"},
+        {"--callers 0", "new, or a number"},
+        {"--callers zipf", "new, or a number"},
+        {"--rate 0", "from 1"},
         {"--seed -1", "whole number"},
         {"--output xml", "table, json or yaml"},
     };
@@ -106,6 +109,17 @@ TEST_SUITE("cli.simulate") {
     CHECK(problem_of("--scheme split --sync 100ms").starts_with("--sync: expected --scheme gossip"));
     CHECK(problem_of("--admission guarded --scheme split")
               .starts_with("--admission: expected --scheme gossip"));
+  }
+
+  TEST_CASE("many callers have a rate and a time instead of a load and windows") {
+    CHECK(problem_of("--rate 5").starts_with("--rate: expected together with --callers"));
+    CHECK(problem_of("--callers new --load 2x").starts_with("--load: expected --rate"));
+    CHECK(problem_of("--callers 9 --burst 20").starts_with("--burst: expected either"));
+    CHECK(problem_of("--callers 9 --nodes 1000").ends_with("lower --seconds"));
+    const std::string text =
+        render_crowd(crowd_json({}, {}, {.offered = 70, .admitted = 64, .others = {.packets = 3.5}}));
+    for (const char* part : {"new callers, 1000 requests a second for 60 s", "3.50", "64 of 70"})
+      CHECK(contains(text, part));
   }
 
   TEST_CASE("control characters are escaped in an error") {

@@ -1,6 +1,7 @@
 unit_sources = files(
   'delta_pager_test.cpp',
   'egress_test.cpp',
+  'hint_table_test.cpp',
   'origin_table_test.cpp',
   'publish_log_test.cpp',
   'publish_queue_test.cpp',

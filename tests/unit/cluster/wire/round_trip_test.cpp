@@ -30,6 +30,24 @@ TEST_SUITE("wire.round_trip") {
     CHECK(wide_count > 1000);
   }
 
+  TEST_CASE("hints and alarms come back, but not too many, and not beside counts") {
+    Encoder encoder(tag);
+    Decoder decoder(tag);
+    Delta written{.sender = OriginId{1}, .origin = OriginId{1}, .recipient = OriginId{2}, .ack = Version{3}};
+    written.hints.assign(hints_per_delta_max,
+                         {.counter = hits_max, .row = 1, .remaining = 2, .hits = 3, .wait_us = 4});
+    written.alarms.assign(hints_per_delta_max, 5);
+    const auto read = [&] {
+      REQUIRE(decoder.open(encoder.encode(written), Port::sync));
+      return decoder.delta();
+    };
+    CHECK(*read().value() == written);
+    written.alarms.push_back(6);
+    CHECK_FALSE(read());
+    written.to = Version{1};
+    CHECK(read().value()->hints.empty());
+  }
+
   TEST_CASE("the edges of what is narrow come back exactly") {
     Encoder encoder(tag);
     Decoder decoder(tag);
@@ -283,7 +301,7 @@ TEST_SUITE("wire.round_trip") {
     CHECK(encoder.encode(written).size() <= bytes.size());
     // Each of these fields takes the place of peers, so the largest heartbeat may have any subset of them.
     const Heartbeat fullest = written;
-    for (unsigned has = 0; has < 256; ++has) {
+    for (unsigned has = 0; has < 512; ++has) {
       CAPTURE(has);
       written = fullest;
       written.region = has & 1U;
@@ -291,6 +309,7 @@ TEST_SUITE("wire.round_trip") {
       written.roster = has & 4U;
       written.features = has & 8U;
       written.overdue_ms = has & 128U;
+      written.wants_holdings = (has & 256U) != 0;
       written.installation = has & 16U;
       if ((has & 16U) == 0) written.welcome = Welcome::none;
       if ((has & 32U) == 0) written.vacancies.clear();

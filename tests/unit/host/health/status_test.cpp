@@ -213,6 +213,14 @@ TEST_SUITE("health.status") {
     }
   }
 
+  TEST_CASE("an overloaded node advises more nodes only while they help") {
+    NodeStatus status = well();
+    happened(status, Incident::loop_busy, 7);
+    CHECK(contains(only_advice(status), "Add nodes"));
+    status.counts.nodes_count = status.counts.known_count = 16;
+    CHECK(contains(only_advice(status), "several clusters"));
+  }
+
   TEST_CASE("ready without all counts: a note, unless an item says who is missing") {
     NodeStatus status = well();
     happened(status, Incident::joined_incomplete, 1);
