@@ -108,6 +108,9 @@ struct CallCost {
   bool is_refund = false;  ///< `hits` are given back; with a lease, only by the rules that gave it
 };
 
+/// Internal to the node.
+struct SentLimit;
+
 /// A request to be allowed or denied.
 struct Request {
   std::string_view domain = {};  ///< empty: the domain of the rules file
@@ -128,6 +131,8 @@ struct Request {
   std::uint16_t status = 0;
   /// How long the program will sleep for a limit with `delay`, in milliseconds (`Decision::delay_ms`).
   std::uint32_t delay_ms_max = 0;
+  /// Leave it null. The node sets it for a limit that an HTTP check sends under a name.
+  const SentLimit* sent = nullptr;
 };
 
 /// Why a limit does not allow a request.

@@ -75,6 +75,11 @@ class NodeService final : public CheckService, public admin::AdminService {
                                                             std::string_view only_rule) override {
     return node_.resolve(domain, given, only_rule);
   }
+  tl::expected<const SentLimit*, std::string> take_limit(const SentTexts& texts,
+                                                         std::span<const Entry> entries,
+                                                         bool is_kept) override {
+    return node_.sent_rules().take(texts, entries, is_kept);
+  }
   void respell(std::span<Entry> entries) override { spelling_.apply(entries); }
   bool is_key(LimitUnit unit) override { return node_.is_key(unit); }
   bool is_usage_key(UsageField field) override { return node_.is_key(field); }

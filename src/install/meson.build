@@ -22,7 +22,7 @@ configure_file(input: 'starling.service.in', output: 'starling.service',
     'bindir': get_option('prefix') / get_option('bindir'),
     'datadir': get_option('prefix') / get_option('datadir'),
   })
-install_data('rules.yaml', 'settings', install_dir: datadir / 'starling', install_tag: 'runtime')
+install_data('rules.yaml', 'settings', descriptions, install_dir: datadir / 'starling', install_tag: 'runtime')
 
 # For `scripts/build --installed`.
 alias_target('installed', installed)

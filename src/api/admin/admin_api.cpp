@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "admin/admin_json.hpp"
+#include "admin/descriptions.hpp"
 #include "admin/nodes_json.hpp"
 #include "admin/rules_json.hpp"
 #include "admin/top_json.hpp"
@@ -56,12 +57,14 @@ void AdminApi::on_request(const http::RequestView& request, http::Response& resp
   const bool known = PageApi::serves(request.path) || request.path == "/livez" || request.path == "/readyz" ||
                      request.path == "/metrics" || request.path == "/v1/peers" ||
                      request.path == "/v1/nodes" || request.path == "/v1/status" ||
-                     request.path == "/v1/rules" || request.path == "/v1/top" || request.path == "/v1/usage";
+                     request.path == "/v1/rules" || request.path == "/v1/top" ||
+                     request.path == "/v1/usage" || description_at(request.path).has_value();
   if (!known) {
     response.set_message(404,
                          "expected / (the status page), /livez, /readyz, /metrics, /v1/peers, /v1/status, "
                          "/v1/nodes, /v1/rules, /v1/overrides, /v1/bans, "
-                         "/v1/counters, /v1/corrections, /v1/top, /v1/usage or /v1/check");
+                         "/v1/counters, /v1/corrections, /v1/top, /v1/usage, /v1/openapi.json, "
+                         "/v1/rules.schema.json or /v1/check");
     return;
   }
   if (!only_reads(request.method)) {
@@ -71,6 +74,8 @@ void AdminApi::on_request(const http::RequestView& request, http::Response& resp
   if (PageApi::serves(request.path)) return page_.on_request(request, response);
   if (request.path == "/livez") {
     response.set_text("ok\n");
+  } else if (const auto description = description_at(request.path)) {
+    response.set_json(*description);
   } else if (request.path == "/readyz") {
     answer_ready(response);
   } else if (request.path == "/metrics") {
@@ -123,6 +128,8 @@ void AdminApi::answer_status(http::Response& response) {
 }
 
 void AdminApi::keep(ShortRules rules) {
+  // The text is of the files alone. With rules of sent limits, the next request makes another.
+  if (const auto all = service_.rules(); !all->rules.empty() && all->rules.back().is_sent) return;
   rules_ = {
       .rules = service_.status().rules, .in_short = std::move(rules), .overrides = {}, .with_overrides = {}};
 }

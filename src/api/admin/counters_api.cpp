@@ -23,6 +23,22 @@ const Rule* find_rule(const RuleSet& rules, std::string_view name) {
   return found == rules.rules.end() ? nullptr : &*found;
 }
 
+/// Each limit that requests send has a domain of its own, which an operator need not know.
+std::vector<std::string_view> domains_to_show(const http::CheckQuery& query, const RuleSet& rules) {
+  const std::string_view only = query.sent_texts == nullptr ? "" : query.sent_texts->name;
+  std::vector<std::string_view> domains;
+  if (only.empty()) domains.push_back(query.domain);
+  const auto is_given = [&](std::string_view key) {
+    return std::ranges::count(query.entries, key, &Entry::key) > 0;
+  };
+  for (const Rule& rule : rules.rules) {
+    if (!rule.is_sent || !rule.by || !query.domain.empty()) continue;
+    if (only.empty() ? !rule.by->empty() && std::ranges::all_of(*rule.by, is_given) : rule.name == only)
+      domains.push_back(rule.domain);
+  }
+  return domains;
+}
+
 /// What the body of a PUT says.
 struct Change {
   std::string rule;
@@ -145,13 +161,24 @@ void CountersApi::show(const http::RequestView& request, http::Response& respons
     response.set_message(400, query.error());
     return;
   }
-  const auto resolved = service_.resolve(query->domain, query->entries, {});
-  if (!resolved) {
-    response.set_message(404, resolved.error());
-    return;
+  const auto rules = service_.rules();
+  std::vector<CounterView> views;
+  std::string refusal;
+  for (const std::string_view domain : domains_to_show(*query, *rules)) {
+    const auto resolved = service_.resolve(domain, query->entries, {});
+    if (!resolved) {
+      refusal = resolved.error();
+      continue;
+    }
+    const Descriptor descriptor{.entries = *resolved};
+    for (CounterView& view :
+         service_.counters({.domain = domain, .descriptors = std::span(&descriptor, 1), .hits = 0}))
+      views.push_back(std::move(view));
   }
-  const Descriptor descriptor{.entries = *resolved};
-  tell({.domain = query->domain, .descriptors = std::span(&descriptor, 1), .hits = 0}, response);
+  if (views.empty() && !refusal.empty())
+    response.set_message(404, refusal);
+  else
+    set_document(response, counters_document(service_.status(), views));
 }
 
 void CountersApi::tell(const Request& about, http::Response& response) {

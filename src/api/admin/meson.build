@@ -1,4 +1,6 @@
 subdir('page')
+embedded_descriptions = custom_target('embedded_descriptions', input: descriptions, output: 'embedded_descriptions.cpp',
+  command: [find_program('python3'), files('embed_descriptions.py'), '@OUTPUT@', '@INPUT@'])
 
 admin_lib = static_library('starling_admin',
   'admin_api.cpp',
@@ -20,6 +22,7 @@ admin_lib = static_library('starling_admin',
   'top_json.cpp',
   'usage_api.cpp',
   'write_access.cpp',
+  embedded_descriptions,
   embedded_page,
   dependencies: [base_dep, frontend_dep, node_dep, http_dep, check_dep, json_dep, fmt_dep, sodium_dep], override_options: whole_folder)
 admin_dep = declare_dependency(link_with: admin_lib, dependencies: [base_dep, frontend_dep, node_dep, http_dep, check_dep, json_dep, fmt_dep])

@@ -16,6 +16,7 @@
 #include "frontend/denial_reason.hpp"
 #include "frontend/ranked_limits.hpp"
 #include "frontend/rls_request.hpp"
+#include "rules/sent_limit.hpp"
 
 namespace starling::check {
 namespace {
@@ -89,6 +90,7 @@ void CheckApi::check(const http::RequestView& request, const Asker& asker, http:
                                      report_path));
     return;
   }
+  if (query->sent_texts != nullptr && !take_limit(*query, asker, response)) return;
   if (asker.is_operator ? resolve(request, *query, response) : gather(request, below, *query, response))
     answer(request, *query, asker, response);
 }
@@ -115,6 +117,7 @@ void CheckApi::report(const http::RequestView& request, http::Response& response
     response.set_message(400, amounts.problem);
     return;
   }
+  if (query->sent_texts != nullptr && !take_limit(*query, {}, response)) return;
   if (!gather(request, {}, *query, response)) return;
   Undecided undecided;
   const Decision decision = decide(*query, {}, &amounts, undecided);
@@ -129,10 +132,10 @@ void CheckApi::report(const http::RequestView& request, http::Response& response
   Decision taken = decision;  // a report is never denied: headers without Retry-After
   taken.allowed = true;
   names_.assign(decision.limits);
-  headers_.add(taken, RankedLimits(taken), names_, service_.decided_at(), response);
+  headers_for(*query).add(taken, RankedLimits(taken), names_, service_.decided_at(), response);
   if (query->explain)
     explain(*query, {}, decision, false, response);
-  else if (amounts.costs_count > 0 && decision.limits.empty())
+  else if (decision.limits.empty())
     response.set_message(200,
                          "not counted: no limit applies to this caller; `starling rules` shows the keys");
 }
@@ -178,6 +181,27 @@ void CheckApi::end_call(std::span<const Entry> parameters, http::Response& respo
   }
 }
 
+[[gnu::noinline]] bool CheckApi::take_limit(http::CheckQuery& query, const Asker& asker,
+                                            http::Response& response) {
+  const auto sent = query.domain.empty()
+                        ? service_.take_limit(*query.sent_texts, query.entries, asker.not_counted.empty())
+                        : tl::unexpected<std::string>(
+                              "domain: expected none beside starling-limit, because only rules have one; put "
+                              "it into starling-name");
+  if (sent) {
+    query.sent = *sent;
+    return true;
+  }
+  if (!asker.is_operator) ++bad_queries_;
+  response.set_message(400, sent.error());
+  return false;
+}
+
+[[gnu::noinline]] RateLimitHeaders& CheckApi::chosen_headers(HeaderFamilies families) {
+  const auto found = std::ranges::find(chosen_headers_, families, &RateLimitHeaders::families);
+  return found != chosen_headers_.end() ? *found : chosen_headers_.emplace_front(families);
+}
+
 void CheckApi::mark(const http::RequestView& request, const http::CheckQuery& query) {
   // All lines, so that one from a client does not hide that of the gateway.
   for (const http::Header& header : request.headers)
@@ -187,7 +211,8 @@ void CheckApi::mark(const http::RequestView& request, const http::CheckQuery& qu
 
 bool CheckApi::resolve(const http::RequestView& request, http::CheckQuery& query, http::Response& response) {
   mark(request, query);
-  const auto entries = service_.resolve(query.domain, query.entries, {});
+  const auto entries =
+      service_.resolve(query.sent == nullptr ? query.domain : query.sent->rule.domain, query.entries, {});
   if (!entries) {
     response.set_message(404, entries.error());
     return false;
@@ -201,7 +226,7 @@ bool CheckApi::gather(const http::RequestView& request, std::string_view below, 
   mark(request, query);
   const std::span<Entry> given = std::span(scratch_.entries).first(query.entries.size());
   addresses_.assign_listed(request, given);
-  if (is_from_module(request) || !sources_.any()) {
+  if (is_from_module(request) || !sources_.any() || query.sent != nullptr) {
     service_.respell(given);
     return true;
   }
@@ -229,7 +254,8 @@ Decision CheckApi::decide(const http::CheckQuery& query, const Asker& asker, con
                           .hits = query.hits,
                           .costs = is_report ? report->request().costs : std::span<const CallCost>(),
                           .is_report = is_report,
-                          .delay_ms_max = query.delay_ms_max};
+                          .delay_ms_max = query.delay_ms_max,
+                          .sent = query.sent};
     if (is_report) return service_.report(request, report->usage);
     return asker.is_operator ? service_.decide_by_hand(request, asker.not_counted.empty(), undecided.waiting)
                              : service_.decide_or_wait(request, undecided.waiting);
@@ -278,18 +304,23 @@ void CheckApi::answer(const http::RequestView& request, const http::CheckQuery& 
     return defer(request, query, asker.is_operator, undecided.waiting, response);
   write(query, decision, decision.allowed ? DenialForm::message : choose_denial_form(request.headers),
         response);
-  if (query.explain) explain(query, asker, decision, undecided.failed, response);
+  if (query.explain) return explain(query, asker, decision, undecided.failed, response);
+  if (request.body_owed && query.entries.empty() && decision.allowed) [[unlikely]]
+    response.set_message(200,
+                         "the body was ignored, and the query has no key; put the keys into the query, as in "
+                         "/v1/check?principal=alice");
 }
 
 void CheckApi::defer(const http::RequestView& request, const http::CheckQuery& query, bool is_operator,
                      std::uint64_t waiting, http::Response& response) {
   const auto write_late = [this, is_operator, deny_status = query.deny_status, explains = query.explain,
-                           form = choose_denial_form(request.headers)](
+                           families = query.families, form = choose_denial_form(request.headers)](
                               const Request& kept, const Decision& decision) -> http::Response& {
     const http::CheckQuery asked{.domain = kept.domain,
                                  .deny_status = deny_status,
                                  .explain = explains,
-                                 .entries = kept.descriptors.front().entries};
+                                 .entries = kept.descriptors.front().entries,
+                                 .families = families};
     late_.clear();
     write(asked, decision, form, late_);
     if (explains) explain(asked, {}, decision, false, late_);
@@ -306,7 +337,8 @@ void CheckApi::write(const http::CheckQuery& query, const Decision& decision, De
   names_.assign(decision.limits);
 
   response.set_status(decision.allowed ? 200 : query.deny_status);
-  headers_.add(decision, ranked, names_, service_.decided_at(), response);
+  RateLimitHeaders& headers = headers_for(query);
+  headers.add(decision, ranked, names_, service_.decided_at(), response);
   // nginx takes a 403 without Retry-After for the refusal of an invalid check. Its file leaves the header out
   // towards the client if the other one is there.
   if (query.deny_status == 403 && !decision.allowed && retry_after_s(decision) == 0) {
@@ -318,8 +350,8 @@ void CheckApi::write(const http::CheckQuery& query, const Decision& decision, De
   if (decision.delay_ms > 0) response.add_header(wait_header, decision.delay_ms);
   if (decision.allowed || query.explain) return;
   write_denial({.form = form,
-                .as_spinnaker = headers_.families().has(HeaderFamily::spinnaker),
-                .as_openai = headers_.families().has(HeaderFamily::openai)},
+                .as_spinnaker = headers.families().has(HeaderFamily::spinnaker),
+                .as_openai = headers.families().has(HeaderFamily::openai)},
                decision, ranked, names_, response);
 }
 

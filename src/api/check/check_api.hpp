@@ -18,6 +18,8 @@
 /// The header `Starling-Secret` lists the keys of the query whose values are secrets, and `Starling-Address`
 /// those that have the address of the client.
 ///
+/// With `starling-name` and `starling-limit`, the query has its own limit. It applies instead of the rules.
+///
 /// If deciding itself fails, the request passes as in learning mode: an internal error blocks no traffic.
 ///
 /// `POST /v1/report` takes the same query and headers. It counts `hits` in every limit that matches, also
@@ -30,6 +32,7 @@
 #pragma once
 
 #include <cstdint>
+#include <forward_list>
 #include <span>
 #include <string_view>
 #include <utility>
@@ -100,6 +103,12 @@ class CheckApi final : public http::Handler {
   CallReport take_amounts(http::CheckQuery& query, bool has_hits);
   /// A report that names a lease instead of a caller.
   void end_call(std::span<const Entry> parameters, http::Response& response);
+  /// Sets `query.sent`. If the limit is refused, it writes the error response and returns false.
+  bool take_limit(http::CheckQuery& query, const Asker& asker, http::Response& response);
+  RateLimitHeaders& headers_for(const http::CheckQuery& query) {
+    return query.families ? chosen_headers(*query.families) : headers_;
+  }
+  RateLimitHeaders& chosen_headers(HeaderFamilies families);
   /// Adds the attributes of the request to the entries of the query. If they are refused, it writes the error
   /// response and returns false. `below`: the part of the path after /v1/check.
   bool gather(const http::RequestView& request, std::string_view below, http::CheckQuery& query,
@@ -123,6 +132,8 @@ class CheckApi final : public http::Handler {
 
   CheckService& service_;
   RateLimitHeaders headers_;
+  std::forward_list<RateLimitHeaders>
+      chosen_headers_;  // one for each set of families that queries have chosen
   http::QueryScratch scratch_;
   AttributeSources sources_;
   GivenAddresses addresses_{sources_.client_prefixes()};

@@ -9,6 +9,7 @@
 #include <string_view>
 #include <tl/expected.hpp>
 
+#include "base/sent_texts.hpp"
 #include "base/time.hpp"
 #include "base/token_usage.hpp"
 #include "starling/request.hpp"
@@ -49,6 +50,13 @@ class CheckService {
                                                                     std::span<const Entry> given,
                                                                     std::string_view /*only_rule*/) {
     return given;
+  }
+  /// For `Request::sent`, valid until the next call. Without `is_kept`, the node does not remember the name.
+  /// Error: one line for the client.
+  virtual tl::expected<const SentLimit*, std::string> take_limit(const SentTexts& /*texts*/,
+                                                                 std::span<const Entry> /*entries*/,
+                                                                 bool /*is_kept*/) {
+    return tl::unexpected<std::string>("starling-limit: this service takes no limits from requests");
   }
   /// Call it once for the entries of a gateway's request (`check/caller_spelling.hpp`). The new values are
   /// valid until the next call.

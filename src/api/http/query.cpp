@@ -46,15 +46,33 @@ tl::expected<std::string_view, std::string> decode(std::string_view text, std::s
 }
 
 /// The parameters that are not entries.
-enum Reserved : unsigned { domain = 1, hits = 2, deny_status = 4, explain = 8, can_wait = 16 };
+enum Reserved : unsigned {
+  domain = 1,
+  hits = 2,
+  deny_status = 4,
+  explain = 8,
+  can_wait = 16,
+  families = 32,
+  sent_text = 64
+};
+
+std::string_view SentTexts::*sent_field(std::string_view key) {
+  if (key == "starling-name") return &SentTexts::name;
+  if (key == "starling-limit") return &SentTexts::limit;
+  if (key == "starling-admission") return &SentTexts::admission;
+  if (key == "starling-algorithm") return &SentTexts::algorithm;
+  return nullptr;
+}
 
 unsigned reserved(std::string_view key) {
   if (key == "domain") return domain;
   if (key == "hits") return hits;
   if (key == "deny_status") return deny_status;
   if (key == "explain") return explain;
+  if (key.size() < std::string_view("starling-wait").size()) return 0;
   if (key == "starling-wait") return can_wait;
-  return 0;
+  if (key == "starling-headers") return families;
+  return sent_field(key) != nullptr ? unsigned{sent_text} : 0;
 }
 
 /// "300ms", "5s", "1m" or "1h", in milliseconds.
@@ -90,6 +108,11 @@ tl::expected<void, std::string> set_reserved(CheckQuery& query, unsigned which, 
     const auto ms = parse_wait_ms(value);
     if (!ms) return fail("starling-wait: expected a time such as 300ms or 5s, found '{}'", quotable(value));
     query.delay_ms_max = *ms;
+  }
+  if (which == families) {
+    const auto chosen = HeaderFamilies::parse(value.substr(0, quoted_bytes_max));
+    if (!chosen) return fail("starling-headers: {}", chosen.error());
+    query.families = *chosen;
   }
   if (which == explain) {
     if (value != "0" && value != "1") return fail("explain: expected 0 or 1, found '{}'", quotable(value));
@@ -182,6 +205,10 @@ tl::expected<CheckQuery, std::string> parse_check_query(std::string_view raw, Qu
     if (const unsigned which = reserved(parameter.key); which != 0) {
       if (const auto set = set_reserved(query, which, parameter.value); !set)
         return tl::unexpected<std::string>(set.error());
+      if (which == sent_text) {
+        if (std::exchange(query.sent_texts, &scratch.sent) == nullptr) scratch.sent = {};
+        scratch.sent.*sent_field(parameter.key) = parameter.value;
+      }
       if (which != can_wait) continue;
       if (has_known_wait) return fail("query: expected every key once, found '{}' twice", parameter.key);
       scratch.wait_text.assign("&starling-wait=").append(parameter.value);

@@ -1,5 +1,6 @@
 /// Parses the query string of a check, `?domain=D&hits=N&deny_status=403&explain=1&key=value...`. These four
-/// names and `starling-wait` are reserved; every other parameter is an entry of the one descriptor.
+/// names and six that begin with `starling-` are reserved; every other parameter is an entry of the one
+/// descriptor.
 ///
 /// Keys and values are percent-decoded, with '+' for a space (application/x-www-form-urlencoded), into a
 /// buffer that is reused. Text without encoding is not copied. So a query of usual length allocates nothing.
@@ -15,7 +16,9 @@
 #include <string_view>
 #include <tl/expected.hpp>
 
+#include "base/header_families.hpp"
 #include "base/ids.hpp"
+#include "base/sent_texts.hpp"
 #include "starling/request.hpp"
 
 namespace starling::http {
@@ -35,10 +38,13 @@ struct CheckQuery {
   bool explain = false;
   std::span<const Entry> entries;  ///< in the order of the query; attributes may be appended to them
   std::uint32_t delay_ms_max = 0;  ///< `starling-wait`: how long the asker will sleep
+  std::optional<HeaderFamilies> families = {};  ///< `starling-headers`
+  const SentTexts* sent_texts = nullptr;        ///< null: the query sends no limit
+  const SentLimit* sent = nullptr;              ///< what the node has made of them
 };
 
-/// All entries, and each of the five reserved names once.
-inline constexpr std::size_t query_parameters_max = query_entries_max + 5;
+/// All entries, and each of the ten reserved names once.
+inline constexpr std::size_t query_parameters_max = query_entries_max + 10;
 
 struct QueryScratch {
   std::string bytes;
@@ -46,6 +52,7 @@ struct QueryScratch {
   /// A gateway ends all its queries with the same `&starling-wait=...`, so the last one is remembered.
   std::string wait_text;
   std::uint32_t wait_ms = 0;
+  SentTexts sent;
 };
 
 /// Returns all parameters in their order; no name is reserved. A repeated key is an error. `raw` is the text

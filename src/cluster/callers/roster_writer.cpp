@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "callers/principal_text.hpp"
+#include "rules/sent_limit.hpp"
 
 namespace starling {
 
@@ -28,21 +29,22 @@ CalendarId RosterWriter::calendar_of_caller(const LimitStatus& status, const Des
   const LimitStatus& status = decision.limits[index];
   const CounterId& id = decision.counters[index];
   const auto first = static_cast<std::size_t>(std::countr_zero(status.descriptors));
-  if (status.rule_index == no_rule || first >= request.descriptors.size()) return;
+  const Rule* rule = rule_behind(status, request, limiter_.rules());
+  if (rule == nullptr || first >= request.descriptors.size()) return;
   // A caller that has no counter and will get none, such as an invented one that is denied, needs no row.
   if (counters_.find(id) == no_counter_row && (decision.lease.empty() || !counters_.has_room_for_own(id)))
     return;
   if (const auto known = roster_.find(id.key); known && known->principal) return;
-  const Rule& rule = limiter_.rules().rules[status.rule_index];
-  const CalendarId calendar = calendar_of_caller(status, request.descriptors[first]);
+  CalendarId calendar = rule->is_sent ? rule->calendar_for(status.period) : no_calendar;
+  if (calendar == no_calendar) calendar = calendar_of_caller(status, request.descriptors[first]);
   if (calendar == no_calendar) return;
   const std::uint64_t ends_s = end_s_of(status);
-  const Roster::Term term{.rule = rule.counted_name().substr(0, rule_text_bytes_max),
+  const Roster::Term term{.rule = rule->counted_name().substr(0, rule_text_bytes_max),
                           .window_s = id.window.length_s,
                           .begins_s = status.window_id,
                           .ends_s = ends_s,
                           .next_ends_s = period_at(calendar, WallTime{std::chrono::seconds(ends_s)}).end_s};
-  write_principal(&rule, request.descriptors[first], text_, keys_);
+  write_principal(rule, request.descriptors[first], text_, keys_);
   roster_.add({.key = id.key, .term = &term, .principal = text_, .is_own = true},
               WallTime{std::chrono::seconds(term.begins_s)});
 }

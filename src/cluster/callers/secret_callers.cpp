@@ -6,6 +6,7 @@
 
 #include "callers/principal_text.hpp"
 #include "rules/matching.hpp"
+#include "rules/sent_limit.hpp"
 
 namespace starling {
 
@@ -74,7 +75,9 @@ void SecretCallers::on_secret(const Request& request, const CountedDecision& dec
           {reset_ms, status.reset_ms, saturating_sub(end_s_of(status) * 1000, ms_since_epoch(wall))});
       is_named = is_named || (is_shown(status) && names_secret(status.rule_index, descriptor));
     }
-    if (is_named) note(request.domain, descriptor, (ms_since_epoch(wall) + reset_ms) / 1000);
+    if (is_named)
+      note(request.sent == nullptr ? request.domain : request.sent->rule.domain, descriptor,
+           (ms_since_epoch(wall) + reset_ms) / 1000);
   }
 }
 

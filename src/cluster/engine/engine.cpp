@@ -65,7 +65,7 @@ Engine::Engine(EngineOptions options, RuleSet rules, Instant now)
                                       .heartbeat_interval = options_.heartbeat_interval,
                                       .flush_coalesce = options_.flush_coalesce,
                                       .window_s_smallest = limiter_.rules().window_s_smallest(),
-                                      .rules_digest = rules_digest(limiter_.rules(), hash_),
+                                      .rules_digest = starling::rules_digest(limiter_.rules(), hash_),
                                       .installation = options_.installation,
                                       .asks_dns = options_.unlisted_timeout > Duration::zero(),
                                       .large_nodes_min = options_.large_nodes_min},
@@ -171,13 +171,14 @@ Result<void> Engine::dispatch(const Endpoint& from, wire::Kind kind, std::size_t
       const auto message = decoder_.overrides();
       if (!message) return tl::unexpected(message.error());
       const auto taken = overrides_.on_overrides(**message, from.address, now, wall, effects);
-      if (taken && !(*message)->corrections) update_state(now, wall, effects);
+      if (taken && (*message)->topic == wire::Topic::overrides) update_state(now, wall, effects);
       return taken;
     }
     case wire::Kind::overrides_query: {
       const auto query = decoder_.overrides_query();
       if (!query) return tl::unexpected(query.error());
-      return overrides_.syncs()[(*query)->corrections ? 1 : 0]->on_query(**query, from.address, now, effects);
+      return overrides_.syncs()[static_cast<std::size_t>((*query)->topic)]->on_query(**query, from.address,
+                                                                                     now, effects);
     }
     case wire::Kind::names_query: {
       const auto query = decoder_.names_query();
@@ -444,8 +445,9 @@ void Engine::expire(WallTime ended_by, Instant now) {
 Instant Engine::next_deadline() const {
   return earliest(membership_.next_deadline(), gossip_.next_deadline(),
                   overrides_.overrides().sync.next_deadline(), overrides_.corrections().sync.next_deadline(),
-                  next_expiry_check_, top_.next_deadline(), clue_exchange_.next_deadline(),
-                  roster_exchange_.next_deadline(), strict_.next_deadline(), lifecycle_.deadline());
+                  overrides_.sent_limits().sync.next_deadline(), next_expiry_check_, top_.next_deadline(),
+                  clue_exchange_.next_deadline(), roster_exchange_.next_deadline(), strict_.next_deadline(),
+                  lifecycle_.deadline());
 }
 
 void Engine::on_resolved(std::span<const Endpoint> candidates, Instant now, Effects& effects,
@@ -604,7 +606,7 @@ std::vector<CounterView> Engine::counters(const Request& request, WallTime wall)
   const CountedDecision decision = limiter_.look(request, around, counters_);
   std::vector<CounterView> views;
   for (std::size_t i = 0; i < decision.limits.size(); ++i)
-    add_counter_views(decision.limits[i], limiter_.account(i),
+    add_counter_views(top_.as_last_sent(decision.limits[i], decision.counters[i].key), limiter_.account(i),
                       {.usage = limiter_.usage(), .around = around, .counters = counters_, .gossip = gossip_},
                       views);
   return views;

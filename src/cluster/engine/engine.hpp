@@ -194,6 +194,15 @@ class Engine {
     return shown_forms(overrides_.corrections().table, wall, secrets_);
   }
 
+  /// The limits that requests have sent under a name, at any node. The engine only shares and saves them.
+  const OverrideTable& sent_limits() const { return overrides_.sent_limits().table; }
+  bool record_sent_limit(const OverrideEntry& entry, WallTime stale_before, Instant now, WallTime wall,
+                         Effects& effects) {
+    return overrides_.record_sent_limit(entry, stale_before, now, wall, effects);
+  }
+  const Rule* rule_named(std::string_view name) const { return secrets_.rule_named(name); }
+  std::uint64_t rules_digest() const { return membership_.rules_digest(); }
+
   /// True if a rule has a key with the name of this unit.
   bool is_key(LimitUnit unit) { return limiter_.index().is_key(unit); }
   bool is_key(UsageField field) { return limiter_.index().is_key(field); }

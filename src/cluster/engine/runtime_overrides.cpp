@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "rules/sent_limit.hpp"
+
 namespace starling {
 namespace {
 
@@ -35,7 +37,9 @@ RuntimeOverrides::RuntimeOverrides(const OverrideTable::Options& options, std::s
       secrets_(secrets),
       overrides_{{options, hash}, {self_, overrides_.table, membership, outbox}},
       corrections_{{{.self = self_, .entries_max = corrections_max}, hash},
-                   {self_, corrections_.table, membership, outbox, OverrideSync::Topic::corrections}} {}
+                   {self_, corrections_.table, membership, outbox, wire::Topic::corrections}},
+      sent_limits_{{{.self = self_, .entries_max = sent_names_max}, hash},
+                   {self_, sent_limits_.table, membership, outbox, wire::Topic::sent_limits}} {}
 
 Result<OverrideView> RuntimeOverrides::set(const RuntimeOverride& what, std::optional<WallTime> expires_at,
                                            std::string_view set_by, Instant now, WallTime wall,
@@ -84,10 +88,9 @@ const OverrideEntry* RuntimeOverrides::clear_form(const RuntimeOverride& subject
 
 Result<void> RuntimeOverrides::on_overrides(const wire::Overrides& message, const Address& from, Instant now,
                                             WallTime wall, Effects& effects) {
-  const auto taken =
-      (message.corrections ? corrections_ : overrides_).sync.on_overrides(message, from, now, wall, effects);
+  const auto taken = table_of(message.topic).sync.on_overrides(message, from, now, wall, effects);
   if (!taken) return tl::unexpected(taken.error());
-  if (message.corrections) return {};
+  if (message.topic != wire::Topic::overrides) return {};
   if (!taken->changed.empty()) applied_.stale = true;
   for (const OverrideTable::Place place : taken->changed)
     if (const OverrideEntry* entry = overrides_.table.find(place))
@@ -136,11 +139,11 @@ void RuntimeOverrides::apply(Instant now, WallTime wall) {
 }
 
 void RuntimeOverrides::tend(Instant now, WallTime wall, WallTime ended_by, Effects& effects) {
-  corrections_.table.tend(now, wall, ended_by);
-  corrections_.sync.sweep();
   const std::uint64_t digest = overrides_.table.digest();
-  overrides_.table.tend(now, wall, ended_by);
-  overrides_.sync.sweep();
+  for (Shared* shared : tables()) {
+    shared->table.tend(now, wall, ended_by);
+    shared->sync.sweep();
+  }
   if (overrides_.table.digest() != digest) applied_.stale = true;
   if (overrides_.table.size() > 1 && applied_.rules.expired()) applied_.stale = true;
   apply_if_due(now, wall);
@@ -189,10 +192,28 @@ void RuntimeOverrides::record_correction(OverrideEntry entry, Instant now, WallT
   if (corrections_.table.set(std::move(entry), wall)) corrections_.sync.push(place, now, effects);
 }
 
+bool RuntimeOverrides::record_sent_limit(const OverrideEntry& entry, WallTime stale_before, Instant now,
+                                         WallTime wall, Effects& effects) {
+  static_assert(sent_definition_bytes_max == wire::definition_bytes_max);
+  OverrideTable& table = sent_limits_.table;
+  if (!table.set(entry, wall)) {
+    const auto held = table.holding(wall).entries;
+    const auto oldest =
+        std::ranges::min_element(held, {}, [](const OverrideEntry* each) { return each->stamp.wall_ms; });
+    if (oldest == held.end() || (*oldest)->stamp.wall_ms >= ms_since_epoch(stale_before)) return false;
+    const RuntimeOverride subject = (*oldest)->what;
+    table.clear(subject, {}, {}, wall);
+    sent_limits_.sync.push(table.place(subject), now, effects);
+    if (!table.set(entry, wall)) return false;
+  }
+  sent_limits_.sync.push(table.place(entry.what), now, effects);
+  return true;
+}
+
 void RuntimeOverrides::save(wire::Encoder& encoder, const Gossip::Write& write) {
-  for (Shared* shared : {&overrides_, &corrections_}) {
+  for (Shared* shared : tables()) {
     if (std::exchange(shared->saved_digest, shared->table.digest()) == shared->table.digest()) continue;
-    wire::Overrides part{.sender = self_, .corrections = shared == &corrections_};
+    wire::Overrides part{.sender = self_, .topic = shared->sync.topic()};
     std::size_t bytes = wire::overrides_fixed_bytes;
     const auto flush = [&] {
       if (!part.entries.empty()) write(encoder.encode(part));
@@ -222,7 +243,7 @@ void RuntimeOverrides::save(wire::Encoder& encoder, const Gossip::Write& write) 
 }
 
 Result<void> RuntimeOverrides::restore(const wire::Overrides& saved, WallTime wall) {
-  OverrideTable& table = (saved.corrections ? corrections_ : overrides_).table;
+  OverrideTable& table = table_of(saved.topic).table;
   Result<void> outcome;
   for (const wire::OverrideEntry& entry : saved.entries)
     if (const auto joined = table.restore(from_wire(entry), wall); !joined)

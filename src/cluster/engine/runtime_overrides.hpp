@@ -1,6 +1,6 @@
 /// What operators change while nodes run: from clients and peers into the tables, and from there to the
-/// limiter, to saved files and to the notices. A second table records who has set counts by hand, and travels
-/// in the same way.
+/// limiter, to saved files and to the notices. Two more tables travel in the same way: who has set counts by
+/// hand, and which limits requests have sent under a name.
 #pragma once
 
 #include "engine/secret_overrides.hpp"
@@ -27,6 +27,11 @@ class RuntimeOverrides {
              Effects& effects);
   /// A full table drops the record; the counts are set nevertheless.
   void record_correction(OverrideEntry entry, Instant now, WallTime wall, Effects& effects);
+  /// A full table drops the name that was recorded longest ago, if that was before `stale_before`. False if
+  /// there is no room.
+  bool record_sent_limit(const OverrideEntry& entry, WallTime stale_before, Instant now, WallTime wall,
+                         Effects& effects);
+  const Shared& sent_limits() const { return sent_limits_; }
   const Shared& overrides() const { return overrides_; }
   const Shared& corrections() const { return corrections_; }
 
@@ -39,18 +44,22 @@ class RuntimeOverrides {
     if (applied_.stale) apply(now.value_or(applied_.at), wall);
   }
 
-  /// Of overrides, and of corrections.
-  std::array<OverrideSync*, 2> syncs() { return {&overrides_.sync, &corrections_.sync}; }
+  /// By `wire::Topic`.
+  std::array<OverrideSync*, 3> syncs() { return {&overrides_.sync, &corrections_.sync, &sent_limits_.sync}; }
   Result<void> on_overrides(const wire::Overrides& message, const Address& from, Instant now, WallTime wall,
                             Effects& effects);
   void tend(Instant now, WallTime wall, WallTime ended_by, Effects& effects);
 
   /// Writes the tables that have changed.
   void save(wire::Encoder& encoder, const Gossip::Write& write);
-  void save_anew() { overrides_.saved_digest = corrections_.saved_digest = OverrideTable::empty_digest; }
+  void save_anew() {
+    for (Shared* shared : tables()) shared->saved_digest = OverrideTable::empty_digest;
+  }
   Result<void> restore(const wire::Overrides& saved, WallTime wall);
 
  private:
+  std::array<Shared*, 3> tables() { return {&overrides_, &corrections_, &sent_limits_}; }
+  Shared& table_of(wire::Topic topic) { return *tables()[static_cast<std::size_t>(topic)]; }
   bool is_due(Instant now, WallTime wall) const;
   void apply(Instant now, WallTime wall);
   /// Deletes the override with exactly this subject. Returns its tombstone; null if none is in force.
@@ -66,6 +75,7 @@ class RuntimeOverrides {
   SecretCallers& secrets_;
   Shared overrides_;
   Shared corrections_;
+  Shared sent_limits_;
   /// When the limiter received the runtime overrides, and what makes that list outdated.
   struct Applied {
     bool stale = false;    ///< the table has changed since

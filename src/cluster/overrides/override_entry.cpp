@@ -119,7 +119,7 @@ OverrideFlaw flaw_of_subject(const RuntimeOverride& what) {
 
 OverrideFlaw flaw_of(const OverrideEntry& entry) {
   if (const OverrideFlaw flaw = flaw_of_subject(entry.what); flaw != OverrideFlaw::none) return flaw;
-  if (!entry.deleted)
+  if (!entry.deleted && entry.definition.empty())
     if (const OverrideFlaw flaw = flaw_of_limits(entry.what); flaw != OverrideFlaw::none) return flaw;
   for (const std::string* text : {&entry.set_by, &entry.set_on})
     if (const OverrideFlaw flaw = flaw_of_text(*text, wire::name_bytes_max); flaw != OverrideFlaw::none)
@@ -150,6 +150,7 @@ wire::OverrideEntry to_wire(const OverrideEntry& entry) {
   out.expires_ms = entry.expires_at ? ms_since_epoch(*entry.expires_at) : 0;
   out.set_by = entry.set_by;
   out.set_on = entry.set_on;
+  out.definition = entry.definition;
   return out;
 }
 
@@ -169,6 +170,7 @@ OverrideEntry from_wire(const wire::OverrideEntry& entry) {
     out.expires_at = WallTime(WallClock::duration(static_cast<std::int64_t>(entry.expires_ms)));
   out.set_by = entry.set_by;
   out.set_on = entry.set_on;
+  out.definition = entry.definition;
   return out;
 }
 
@@ -185,6 +187,7 @@ std::uint64_t digest_of(const OverrideEntry& entry, const KeyedHash& hash) {
                               (entry.deleted ? 4U : 0U) | (entry.expires_at ? 8U : 0U);
   written.number(flags).number(entry.stamp.wall_ms).number(entry.stamp.logical);
   written.number(entry.stamp.origin.value).number(entry.expires_at ? ms_since_epoch(*entry.expires_at) : 0);
+  if (!entry.definition.empty()) written.text(entry.definition);
   return written.text(entry.set_by).text(entry.set_on).hashed(hash);
 }
 

@@ -28,6 +28,8 @@ struct OverrideEntry {
   std::optional<WallTime> expires_at;
   std::string set_by;  ///< as the client stated
   std::string set_on;  ///< name of the node that received it from the client
+  /// Only in the table of sent limits, instead of `what.limits` (`rules_file/sent_reader.hpp`).
+  std::string definition = {};
 
   static constexpr std::uint64_t grace_ms = std::chrono::milliseconds(std::chrono::hours(24)).count();
 

@@ -22,6 +22,8 @@ constexpr Duration silent_pause_min = milliseconds(50);
 constexpr Duration silent_pause_max = seconds(2);
 constexpr Duration futile_pause_min = seconds(1);
 constexpr Duration futile_pause_max = seconds(10);
+constexpr std::array features_by_topic{wire::Feature::overrides, wire::Feature::corrections,
+                                       wire::Feature::sent_limits};
 
 Duration patience_with(const Peer& peer) {
   if (!peer.rtt) return answer_max / 4;
@@ -44,12 +46,9 @@ void OverrideSync::push(OverrideTable::Place place, Instant now, Effects& effect
   const OverrideEntry* entry = table_.find(place);
   if (entry == nullptr) return;
   unconfirmed_ = true;
-  wire::Overrides news{
-      .sender = self_, .recipient = {}, .entries = {to_wire(*entry)}, .corrections = is_about_corrections_};
+  wire::Overrides news{.sender = self_, .recipient = {}, .entries = {to_wire(*entry)}, .topic = topic_};
   for (const auto& [origin, peer] : membership_.peers()) {
-    if (!peer.live() ||
-        !peer.can(is_about_corrections_ ? wire::Feature::corrections : wire::Feature::overrides))
-      continue;
+    if (!peer.live() || !peer.can(features_by_topic[static_cast<std::size_t>(topic_)])) continue;
     if (!can_read(peer, *entry)) continue;
     if (!outbox_.may_send(Purpose::overrides, now)) return;
     news.recipient = origin;
@@ -155,7 +154,7 @@ Result<void> OverrideSync::on_query(const wire::OverridesQuery& query, const Add
                        .recipient = query.sender,
                        .question = query.question,
                        .from = query.after,
-                       .corrections = is_about_corrections_};
+                       .topic = topic_};
   std::size_t bytes = wire::overrides_fixed_bytes;
   std::uint32_t packets = 0;
   bool may_go_on = outbox_.may_send(Purpose::overrides, now);
@@ -194,7 +193,7 @@ void OverrideSync::on_heartbeat(const Membership::Heard& heard, const wire::Hear
   if (heard.peer == nullptr || !heard.peer->live()) return;
   Told& told = told_[heard.peer->origin];
   if (heard.became_alive) told = Told{};
-  told.digest = is_about_corrections_ ? heartbeat.corrections : heartbeat.overrides;
+  told.digest = heartbeat.*digest_field();
   const bool has_nothing_more = told.digest == 0 || told.digest == OverrideTable::empty_digest;
   const bool is_equal = told.digest == table_.digest();
   if (is_equal && stays(*heard.peer)) unconfirmed_ = false;
@@ -235,7 +234,7 @@ void OverrideSync::ask(Instant now, Effects& effects) {
                                     .question = walk_->question,
                                     .after = walk_->reached,
                                     .buckets = table_.buckets(),
-                                    .corrections = is_about_corrections_},
+                                    .topic = topic_},
                peer->sync, Purpose::overrides, effects);
 }
 

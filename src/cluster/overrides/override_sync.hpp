@@ -50,16 +50,13 @@ class OverrideSync {
   static constexpr std::uint32_t packets_per_answer_max = 32;
   static constexpr std::size_t futile_pairs_max = 64;
 
-  /// What the table has: runtime overrides, or corrections of counts, which are exchanged in the same way.
-  enum class Topic : std::uint8_t { overrides, corrections };
+  using Topic = wire::Topic;
 
   OverrideSync(OriginId self, OverrideTable& table, const Membership& membership, Outbox& outbox,
                Topic topic = Topic::overrides)
-      : self_(self),
-        table_(table),
-        membership_(membership),
-        outbox_(outbox),
-        is_about_corrections_(topic == Topic::corrections) {}
+      : self_(self), table_(table), membership_(membership), outbox_(outbox), topic_(topic) {}
+
+  Topic topic() const { return topic_; }
 
   /// Sends the entry at `place` to every live peer. A peer that does not receive it, because of packet loss
   /// or the egress limit, asks for it later.
@@ -80,7 +77,8 @@ class OverrideSync {
   void on_heartbeat(const Membership::Heard& heard, const wire::Heartbeat& heartbeat, Instant now,
                     Effects& effects);
   void compose(wire::Heartbeat& heartbeat) const {
-    (is_about_corrections_ ? heartbeat.corrections : heartbeat.overrides) = table_.digest();
+    // Older versions know by the first two digests that this one has those tables.
+    heartbeat.*digest_field() = topic_ == Topic::sent_limits && table_.size() == 0 ? 0 : table_.digest();
   }
 
   void on_tick(Instant now, Effects& effects);
@@ -96,6 +94,12 @@ class OverrideSync {
   bool everything_told() const;
 
  private:
+  std::uint64_t wire::Heartbeat::*digest_field() const {
+    constexpr std::array fields{&wire::Heartbeat::overrides, &wire::Heartbeat::corrections,
+                                &wire::Heartbeat::sent_limits};
+    return fields[static_cast<std::size_t>(topic_)];
+  }
+
   /// What one live peer has reported, and when to ask it again.
   struct Told {
     std::uint64_t digest = 0;  ///< the last one that it reported; 0: none
@@ -137,7 +141,7 @@ class OverrideSync {
   OverrideTable& table_;
   const Membership& membership_;
   Outbox& outbox_;
-  bool is_about_corrections_;
+  Topic topic_;
   std::map<OriginId, Told> told_;  // of live peers
   std::optional<Walk> walk_;
   std::uint64_t last_question_ = 0;

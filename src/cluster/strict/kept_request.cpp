@@ -7,6 +7,7 @@ namespace starling {
 KeptRequest::KeptRequest(const Request& request)
     : descriptors_(request.descriptors.begin(), request.descriptors.end()),
       costs_(request.costs.begin(), request.costs.end()),
+      sent_(request.sent == nullptr ? nullptr : request.sent->shared_from_this()),
       request_(request) {
   for (const Descriptor& descriptor : descriptors_)
     entries_.insert(entries_.end(), descriptor.entries.begin(), descriptor.entries.end());

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "limiter/limiter.hpp"
+#include "rules/sent_limit.hpp"
 
 namespace starling {
 
@@ -25,6 +26,7 @@ class KeptRequest {
   std::vector<Entry> entries_;
   std::vector<Descriptor> descriptors_;
   std::vector<CallCost> costs_;
+  std::shared_ptr<const SentLimit> sent_;
   Request request_;
 };
 

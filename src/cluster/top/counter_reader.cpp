@@ -199,7 +199,8 @@ void CounterReader::apply_rule(std::uint32_t index, CounterName& name, Account& 
     if (rule.lease_s > 0) account.counter.window = call_window_at(around_.wall, rule.lease_s);
     return;
   }
-  if (terms) {
+  const bool has_own_amount = rule.is_sent && name.limit != 0 && terms && terms->source != LimitSource::live;
+  if (terms && !has_own_amount) {
     name.group = limiter_.finder().group_of(index, terms->limits);
     for (const Limit& limit : terms->limits)
       if (limit.window_s == account.counter.window.length_s && limit.burst == 0) name.limit = limit.requests;

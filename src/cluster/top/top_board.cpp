@@ -4,6 +4,7 @@
 #include <bit>
 
 #include "callers/principal_text.hpp"
+#include "rules/sent_limit.hpp"
 
 namespace starling {
 namespace {
@@ -39,7 +40,7 @@ void TopBoard::note(const Request& request, const CountedDecision& decision, std
   }
   const auto first = static_cast<std::size_t>(std::countr_zero(status.descriptors));
   if (first >= request.descriptors.size()) return;
-  const Rule* rule = status.rule_index == no_rule ? nullptr : &limiter_.rules().rules[status.rule_index];
+  const Rule* rule = rule_behind(status, request, limiter_.rules());
   write_principal(rule, request.descriptors[first], text_, secrets_.keys());
   const CounterName name{.rule = rule == nullptr ? status.rule : rule->counted_name(),
                          .principal = text_,
@@ -74,7 +75,9 @@ void TopBoard::record(const Request& request, const CountedDecision& decision) {
   for (const Charge& charge : decision.charges)
     if (charge.is_first) note(request, decision, charge.status);
   // What a call costs is counted at its end, maybe at another node, by a lease that names no caller.
-  for (std::size_t i = 0; !decision.lease.empty() && i < decision.limits.size(); ++i)
+  // And only a name keeps the amount that was last sent for its caller.
+  for (std::size_t i = 0; (!decision.lease.empty() || request.sent != nullptr) && i < decision.limits.size();
+       ++i)
     if (!decision.limits[i].unlimited) note(request, decision, i);
   if (decision.allowed && !decision.learned) return;  // then every limit allowed it
   for (std::size_t i = 0; i < decision.limits.size(); ++i) {
@@ -88,6 +91,12 @@ void TopBoard::record(const Request& request, const CountedDecision& decision) {
     // too.
     if (denied_.add(id, std::max<Hits>(status.hits, 1), kind)) note(request, decision, i);
   }
+}
+
+LimitStatus TopBoard::as_last_sent(LimitStatus status, CounterKey key) const {
+  if (status.source == LimitSource::rule && limiter_.rules().rules[status.rule_index].is_sent)
+    if (const auto name = names_.peek(key)) status.limit = name->limit;
+  return status;
 }
 
 TopScan& TopBoard::scan_for(const TopQuery& query, Instant now) {

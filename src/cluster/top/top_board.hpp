@@ -55,7 +55,7 @@ class TopBoard {
   /// Call after the limiter has decided. Costs a few loads for a known counter.
   void on_decision(const Request& request, const CountedDecision& decision) {
     const auto is_first = [](const Charge& charge) { return charge.is_first; };
-    if (!decision.allowed || decision.learned || !decision.lease.empty() ||
+    if (!decision.allowed || decision.learned || !decision.lease.empty() || request.sent != nullptr ||
         std::ranges::any_of(decision.charges, is_first))
       record(request, decision);
   }
@@ -65,6 +65,9 @@ class TopBoard {
 
   /// Records the names of the banned callers of the last decision.
   void note_bans(const Request& request, const CountedDecision& decision, WallTime wall);
+
+  /// If requests send this limit, the result has the amount that this node last got for the caller.
+  LimitStatus as_last_sent(LimitStatus status, CounterKey key) const;
 
   TopView top(const TopQuery& query, const ClusterState& around, Effects& effects);
 

@@ -220,6 +220,7 @@ Result<const Heartbeat*> Decoder::heartbeat() {
         out.bequests.push_back({OriginId{each->origin()}, Version{each->version()}, each->turn()});
   out.counts_as = OriginId{table->counts_as()};
   out.corrections = table->corrections();
+  out.sent_limits = table->sent_limits();
   out.clues = table->clues();
   out.roster = table->roster();
   out.features = table->features();

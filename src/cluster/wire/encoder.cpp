@@ -189,7 +189,7 @@ std::span<const std::byte> Encoder::encode(const Heartbeat& heartbeat) {
       heartbeat.rules, own_at, static_cast<fb::Heirship>(heartbeat.heirship), bequests_at,
       heartbeat.counts_as.value, heartbeat.corrections, heartbeat.number, heartbeat.region, heartbeat.clues,
       heartbeat.installation, static_cast<fb::Welcome>(heartbeat.welcome), vacancies_at, heartbeat.roster,
-      heartbeat.features, heartbeat.overdue_ms, heartbeat.wants_holdings));
+      heartbeat.features, heartbeat.overdue_ms, heartbeat.wants_holdings, heartbeat.sent_limits));
   return finish(Kind::heartbeat);
 }
 

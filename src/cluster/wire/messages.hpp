@@ -49,6 +49,7 @@ inline constexpr std::size_t override_kinds_count = 4;
 inline constexpr std::size_t override_bytes_max = 1024;  ///< encoded, by `override_bytes`
 inline constexpr std::size_t override_name_bytes_max = 256;
 inline constexpr std::size_t override_text_bytes_max = 512;
+inline constexpr std::size_t definition_bytes_max = 640;
 inline constexpr std::size_t override_matches_max = 16;
 inline constexpr std::size_t override_limits_max = 8;
 inline constexpr std::uint32_t override_window_s_max = 366 * 86'400;
@@ -233,6 +234,7 @@ struct Heartbeat {
   std::uint32_t features = 0;  ///< read them with `features_of`
   std::uint32_t overdue_ms = 0;  ///< for so long the egress limit has held back counts of the sender
   bool wants_holdings = false;   ///< in every heartbeat, because the sender may lack counts
+  std::uint64_t sent_limits = 0;  ///< digest of the limits that requests have sent; 0: none
 
   /// The fullest heartbeat has no room for all peers beside the later fields.
   std::size_t peers_max() const {
@@ -243,7 +245,8 @@ struct Heartbeat {
            (roster != 0 || features != 0 ? 1 : 0);
   }
   std::size_t holdings_max() const {
-    return holdings_per_heartbeat_max - (overdue_ms != 0 || wants_holdings ? 1 : 0);
+    return holdings_per_heartbeat_max - (overdue_ms != 0 || wants_holdings ? 1 : 0) -
+           (sent_limits != 0 ? 1 : 0);
   }
 
   friend bool operator==(const Heartbeat&, const Heartbeat&) = default;
@@ -299,9 +302,13 @@ struct OverrideEntry {
   std::uint64_t expires_ms = 0;  ///< 0: never
   std::string set_by;
   std::string set_on;
+  std::string definition = {};  ///< of a sent limit
 
   friend bool operator==(const OverrideEntry&, const OverrideEntry&) = default;
 };
+
+/// The tables that are exchanged in the same way. The numbers must never change.
+enum class Topic : std::uint8_t { overrides, corrections, sent_limits };
 
 struct Overrides {
   OriginId sender;
@@ -311,7 +318,7 @@ struct Overrides {
   std::uint64_t to = 0;
   bool last = false;
   std::vector<OverrideEntry> entries;
-  bool corrections = false;         ///< about corrections of counts, not about overrides
+  Topic topic = Topic::overrides;
   std::uint32_t unknown_count = 0;  ///< entries of kinds that this version does not know; they are left out
 
   friend bool operator==(const Overrides&, const Overrides&) = default;
@@ -323,7 +330,7 @@ struct OverridesQuery {
   std::uint64_t question = 0;
   std::uint64_t after = 0;
   std::array<std::uint64_t, override_buckets_count> buckets{};
-  bool corrections = false;  ///< about corrections of counts, not about overrides
+  Topic topic = Topic::overrides;
 
   friend bool operator==(const OverridesQuery&, const OverridesQuery&) = default;
 };

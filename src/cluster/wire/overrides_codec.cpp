@@ -15,6 +15,8 @@ constexpr std::size_t override_fixed_bytes = 116;
 constexpr std::size_t match_bytes = 36;
 constexpr std::size_t vector_bytes = 16;
 constexpr std::uint8_t matcher_kinds_count = 3;
+/// After a rollback, older versions skip saved entries of a kind that they do not know.
+constexpr std::uint8_t sent_limit_kind = 4;
 
 /// Length, NUL and padding; an empty text is not written at all.
 std::size_t text_bytes(std::string_view text) {
@@ -27,7 +29,7 @@ flatbuffers::Offset<flatbuffers::String> write(Builder& builder, std::string_vie
   return text.empty() ? 0 : builder.CreateString(text.data(), text.size());
 }
 
-flatbuffers::Offset<fb::Override> write(Builder& builder, const OverrideEntry& entry) {
+flatbuffers::Offset<fb::Override> write(Builder& builder, const OverrideEntry& entry, Topic topic) {
   std::vector<flatbuffers::Offset<fb::OverrideMatch>> matches;
   for (const OverrideMatch& match : entry.match) {
     const auto key = write(builder, match.key);
@@ -42,9 +44,11 @@ flatbuffers::Offset<fb::Override> write(Builder& builder, const OverrideEntry& e
   const auto principal = write(builder, entry.principal);
   const auto set_by = write(builder, entry.set_by);
   const auto set_on = write(builder, entry.set_on);
-  return fb::CreateOverride(builder, entry.kind, rule, principal, matches_at, limits_at, entry.unlimited,
-                            entry.learning, entry.deleted, entry.wall_ms, entry.logical, entry.origin.value,
-                            entry.expires_ms, set_by, set_on);
+  const auto definition = write(builder, entry.definition);
+  return fb::CreateOverride(builder, topic == Topic::sent_limits ? sent_limit_kind : entry.kind, rule,
+                            principal, matches_at, limits_at, entry.unlimited, entry.learning, entry.deleted,
+                            entry.wall_ms, entry.logical, entry.origin.value, entry.expires_ms, set_by,
+                            set_on, definition);
 }
 
 bool read_text(const flatbuffers::String* text, std::size_t bytes_max, std::string& out) {
@@ -85,7 +89,10 @@ Result<void> read_limits(const fb::Override& table, OverrideEntry& out) {
 }
 
 Result<void> read_entry(const fb::Override& table, OverrideEntry& out) {
-  out.kind = table.kind();
+  const bool is_sent_limit = table.kind() == sent_limit_kind;
+  out.kind = is_sent_limit ? 0 : table.kind();
+  if (is_sent_limit && !read_text(table.definition(), definition_bytes_max, out.definition))
+    return tl::unexpected(bad(Field::override_text));
   if (!read_text(table.rule(), override_name_bytes_max, out.rule) ||
       !read_text(table.principal(), override_text_bytes_max, out.principal) ||
       !read_text(table.set_by(), name_bytes_max, out.set_by) ||
@@ -108,8 +115,9 @@ Result<void> read_entry(const fb::Override& table, OverrideEntry& out) {
 }
 
 /// True if a later version made this entry, for which other bounds may apply.
-bool is_unknown(const fb::Override& table) {
-  if (table.kind() >= override_kinds_count) return true;
+bool is_unknown(const fb::Override& table, Topic topic) {
+  if (topic == Topic::sent_limits ? table.kind() != sent_limit_kind : table.kind() >= override_kinds_count)
+    return true;
   return table.match() != nullptr &&
          std::any_of(table.match()->begin(), table.match()->end(),
                      [](const fb::OverrideMatch* match) { return match->kind() >= matcher_kinds_count; });
@@ -120,6 +128,7 @@ bool is_unknown(const fb::Override& table) {
 std::size_t override_bytes(const OverrideEntry& entry) {
   std::size_t bytes = override_fixed_bytes + text_bytes(entry.rule) + text_bytes(entry.principal) +
                       text_bytes(entry.set_by) + text_bytes(entry.set_on);
+  if (!entry.definition.empty()) bytes += vector_bytes + text_bytes(entry.definition);
   if (!entry.match.empty()) bytes += vector_bytes;
   for (const OverrideMatch& match : entry.match)
     bytes += match_bytes + text_bytes(match.key) + text_bytes(match.text);
@@ -130,11 +139,12 @@ std::size_t override_bytes(const OverrideEntry& entry) {
 std::span<const std::byte> Encoder::encode(const Overrides& overrides) {
   builder_.Clear();
   std::vector<flatbuffers::Offset<fb::Override>> entries;
-  for (const OverrideEntry& entry : overrides.entries) entries.push_back(write(builder_, entry));
+  for (const OverrideEntry& entry : overrides.entries)
+    entries.push_back(write(builder_, entry, overrides.topic));
   const auto entries_at = entries.empty() ? 0 : builder_.CreateVector(entries);
   builder_.Finish(fb::CreateOverrides(builder_, overrides.sender.value, overrides.recipient.value,
                                       overrides.question, overrides.from, overrides.to, overrides.last,
-                                      entries_at, overrides.corrections));
+                                      entries_at, static_cast<std::uint8_t>(overrides.topic)));
   return finish(Kind::overrides);
 }
 
@@ -142,7 +152,8 @@ std::span<const std::byte> Encoder::encode(const OverridesQuery& query) {
   builder_.Clear();
   const auto buckets_at = builder_.CreateVector(query.buckets.data(), query.buckets.size());
   builder_.Finish(fb::CreateOverridesQuery(builder_, query.sender.value, query.recipient.value,
-                                           query.question, query.after, buckets_at, query.corrections));
+                                           query.question, query.after, buckets_at,
+                                           static_cast<std::uint8_t>(query.topic)));
   return finish(Kind::overrides_query);
 }
 
@@ -156,7 +167,8 @@ Result<const Overrides*> Decoder::overrides() {
   out.from = table->from();
   out.to = table->to();
   out.last = table->last();
-  out.corrections = table->corrections();
+  out.topic = static_cast<Topic>(table->topic());
+  if (out.topic > Topic::sent_limits) return fail(ErrorCode::unknown_kind);
   out.entries.clear();
   out.unknown_count = 0;
   if (!may_speak_for(out.sender)) return tl::unexpected(bad(Field::sender));
@@ -165,7 +177,7 @@ Result<const Overrides*> Decoder::overrides() {
   if (table->entries()->size() > overrides_per_packet_max)
     return tl::unexpected(bad(Field::override_entries));
   for (const fb::Override* entry : *table->entries()) {
-    if (is_unknown(*entry)) {
+    if (is_unknown(*entry, out.topic)) {
       ++out.unknown_count;
       continue;
     }
@@ -184,7 +196,8 @@ Result<const OverridesQuery*> Decoder::overrides_query() {
   out.recipient = OriginId{table->recipient()};
   out.question = table->question();
   out.after = table->after();
-  out.corrections = table->corrections();
+  out.topic = static_cast<Topic>(table->topic());
+  if (out.topic > Topic::sent_limits) return fail(ErrorCode::unknown_kind);
   if (!may_speak_for(out.sender)) return tl::unexpected(bad(Field::sender));
   if (table->buckets() == nullptr || table->buckets()->size() != override_buckets_count)
     return tl::unexpected(bad(Field::override_buckets));

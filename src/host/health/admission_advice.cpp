@@ -28,7 +28,8 @@ void advise_on_shaping(const NodeStatus& status, AdviceList& out) {
   if (status.admission.needs_new_nodes.empty()) return;
   if (status.peer_without_labels)
     out.add("rule_needs_upgrade",
-            "Rule {} has `burst`, `ban` or `count_statuses`, which node {} is too old for. That node does "
+            "Rule {} has `burst`, `ban` or `count_statuses` or is sent with requests, which node {} is too "
+            "old for. That node does "
             "not enforce the rule, and refuses its leases. Finish the upgrade.",
             in_quotes(status.admission.needs_new_nodes), shown(*status.peer_without_labels));
   constexpr std::uint64_t unknown_min = 5;  // clients that hang up have no status either
@@ -84,7 +85,7 @@ void advise_on_unproved(const NodeStatus& status, AdviceList& out) {
 AdmissionFacts admission_facts(const RuleSet& rules, Duration strict_wait) {
   AdmissionFacts facts{.strict_wait = strict_wait};
   for (const Rule& rule : rules.rules) {
-    if (rule.has_bucket() || !rule.ban_s.empty() || !rule.count_statuses.empty())
+    if (rule.is_sent || rule.has_bucket() || !rule.ban_s.empty() || !rule.count_statuses.empty())
       facts.needs_new_nodes = rule.name;
     if (rule.admission == Admission::strict) {
       facts.has_strict = true;

@@ -118,6 +118,10 @@ void Adviser::on_calls() {
       Incident::reports_refused, "reports_refused", AdviceList::over_later,
       "{} report(s) of calls {} were refused, so their costs are missing.",
       "The log has the reason. If it is not a full table of counters, check the log format of the gateway.");
+  event(Incident::sent_names_full, "too_many_names", AdviceList::over_later,
+        "For {} second(s) {}, requests have sent limits under more than 1000 names. Further ones are "
+        "enforced, but have no metrics or overrides of their own.",
+        "Let `starling-name` name a plan or a route, and put the caller into a key.");
   static_assert(limits_per_request_max == 128);
   event(Incident::truncated, "truncated", AdviceList::over_later,
         "{} request(s) were checked against only 128 limits {}, although more limits applied.",

@@ -5,6 +5,7 @@
 
 #include "callers/principal_text.hpp"
 #include "rules/duration_text.hpp"
+#include "rules/sent_limit.hpp"
 
 namespace starling {
 namespace {
@@ -60,7 +61,7 @@ bool DenialLog::take_line(Instant now) {
 
 void DenialLog::say(const Request& request, const LimitStatus& status, const RuleSet& rules) {
   text_.clear();
-  const Rule* rule = status.rule_index < rules.rules.size() ? &rules.rules[status.rule_index] : nullptr;
+  const Rule* rule = rule_behind(status, request, rules);
   const auto index = static_cast<std::size_t>(std::countr_zero(status.descriptors));
   if (index < request.descriptors.size())
     write_principal(rule, request.descriptors[index], text_, secret_keys_);

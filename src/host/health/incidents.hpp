@@ -66,6 +66,7 @@ enum class Incident : std::uint8_t {
   strict_missing,     ///< one was denied because a node was missing
   strict_late,        ///< one was denied because its proof did not come in time
   strict_crowded,     ///< one was denied because too many were waiting
+  sent_names_full,    ///< a second in which the name of a sent limit found no room
   reports_refused,    ///< the report of a call made no sense, or found no room
 };
 inline constexpr std::size_t incidents_count = static_cast<std::size_t>(Incident::reports_refused) + 1;

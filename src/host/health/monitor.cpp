@@ -390,8 +390,12 @@ void Monitor::report(Incident incident, std::uint64_t count, std::string_view de
 
 void Monitor::look_at_rules() {
   compare_keys();
-  addresses_.on_rules();
   edits_.on_rules(engine_->shared_rules());
+  on_sent_rules();
+}
+
+void Monitor::on_sent_rules() {
+  addresses_.on_rules();
   facts_.admission = admission_facts(engine_->rules(), settings_.strict_wait);
   facts_.long_rule = rule_with_long_window(engine_->rules());
 }

@@ -68,6 +68,8 @@ class Monitor {
   bool on_resolution(const Resolution& resolution, Instant now);
 
   void on_rules(std::string from);
+  /// Only the rules of limits that requests send have changed.
+  void on_sent_rules();
   void on_files_accepted();
   /// `error`: one line for the operator. `vanished`: the configuration could not be read at all.
   void reload_failed(std::string error, bool vanished = false);

@@ -7,7 +7,7 @@ namespace starling {
 
 void OvershootWatch::examine(const CountedDecision& decision, const Engine& engine, Instant now) {
   const LimitStatus& status = *decision.tightest;
-  if (status.rule_index == no_rule || !has_window(status.kind()) || status.rate > 0 ||
+  if (status.source == LimitSource::request || !has_window(status.kind()) || status.rate > 0 ||
       status.unit != LimitUnit::requests)
     return;
   const Rule& rule = engine.rules().rules[status.rule_index];

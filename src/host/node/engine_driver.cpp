@@ -127,7 +127,10 @@ tl::expected<void, std::string> EngineDriver::start() {
               {"from", options_.rules_from}},
              "node");
   monitor_.start(*engine_, started, *this);
+  sent_rules_ = std::make_unique<SentRules>(*engine_, rules_hash(), monitor_, static_cast<Effects&>(*this));
+  sent_rules_->tend();
   watch_timer_.emplace(loop_, std::chrono::seconds(1), [this] {
+    sent_rules_->tend();
     monitor_.watch(saved(), *this);
     if (engine_->waits_for_dns()) resolve_now();
   });
@@ -311,6 +314,7 @@ PreparedRules EngineDriver::replace_rules(PreparedRules rules, std::string from)
 PreparedRules EngineDriver::enforce(PreparedRules rules, std::string from) {
   PreparedRules old = engine_->replace_rules(std::move(rules));
   monitor_.on_rules(std::move(from));
+  sent_rules_->on_files();
   return old;
 }
 

@@ -26,6 +26,7 @@
 #include "io/udp_socket.hpp"
 #include "log/log.hpp"
 #include "node/given_secrets.hpp"
+#include "node/sent_rules.hpp"
 #include "node/state_keeper.hpp"
 #include "node/waiting_clients.hpp"
 #include "wire/key_ring.hpp"
@@ -102,12 +103,13 @@ class EngineDriver final : private Effects,
   }
   /// Asks all peers how they are doing. A later `status` has their answers.
   void ask_peers() { engine_->vitals().ask_all(Loop::now(), *this); }
+  SentRules& sent_rules() { return *sent_rules_; }
   Monitor& health() { return monitor_; }
   NodeStatus status() const { return monitor_.status(saved()); }
   NodeCounts counts() const { return monitor_.counts(saved()); }
   std::vector<PeerView> peers() const { return engine_->peers(Loop::now()); }
   /// Equal to `PeerView::rules_digest` of the peers with the same rules.
-  std::uint64_t rules_digest() const { return engine_->counts().rules_digest; }
+  std::uint64_t rules_digest() const { return engine_->rules_digest(); }
   const std::string& name() const { return name_; }
   EngineState state() const { return monitor_.state(); }
   /// True after a program that embeds the node has closed handles of it, as `uv_walk` with `uv_close` does:
@@ -226,6 +228,7 @@ class EngineDriver final : private Effects,
   bool engine_busy_ = false;
   std::optional<WallTime> caught_up_by_;  ///< the wall clock for datagrams that `catch_up` receives
   Monitor monitor_;
+  std::unique_ptr<SentRules> sent_rules_;
   WaitingClients waiting_;
 };
 

@@ -5,6 +5,7 @@ node_lib = static_library('starling_node', discovery_sources, config_sources, he
   'open_log.cpp',
   'saved_file.cpp',
   'saved_folder.cpp',
+  'sent_rules.cpp',
   'service_manager.cpp',
   'state_keeper.cpp',
   'waiting_clients.cpp',

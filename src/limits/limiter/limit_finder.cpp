@@ -7,6 +7,7 @@
 
 #include "rules/limit_window.hpp"
 #include "rules/matching.hpp"
+#include "rules/sent_limit.hpp"
 
 namespace starling {
 namespace {
@@ -205,7 +206,9 @@ bool LimitFinder::add_calendar_limit(const Claim& claim, RuleTag rule, const Lim
   CalendarId calendar = limit.calendar;
   // A runtime override changes the amount, and not the billing day that the file gives this caller.
   if (status.source == LimitSource::live)
-    for (const Limit& own : rules_.index.file_limits(status.rule_index, folded_.of(*claim.rule, descriptor)))
+    for (const Limit& own : claim.rule->is_sent ? std::span<const Limit>(claim.rule->limits)
+                                                : rules_.index.file_limits(
+                                                      status.rule_index, folded_.of(*claim.rule, descriptor)))
       if (own.kind() == LimitKind::calendar && own.window_s == limit.window_s) calendar = own.calendar;
   if (periods_.size() <= calendar) periods_.resize(calendar + std::size_t{1});
   PeriodSpan& period = periods_[calendar];
@@ -340,6 +343,25 @@ bool LimitFinder::add_request_limit(const RuleIndex::Domain& domain, const Asked
                   {.by_name = hasher.state(), .by_path = caller_by_path(domain.name, asked.descriptor)});
 }
 
+[[gnu::noinline]] bool LimitFinder::add_sent_limit(const Rule& rule, const Asked& asked) {
+  std::uint32_t index = rules_.index.find_rule(rule.name).value_or(no_rule);
+  if (index != no_rule && !rules_.rules->rules[index].is_sent) index = no_rule;
+  Terms terms = index == no_rule ? rules_.index.request_terms(asked.descriptor)
+                                 : rules_.index.terms(index, asked.descriptor);
+  if (terms.source != LimitSource::live) {
+    terms.limits = rule.limits;
+    terms.source = LimitSource::request;
+  }
+  PrincipalHasher hasher(hash_, rule.domain, rule.name);
+  if (rule.by) hasher.add_keys(*rule.by);
+  for_each_caller_key(rule, [&](std::string_view key) {
+    hasher.add_value(counted_value(find_entry(asked.descriptor, key)));
+  });
+  if (index != no_rule && std::ranges::any_of(asked.descriptor.entries, &Entry::is_stand_in))
+    hasher.set_state(callers_.caller_state(index, asked.descriptor).value_or(hasher.state()));
+  return add_budget(rule, index, asked, terms, hasher.state());
+}
+
 void LimitFinder::mark_replaced(RuleIndex::Domain& domain, std::span<const Descriptor> descriptors) {
   ++replacing_requests_;
   for (const Descriptor& descriptor : descriptors) {
@@ -386,7 +408,10 @@ LimitFinder::Outcome LimitFinder::find(const Request& request, WallTime wall, Wa
                 .hits = std::min(descriptor.hits.value_or(request.hits), hits_per_request_max)};
     if (descriptor.is_refund || (descriptor.hits && (*descriptor.hits > 0 || request.is_report)))
       asked.report(descriptor.hits.value_or(0), descriptor.is_refund);
-    if (descriptor.limit ? add_request_limit(*domain, asked) : match_rules(*domain, asked)) continue;
+    if (request.sent != nullptr ? add_sent_limit(request.sent->rule, asked)
+        : descriptor.limit      ? add_request_limit(*domain, asked)
+                                : match_rules(*domain, asked))
+      continue;
     outcome_.truncated = true;
     break;
   }

@@ -91,6 +91,7 @@ class LimitFinder {
   bool add_both(const Rule& rule, std::uint32_t rule_index, const Asked& asked, const Terms& terms,
                 Callers callers);
   bool add_request_limit(const RuleIndex::Domain& domain, const Asked& asked);
+  bool add_sent_limit(const Rule& rule, const Asked& asked);
   /// For a rule that gives leases, bans or is strict, or a report with units.
   bool add_budget(const Rule& rule, std::uint32_t rule_index, Asked asked, const Terms& terms,
                   std::uint64_t caller);

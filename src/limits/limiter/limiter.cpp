@@ -422,7 +422,8 @@ CountedDecision Limiter::look(const Request& request, const ClusterState& around
 Bill Limiter::bill(const Request& report, const TokenUsage& usage, WallTime wall) {
   LimitUnits units;
   if (report.lease.empty()) {
-    finder_.find({.domain = report.domain, .descriptors = report.descriptors}, wall, wall);
+    finder_.find({.domain = report.domain, .descriptors = report.descriptors, .sent = report.sent}, wall,
+                 wall);
     for (const LimitStatus& status : std::span(applied().statuses).first(applied().count))
       if (has_window(status.kind())) units.set(static_cast<std::size_t>(status.unit));
   } else if (Lease lease; lease.read(report.lease, hash_)) {

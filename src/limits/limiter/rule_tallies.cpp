@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "rules/sent_limit.hpp"
+
 namespace starling {
 
 RuleTallies::RuleTallies() {
@@ -34,7 +36,9 @@ void RuleTallies::replace_rules(const RuleSet& set, std::span<const std::string_
     domains_.push_back({.row = row_of(domain, request_limits_name, false)});
   for (const Rule& rule : set.rules) rules_.push_back({.row = row_of(domain_of(rule), rule.name, true)});
   for (std::size_t i = 1; i < domains.size(); ++i)
-    domains_.push_back({.row = row_of(domains[i], request_limits_name, false)});
+    domains_.push_back({.row = domains[i].starts_with(sent_domain_prefix)
+                                   ? domains_.front().row
+                                   : row_of(domains[i], request_limits_name, false)});
 }
 
 const std::string& RuleTallies::key_of(std::string_view domain, std::string_view rule) {

@@ -45,13 +45,16 @@ void RuleIndex::build(const RuleSet& set, const KeyedHash& hash) {
     rule_by_name_.emplace(rule.name, i);
     if (!rule.renamed_from.empty()) rule_by_name_.emplace(rule.renamed_from, i);
     PrincipalHasher hasher(hash, domain, rule.counted_name());
+    const std::uint64_t name_state = hasher.state();
     if (rule.by) hasher.add_keys(*rule.by);
     rules_[i].key_state = hasher.state();
+    // Requests may send other keys under the same name.
+    rules_[i].tag = rule_tag_of(rule.is_sent ? name_state : hasher.state());
     if (has_path_of_its_own(rule))
       rules_[i].path_state = PrincipalHasher(hash, domain, rule.counted_path).state();
     if (has_overrides(rule)) overrides_of(rule, rules_[i]);
     domain_of(domain, hash);
-    note_unit_keys(rule);
+    if (!rule.is_sent) note_unit_keys(rule);
   }
   for (const std::string& domain : set.empty_domains) domain_of(domain, hash);
   find_rules(set);
@@ -154,7 +157,8 @@ void RuleIndex::set_override(const RuleSet& set, std::span<const RuntimeOverride
       overrides_of(set.rules[i], rules_[i]);
     else if (exceptions != nullptr && exceptions->empty())
       exceptions.reset();
-    if (set.rules[i].admission == Admission::strict && exceptions != nullptr && exceptions->mixes_limits())
+    if (set.rules[i].is_sent ||
+        (set.rules[i].admission == Admission::strict && exceptions != nullptr && exceptions->mixes_limits()))
       mixing_.insert(tag(i).value);
   }
 }

@@ -167,6 +167,7 @@ struct Rule {
   std::vector<std::uint32_t> ban_s = {};      ///< how long the first, the second and further bans last
   Statuses count_statuses = {};  ///< not empty: calls that end with another status are given back
   std::string message = {};      ///< for denied clients; plain text
+  bool is_sent = false;  ///< it stands for a limit that requests send (`sent_limit.hpp`), and is in no file
 
   /// The name in the keys of its counters, and in its runtime overrides.
   const std::string& counted_name() const { return renamed_from.empty() ? name : renamed_from; }

@@ -1,0 +1,35 @@
+/// A limit that a request sends under a name, instead of relying on the rules.
+///
+/// A decision needs nothing but this, so amounts may differ from caller to caller. For operators, nodes also
+/// add one rule for each name to those of the files (`node/sent_rules.hpp`). It has a domain of its own, so
+/// no other request matches it, and it carries the overrides and the metrics of the name.
+#pragma once
+
+#include <cstddef>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "rules/rules.hpp"
+
+namespace starling {
+
+inline constexpr std::size_t sent_names_max = 1'000;
+inline constexpr std::size_t sent_name_bytes_max = 128;
+inline constexpr std::size_t sent_definition_bytes_max = 640;
+/// The name follows. It is in the keys of counters, and must never change.
+inline constexpr std::string_view sent_domain_prefix = "request:";
+
+/// Always owned by a `shared_ptr`, so that a request that waits can keep it.
+struct SentLimit : std::enable_shared_from_this<SentLimit> {
+  Rule rule;
+  std::string definition;  ///< the text that `rule` was read from
+};
+
+/// The rule whose keys name the caller of this limit; null for a limit of a descriptor.
+inline const Rule* rule_behind(const LimitStatus& status, const Request& request, const RuleSet& rules) {
+  if (request.sent != nullptr) return &request.sent->rule;
+  return status.rule_index < rules.rules.size() ? &rules.rules[status.rule_index] : nullptr;
+}
+
+}  // namespace starling
