@@ -24,6 +24,7 @@
 #include "cli/overrides.hpp"
 #include "cli/rules.hpp"
 #include "cli/simulate.hpp"
+#include "cli/suggest.hpp"
 #include "cli/top.hpp"
 #include "cli/usage.hpp"
 #include "cli/version.hpp"
@@ -88,6 +89,7 @@ int main(int argc, char** argv) {
   const CLI::App* node = add_node_command(app, flags);
   starling::cli::add_commands(app, exit_code);
   starling::cli::add_top(app, exit_code);
+  starling::cli::add_suggest(app, exit_code);
   starling::cli::add_usage(app, exit_code);
   starling::cli::add_rules(app, exit_code);
   starling::cli::add_check(app, exit_code);

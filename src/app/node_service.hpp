@@ -112,6 +112,7 @@ class NodeService final : public CheckService, public admin::AdminService {
   }
   std::vector<OverrideView> corrections() const override { return node_.corrections(); }
   TopView top(const TopQuery& query) override { return node_.top(query); }
+  std::vector<Suggestion> suggest(const SuggestQuery& query) override { return node_.suggest(query); }
   tl::expected<UsagePage, UsageRefusal> usage(const UsageQuery& query) override { return node_.usage(query); }
   std::vector<OverrideView> runtime_overrides() const override { return node_.runtime_overrides(); }
   tl::expected<OverrideView, std::string> set_override(const admin::OverrideChange& change) override;

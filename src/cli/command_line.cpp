@@ -25,7 +25,8 @@ struct Group {
 const std::vector<Group>& groups() {
   static const std::vector<Group> all{
       {"Run a node", {"node"}},
-      {"Inspect a node", {"peers", "status", "nodes", "doctor", "top", "usage", "counters", "rules"}},
+      {"Inspect a node",
+       {"peers", "status", "nodes", "doctor", "top", "suggest", "usage", "counters", "rules"}},
       {"Test a request", {"check"}},
       {"Change all nodes at runtime", {"override", "learning", "enforce", "ignore", "ban"}},
       {"Without a node", {"config", "keygen", "fingerprint", "simulate", "completion", "version", "help"}},
@@ -49,7 +50,7 @@ void arrange(CLI::App& app) {
       "  starling status --server 10.0.0.7    state of a node, and what to do next\n"
       "  starling doctor                      check DNS, ports, keys, clocks, rules and the gateway\n"
       "  starling check principal=alice       is this request allowed? Counts one hit\n"
-      "  starling top --watch                 callers with the most hits, until Ctrl-C\n\n"
+      "  starling top --watch                 callers nearest to their limits, until Ctrl-C\n\n"
       "More help: `starling help COMMAND`, and the manual pages starling(1), starling-node(1), "
       "starling-rules(5).\n"
       "The environment variable STARLING_SERVER sets the node to ask, like --server.\n"

@@ -4,6 +4,7 @@
 
 #include <charconv>
 #include <cmath>
+#include <set>
 
 #include "rules/duration_text.hpp"
 
@@ -44,6 +45,12 @@ std::string usage_of(const Json& row) {
   return percent < 1e9 ? fmt::format("{:.0f}%", std::floor(percent)) : "-";
 }
 
+std::string denied_cell(const Json& row) {
+  if (number_of(row, "learned_here") == 0) return text_of(row, "denied_here");
+  return fmt::format("{} ({} without learning)", text_of(row, "denied_here"),
+                     number_of(row, "denied_here") + number_of(row, "learned_here"));
+}
+
 constexpr std::size_t usage_column = 4;
 
 /// Marks callers that are at their limit or near it.
@@ -69,13 +76,26 @@ std::string shares_of(const Json& row) {
 
 }  // namespace
 
+Json joined_top(std::span<const Json> lists, std::size_t rows_max) {
+  Json rows = Json::array();
+  std::set<std::string> keys;
+  for (const Json& list : lists)
+    for (const Json& row : member_of(list, "rows"))
+      if (rows.size() < rows_max && keys.insert(text_of(row, "key")).second) rows.push_back(row);
+  Json document = lists.back();
+  document["by"] = "denials and usage";
+  document["rows"] = std::move(rows);
+  return document;
+}
+
 std::string render_top(const Json& document, bool wide, const Paint& paint) {
   std::vector<std::string> header{"PRINCIPAL", "RULE", "LIMIT", "USED", "USAGE", "DENIED(HERE)"};
   if (wide) header.insert(header.end(), {"LEARNED(HERE)", "EXCEEDED(HERE)", "KEY", "SHARES"});
   std::vector<std::vector<std::string>> rows;
   for (const Json& row : member_of(document, "rows")) {
-    std::vector<std::string> cells{principal_cell(row, wide), rule_cell(row), limit_of(row),
-                                   amount_of(row, "used"),    usage_of(row),  text_of(row, "denied_here")};
+    std::vector<std::string> cells{
+        principal_cell(row, wide), rule_cell(row), limit_of(row),
+        amount_of(row, "used"),    usage_of(row),  wide ? text_of(row, "denied_here") : denied_cell(row)};
     if (wide)
       cells.insert(cells.end(), {text_of(row, "learned_here"), text_of(row, "exceeded_here"),
                                  text_of(row, "key"), shares_of(row)});

@@ -9,6 +9,7 @@
 #include "admin/descriptions.hpp"
 #include "admin/nodes_json.hpp"
 #include "admin/rules_json.hpp"
+#include "admin/suggest_api.hpp"
 #include "admin/top_json.hpp"
 #include "admin/usage_api.hpp"
 #include "base/shown_text.hpp"
@@ -58,12 +59,13 @@ void AdminApi::on_request(const http::RequestView& request, http::Response& resp
                      request.path == "/metrics" || request.path == "/v1/peers" ||
                      request.path == "/v1/nodes" || request.path == "/v1/status" ||
                      request.path == "/v1/rules" || request.path == "/v1/top" ||
-                     request.path == "/v1/usage" || description_at(request.path).has_value();
+                     request.path == "/v1/usage" || request.path == "/v1/suggest" ||
+                     description_at(request.path).has_value();
   if (!known) {
     response.set_message(404,
                          "expected / (the status page), /livez, /readyz, /metrics, /v1/peers, /v1/status, "
                          "/v1/nodes, /v1/rules, /v1/overrides, /v1/bans, "
-                         "/v1/counters, /v1/corrections, /v1/top, /v1/usage, /v1/openapi.json, "
+                         "/v1/counters, /v1/corrections, /v1/top, /v1/suggest, /v1/usage, /v1/openapi.json, "
                          "/v1/rules.schema.json or /v1/check");
     return;
   }
@@ -89,6 +91,8 @@ void AdminApi::on_request(const http::RequestView& request, http::Response& resp
     answer_status(response);
   } else if (request.path == "/v1/rules") {
     answer_rules(request, response);
+  } else if (request.path == "/v1/suggest") {
+    answer_suggest(service_, request.query, scratch_, response);
   } else if (request.path == "/v1/usage") {
     answer_usage(service_, request.query, scratch_, response);
   } else {

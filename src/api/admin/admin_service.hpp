@@ -14,6 +14,7 @@
 #include "frontend/front_end_status.hpp"
 #include "health/status.hpp"
 #include "rules/runtime_override.hpp"
+#include "top/survey_view.hpp"
 #include "top/top_view.hpp"
 #include "top/usage_view.hpp"
 
@@ -66,6 +67,8 @@ class AdminService {
   /// The callers with the highest usage, as far as this node knows them now. Missing names are requested from
   /// peers in the meantime.
   virtual TopView top(const TopQuery& query) = 0;
+  /// What callers have used in the finished windows of each limit of a rule.
+  virtual std::vector<Suggestion> suggest(const SuggestQuery& /*query*/) { return {}; }
   /// One page of what the callers of calendar limits have used.
   virtual tl::expected<UsagePage, UsageRefusal> usage(const UsageQuery& /*query*/) {
     return tl::unexpected(UsageRefusal::no_calendar);

@@ -339,6 +339,13 @@ void CheckApi::write(const http::CheckQuery& query, const Decision& decision, De
   response.set_status(decision.allowed ? 200 : query.deny_status);
   RateLimitHeaders& headers = headers_for(query);
   headers.add(decision, ranked, names_, service_.decided_at(), response);
+  if (const LimitStatus* limit = objecting_limit(decision, ranked)) {
+    const std::string_view lines = headers.objection_lines(*limit);
+    if (lines.empty())
+      headers.add_objection(*limit, names_, response);
+    else
+      response.lines()->append(lines);
+  }
   // nginx takes a 403 without Retry-After for the refusal of an invalid check. Its file leaves the header out
   // towards the client if the other one is there.
   if (query.deny_status == 403 && !decision.allowed && retry_after_s(decision) == 0) {

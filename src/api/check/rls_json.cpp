@@ -396,11 +396,15 @@ void append_rls_json(std::string& out, const RlsAnswer& answer) {
     out += '}';
   });
   if (!answer.body().empty()) append_raw_body(out, answer.body());
-  if (!answer.lease().empty()) {
+  if (answer.has_metadata()) {
     out += R"(,"dynamicMetadata":{)";
-    append_json_string(out, lease_name);
-    out += ':';
-    append_json_string(out, answer.lease());
+    for (const auto& [key, value] : answer.metadata()) {
+      if (value.empty()) continue;
+      if (out.back() != '{') out += ',';
+      append_json_string(out, key);
+      out += ':';
+      append_json_string(out, value);
+    }
     out += '}';
   }
   out += '}';

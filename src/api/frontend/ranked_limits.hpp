@@ -37,6 +37,15 @@ constexpr bool denies_for_ever(const LimitStatus& limit) {
          (limit.denial == Denial::cost || (limit.denial == Denial::limit && limit.limit == 0));
 }
 
+/// The limit that has denied the request, or would have without learning mode; null if there is none.
+inline const LimitStatus* objecting_limit(const Decision& decision, const RankedLimits& ranked) {
+  if (!decision.allowed) return ranked.tightest();
+  if (!decision.learned) return nullptr;
+  for (const LimitStatus* limit : ranked.all())
+    if (!limit->allowed) return limit;
+  return nullptr;
+}
+
 /// Seconds until the limit is reset, rounded up and at least 1, so that a client never comes back too early.
 std::uint64_t reset_s(const LimitStatus& limit);
 

@@ -27,6 +27,8 @@ constexpr HeaderName limit("RateLimit-Limit");
 constexpr HeaderName remaining("RateLimit-Remaining");
 constexpr HeaderName reset("RateLimit-Reset");
 constexpr HeaderName learning("Starling-Learning");
+constexpr HeaderName rule("Starling-Rule");
+constexpr HeaderName reason("Starling-Reason");
 constexpr HeaderName retry_after("Retry-After");
 constexpr HeaderName retry_after_ms("Retry-After-Ms");
 constexpr HeaderName begins_anew("Starling-Begins-Anew");
@@ -246,6 +248,10 @@ const RateLimitHeaders::Texts& RateLimitHeaders::texts_of(const LimitStatus& lim
   texts.limit = limit.limit;
   texts.unit = limit.unit;
   texts.window_s = limit.window_s;
+  texts.name = names.of(limit);
+  texts.used_up.clear();
+  texts.used_up.append(header::rule.text(), ": ", names.of(limit), line_end, header::reason.text(), ": ",
+                       name(Denial::limit), line_end);
   if (families_.has(HeaderFamily::ietf)) {
     TextBuffer& lines = texts.ietf;
     lines.clear();
@@ -273,6 +279,7 @@ const RateLimitHeaders::Texts& RateLimitHeaders::texts_of(const LimitStatus& lim
 
 void RateLimitHeaders::add_only(const LimitStatus& limit, const PolicyNames& names, HeaderSink& headers) {
   const Texts& texts = texts_of(limit, names);
+  only_ = &texts;
   const fmt::format_int remaining(limit.remaining);
   const fmt::format_int reset(reset_s(limit));
   if (TextBuffer* lines = headers.lines()) {
@@ -294,6 +301,12 @@ void RateLimitHeaders::add_only(const LimitStatus& limit, const PolicyNames& nam
   }
 }
 
+void RateLimitHeaders::add_objection(const LimitStatus& limit, const PolicyNames& names,
+                                     HeaderSink& headers) const {
+  headers.add(header::rule, policy_name(limit, names));
+  headers.add(header::reason, name(limit.denial));
+}
+
 void RateLimitHeaders::add(const Decision& decision, const RankedLimits& ranked, const PolicyNames& names,
                            WallTime decided_at, HeaderSink& headers) {
   if (const LimitStatus* tightest = ranked.tightest()) {
@@ -305,6 +318,7 @@ void RateLimitHeaders::add(const Decision& decision, const RankedLimits& ranked,
     if (usual) {
       add_only(*tightest, names, headers);
     } else {
+      only_ = nullptr;
       if (families_.has(HeaderFamily::ietf)) add_ietf(ranked.all(), names, headers);
       if (families_.has(HeaderFamily::x_ratelimit)) add_x_ratelimit(*tightest, headers);
     }

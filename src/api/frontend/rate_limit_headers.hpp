@@ -47,6 +47,17 @@ class RateLimitHeaders {
   void add(const Decision& decision, const RankedLimits& ranked, const PolicyNames& names,
            WallTime decided_at, HeaderSink& headers);
 
+  /// Adds `Starling-Rule` and `Starling-Reason`, for the log of the gateway. Call it after `add`.
+  void add_objection(const LimitStatus& limit, const PolicyNames& names, HeaderSink& headers) const;
+  /// The same as cached HTTP/1 lines; empty if the cache does not have them.
+  std::string_view objection_lines(const LimitStatus& limit) const {
+    return only_ != nullptr && limit.denial == Denial::limit ? only_->used_up.view() : "";
+  }
+  /// `PolicyNames::of`, mostly without making the names. Call it after `add`.
+  std::string_view policy_name(const LimitStatus& limit, const PolicyNames& names) const {
+    return only_ != nullptr ? only_->name : names.of(limit);
+  }
+
  private:
   /// The cached text for responses with one limit only. It depends only on the first four members. These are
   /// compared on every use, because rules can be reloaded at any time.
@@ -60,6 +71,8 @@ class RateLimitHeaders {
     TextBuffer ietf;
     std::size_t policy_bytes = 0;
     TextBuffer x_ratelimit;
+    std::string name;
+    TextBuffer used_up;  ///< the lines of `add_objection` for `Denial::limit`
 
     std::string_view policy() const;        ///< `"name";q=100;w=10`
     std::string_view left() const;          ///< `"name";r=`
@@ -72,6 +85,7 @@ class RateLimitHeaders {
   static constexpr std::size_t texts_count = 64;  ///< for limits that many callers share; at most 40 KiB
   HeaderFamilies families_;
   std::array<Texts, texts_count> texts_;
+  const Texts* only_ = nullptr;  ///< of the last decision, if it has used the cache
 };
 
 }  // namespace starling

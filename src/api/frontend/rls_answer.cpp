@@ -111,6 +111,12 @@ void RlsAnswer::set_verdict(const Decision& decision, const RankedLimits& ranked
   least_left_ = left_of(decision);
   names_.assign(decision.limits);
   writer_.add(decision, ranked, names_, decided_at, *this);
+  rule_.clear();
+  reason_ = {};
+  if (const LimitStatus* limit = objecting_limit(decision, ranked)) {
+    rule_ += writer_.policy_name(*limit, names_);
+    reason_ = name(limit->denial);
+  }
   body_.clear();
   if (!decision.allowed && writer_.families().has(HeaderFamily::openai)) [[unlikely]] {
     append_openai_error(body_, decision, ranked.tightest());

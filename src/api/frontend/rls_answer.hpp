@@ -11,6 +11,7 @@
 /// between quotes into a header.
 #pragma once
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <span>
@@ -21,6 +22,7 @@
 #include "base/header_families.hpp"
 #include "base/text_buffer.hpp"
 #include "base/time.hpp"
+#include "frontend/call_report.hpp"
 #include "frontend/header_sink.hpp"
 #include "frontend/policy_names.hpp"
 #include "frontend/rate_limit_headers.hpp"
@@ -71,6 +73,11 @@ class RlsAnswer final : private HeaderSink {
   std::span<const RlsHeader> headers() const { return headers_; }
   /// For the dynamic metadata, under `lease_name`; empty: there is none.
   std::string_view lease() const { return lease_; }
+  /// The members of the dynamic metadata. Those with an empty value are left out.
+  std::array<RlsHeader, 3> metadata() const {
+    return {{{lease_name, lease_}, {"starling-rule", rule_}, {"starling-reason", reason_}}};
+  }
+  bool has_metadata() const { return !lease_.empty() || !reason_.empty(); }
   /// Of a denial, for Envoy to send to the client; empty: Envoy chooses it.
   std::string_view body() const { return body_; }
   /// 0: no wait is needed, or no retry can pass.
@@ -102,6 +109,8 @@ class RlsAnswer final : private HeaderSink {
   std::vector<RlsHeader> headers_;
   std::vector<Place> header_places_;  ///< of their values
   std::string lease_;
+  std::string rule_;
+  std::string_view reason_;
   std::string body_;
   std::string quotable_;  ///< the last rule name that needed no encoding
   TextBuffer bytes_;      ///< names of limits and values; moves while it grows, so `Place` has offsets

@@ -259,16 +259,26 @@ std::size_t header_bytes(const RlsHeader& header) {
   return field_bytes(header.name.size()) + field_bytes(header.value.size());
 }
 
-std::size_t lease_entry_bytes(std::string_view lease) {
-  return field_bytes(lease_name.size()) + field_bytes(field_bytes(lease.size()));
+std::size_t member_bytes(const RlsHeader& member) {
+  return field_bytes(member.name.size()) + field_bytes(field_bytes(member.value.size()));
 }
 
-void write_lease(FieldWriter& out, std::string_view lease) {
-  out.message(response_field::dynamic_metadata, field_bytes(lease_entry_bytes(lease)));
-  out.message(struct_field::fields, lease_entry_bytes(lease));
-  out.text(map_field::key, lease_name);
-  out.message(map_field::value, field_bytes(lease.size()));
-  out.text(value_field::string_value, lease);
+std::size_t metadata_bytes(const RlsAnswer& answer) {
+  std::size_t bytes = 0;
+  for (const RlsHeader& member : answer.metadata())
+    if (!member.value.empty()) bytes += field_bytes(member_bytes(member));
+  return bytes;
+}
+
+void write_metadata(FieldWriter& out, const RlsAnswer& answer, std::size_t bytes) {
+  out.message(response_field::dynamic_metadata, bytes);
+  for (const RlsHeader& member : answer.metadata()) {
+    if (member.value.empty()) continue;
+    out.message(struct_field::fields, member_bytes(member));
+    out.text(map_field::key, member.name);
+    out.message(map_field::value, field_bytes(member.value.size()));
+    out.text(value_field::string_value, member.value);
+  }
 }
 
 }  // namespace
@@ -290,7 +300,8 @@ void encode(const RlsAnswer& answer, std::string& out) {
   for (const RlsStatus& status : answer.statuses()) bytes += field_bytes(status_bytes(status));
   for (const RlsHeader& header : answer.headers()) bytes += field_bytes(header_bytes(header));
   if (!answer.body().empty()) bytes += field_bytes(answer.body().size());
-  if (!answer.lease().empty()) bytes += field_bytes(field_bytes(lease_entry_bytes(answer.lease())));
+  const std::size_t metadata = answer.has_metadata() ? metadata_bytes(answer) : 0;
+  if (metadata > 0) bytes += field_bytes(metadata);
 
   const std::size_t begin = out.size();
   out.resize(begin + bytes);
@@ -306,7 +317,7 @@ void encode(const RlsAnswer& answer, std::string& out) {
     message.text(header_field::value, header.value);
   }
   if (!answer.body().empty()) message.text(response_field::raw_body, answer.body());
-  if (!answer.lease().empty()) write_lease(message, answer.lease());
+  if (metadata > 0) write_metadata(message, answer, metadata);
   STARLING_CHECK(message.end() == out.data() + out.size());
 }
 

@@ -11,15 +11,38 @@ namespace starling::metrics {
 namespace {
 
 /// Sums by domain and rule. Names that become equal when invalid characters are replaced share one row.
-using ByName = std::map<std::pair<std::string, std::string>, decltype(RuleTally::requests)>;
+using ByName = std::map<std::pair<std::string, std::string>, RuleTally>;
 
 ByName by_name(const std::vector<RuleTally>& tallies) {
   ByName sums;
   for (const RuleTally& tally : tallies) {
     auto& sum = sums[{label_text(tally.domain), label_text(tally.rule)}];
-    for (std::size_t i = 0; i < sum.size(); ++i) sum[i] += tally.requests[i];
+    for (std::size_t i = 0; i < sum.requests.size(); ++i) sum.requests[i] += tally.requests[i];
+    for (std::size_t i = 0; i < sum.denials.size(); ++i) sum.denials[i] += tally.denials[i];
   }
   return sums;
+}
+
+void add_verdicts_of(const ByName& rules, FamilyList& out) {
+  out.counter(
+      "starling_decisions_total",
+      "Verdicts of each rule, one per rule and request that it applied to. learning_denied: would be denied, "
+      "but the limit is in learning mode. exceeded: a reported or requested cost went above the limit and "
+      "was counted. rule=(request): limits sent with requests; (others): rules beyond 1000.");
+  for (const auto& [name, tally] : rules)
+    for (std::size_t i = 0; i < tally.requests.size(); ++i) {
+      // Most rules never have a reported cost. Without these series the page is a quarter smaller.
+      if (i == static_cast<std::size_t>(RuleVerdict::exceeded) && tally.requests[i] == 0) continue;
+      out.add({{"domain", name.first}, {"rule", name.second}, {"result", rule_verdict_names[i]}},
+              tally.requests[i]);
+    }
+
+  out.counter("starling_denials_total", "Requests that each rule has denied, by reason.");
+  for (const auto& [labels, tally] : rules)
+    for (std::size_t i = 0; i < tally.denials.size(); ++i)
+      if (const auto reason = static_cast<Denial>(i); reason == Denial::limit || tally.denials[i] > 0)
+        out.add({{"domain", labels.first}, {"rule", labels.second}, {"reason", name(reason)}},
+                tally.denials[i]);
 }
 
 void add_strict(const StrictCounts& strict, FamilyList& out) {
@@ -48,19 +71,7 @@ void add_strict(const StrictCounts& strict, FamilyList& out) {
 
 void add_decisions(const Snapshot& snapshot, FamilyList& out) {
   const EngineCounts& engine = snapshot.node.engine;
-  out.counter(
-      "starling_decisions_total",
-      "Verdicts of each rule, one per rule and request that it applied to. learning_denied: would be denied, "
-      "but the limit is in learning mode. exceeded: a reported or requested cost went above the limit and "
-      "was counted. rule=(request): limits sent with requests; (others): rules beyond 1000.");
-  for (const auto& [name, requests] : by_name(snapshot.node.rules))
-    for (std::size_t i = 0; i < requests.size(); ++i) {
-      // Most rules never have a reported cost. Without these series the page is a quarter smaller.
-      if (i == static_cast<std::size_t>(RuleVerdict::exceeded) && requests[i] == 0) continue;
-      out.add({{"domain", name.first}, {"rule", name.second}, {"result", rule_verdict_names[i]}},
-              requests[i]);
-    }
-
+  add_verdicts_of(by_name(snapshot.node.rules), out);
   out.counter("starling_verdicts_total",
               "Requests by overall verdict. failed: could not be decided because of an error, and allowed "
               "unless the gateway blocks requests on errors.");

@@ -2,7 +2,7 @@
 /// docs/metrics.md lists them all, and dashboards and alerts rely on them.
 ///
 /// Values are read when the page is requested. Events are counted in the code where they happen. No label
-/// ever contains text from a client's request.
+/// contains text from a request, but for the bounded names of sent limits.
 #pragma once
 
 #include <cstddef>
@@ -17,6 +17,8 @@ inline constexpr std::size_t peers_shown_max = 100;
 
 /// Decisions, and responses to gateways.
 void add_decisions(const Snapshot& snapshot, FamilyList& out);
+/// The limit of each rule, what it has charged, and how near callers come to it.
+void add_rules(const Snapshot& snapshot, FamilyList& out);
 /// Requests that no rule applied to, and checks whose X-Forwarded-For header was ignored.
 void add_unmatched(const Snapshot& snapshot, FamilyList& out);
 /// Connections and errors of the front ends.

@@ -22,8 +22,9 @@ void FamilyList::write(double value) {
   text_ += '\n';
 }
 
-void FamilyList::add(Labels labels, double value) {
+void FamilyList::add_part(std::string_view suffix, Labels labels, double value) {
   text_ += family_;
+  text_ += suffix;
   char before = '{';
   for (const auto& [name, content] : labels) {
     text_ += before;

@@ -24,8 +24,12 @@ class FamilyList {
   void counter(std::string_view name, std::string_view help) { begin(name, help, "counter"); }
   void gauge(std::string_view name, std::string_view help) { begin(name, help, "gauge"); }
 
+  void histogram(std::string_view name, std::string_view help) { begin(name, help, "histogram"); }
+
+  /// The same as `add` for a series of a histogram, such as "_sum".
+  void add_part(std::string_view suffix, Labels labels, double value);
   /// Adds one series to the current family.
-  void add(Labels labels, double value);
+  void add(Labels labels, double value) { add_part({}, labels, value); }
   void add(Labels labels, std::uint64_t value) { add(labels, static_cast<double>(value)); }
 
   // Families of one series without labels.

@@ -7,6 +7,7 @@ metrics_lib = static_library('starling_metrics',
   'page.cpp',
   'peer_families.cpp',
   'process_usage.cpp',
+  'rule_families.cpp',
   'unmatched_families.cpp',
   dependencies: [base_dep, frontend_dep, node_dep], override_options: whole_folder)
 metrics_dep = declare_dependency(link_with: metrics_lib, dependencies: [base_dep, frontend_dep, node_dep])

@@ -7,6 +7,7 @@ namespace starling::metrics {
 std::string page(const Snapshot& snapshot) {
   FamilyList list;
   add_decisions(snapshot, list);
+  add_rules(snapshot, list);
   add_unmatched(snapshot, list);
   add_front_ends(snapshot, list);
   add_peers(snapshot, list);

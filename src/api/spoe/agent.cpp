@@ -157,6 +157,8 @@ void Agent::write(const Decision& decision) {
     set_variable("body", refusal_.body());
   }
   headers_.add(decision, ranked, names_, service_.decided_at(), *this);
+  if (const LimitStatus* limit = objecting_limit(decision, ranked))
+    headers_.add_objection(*limit, names_, *this);
 }
 
 void Agent::set_verdict(Verdict verdict) {

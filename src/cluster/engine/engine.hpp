@@ -269,6 +269,15 @@ class Engine {
     overrides_.apply_if_changed(now, wall);
     return top_.top(query, cluster_state(now, wall), effects);
   }
+  std::vector<Suggestion> suggest(const SuggestQuery& query, Instant now, WallTime wall, Effects& effects) {
+    overrides_.apply_if_changed(now, wall);
+    return top_.suggest(query, cluster_state(now, wall), effects);
+  }
+  std::vector<Nearness> nearness() { return top_.survey().nearness(); }
+  std::vector<RuleFigures> rule_figures(WallTime wall) {
+    overrides_.apply_if_changed(std::nullopt, wall);
+    return limiter_.rule_figures();
+  }
   /// One page of what the callers of calendar limits have used.
   tl::expected<UsagePage, UsageRefusal> usage(const UsageQuery& query, Instant now, WallTime wall);
   EngineSizes sizes() const;

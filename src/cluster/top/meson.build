@@ -2,6 +2,9 @@ top_sources = files(
   'counter_reader.cpp',
   'denied_sketch.cpp',
   'name_exchange.cpp',
+  'peak_sketch.cpp',
+  'survey.cpp',
   'top_board.cpp',
   'top_scan.cpp',
-  'usage_list.cpp')
+  'usage_list.cpp',
+  'use_profile.cpp')

@@ -23,6 +23,7 @@ TopBoard::TopBoard(Options options, const CounterTable& counters, Limiter& limit
       roster_(roster),
       names_(options.names_max),
       reader_(counters, limiter, names_, roster.roster()),
+      survey_(counters, limiter, reader_, roster.roster()),
       exchange_(options.self, membership, names_, secrets) {}
 
 void TopBoard::note(const Request& request, const CountedDecision& decision, std::size_t index) {
@@ -269,24 +270,56 @@ TopView TopBoard::top(const TopQuery& query, const ClusterState& around, Effects
   return view;
 }
 
+std::vector<Suggestion> TopBoard::suggest(const SuggestQuery& query, const ClusterState& around,
+                                          Effects& effects) {
+  std::vector<Suggestion> all = survey_.suggest(query, around.wall);
+  const auto likely_holders = [&](OriginIndex counted_by) {
+    std::vector<OriginId> origins;
+    for (const auto& [origin, peer] : membership_.peers())
+      origins.insert(gossip_.index_of(origin) == counted_by ? origins.begin() : origins.end(), origin);
+    return origins;
+  };
+  for (Suggestion& each : all) {
+    for (Suggestion::Large& caller : each.largest) {
+      const auto listed = roster_.roster().find(caller.key);
+      if (const auto name = names_.find(caller.key))
+        caller.principal = secrets_.shown(*name);
+      else if (listed && listed->principal)
+        caller.principal = secrets_.shown({.rule = listed->term->rule, .principal = *listed->principal});
+      else
+        each.is_asking =
+            exchange_.want(caller.key, each.window_s, likely_holders(caller.counted_by), around.now) ||
+            each.is_asking;
+    }
+  }
+  exchange_.send(gossip_.outbox(), around.now, effects);
+  return all;
+}
+
 void TopBoard::on_tick(const ClusterState& around) {
   const Instant now = around.now;
   if (now >= next_forget_) {
     denied_.forget_ended(around.wall);
     std::erase_if(scans_, [&](const Scan& each) { return now - each.asked_at > scan_kept_for; });
     next_forget_ = now + forget_interval;
+    if (!is_surveying_ && survey_.read_slice(around)) {
+      is_surveying_ = true;
+      next_slice_ = std::min(next_slice_, now + slice_interval);
+    }
   }
   if (now < next_slice_) return;
   next_slice_ = never;
-  reader_.prepare(around);
+  is_surveying_ = is_surveying_ && survey_.read_slice(around);
   for (std::size_t i = 0; i < scans_.size(); ++i) {
     TopScan& scan = scans_[(turn_ + i) % scans_.size()].scan;
     if (!scan.running()) continue;
     turn_ = (turn_ + i + 1) % scans_.size();
+    reader_.prepare(around);
     scan.read_slice(counters_, reader_, now);
     break;
   }
-  if (std::any_of(scans_.begin(), scans_.end(), [](const Scan& each) { return each.scan.running(); }))
+  if (is_surveying_ ||
+      std::any_of(scans_.begin(), scans_.end(), [](const Scan& each) { return each.scan.running(); }))
     next_slice_ = now + slice_interval;
 }
 

@@ -26,6 +26,7 @@
 #include "membership/membership.hpp"
 #include "top/denied_sketch.hpp"
 #include "top/name_exchange.hpp"
+#include "top/survey.hpp"
 #include "top/top_scan.hpp"
 #include "top/top_view.hpp"
 
@@ -71,6 +72,10 @@ class TopBoard {
 
   TopView top(const TopQuery& query, const ClusterState& around, Effects& effects);
 
+  /// As `Survey::suggest`, with the names that are known. Peers are asked for the others.
+  std::vector<Suggestion> suggest(const SuggestQuery& query, const ClusterState& around, Effects& effects);
+  Survey& survey() { return survey_; }
+
   void on_tick(const ClusterState& around);
   Instant next_deadline() const { return next_slice_; }
 
@@ -105,6 +110,8 @@ class TopBoard {
   RosterWriter& roster_;
   NameBook names_;
   CounterReader reader_;
+  Survey survey_;
+  bool is_surveying_ = false;
   DeniedSketch denied_;
   NameExchange exchange_;
   std::deque<Scan> scans_;

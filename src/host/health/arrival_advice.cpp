@@ -82,6 +82,11 @@ std::vector<std::string> never_matched(std::span<const RuleTally> tallies) {
 }
 
 void advise_on_arrivals(const NodeStatus& status, AdviceList& out) {
+  if (status.silence)
+    out.add("no_longer_asked",
+            "No gateway has asked for {} minutes, after {} or more requests a minute before. If there is "
+            "still traffic, it passes without limits: look for errors in the gateways' logs.",
+            status.silence->lasted / std::chrono::minutes(1), status.silence->per_minute_before);
   advise_on_forwarded(status, out);
   advise_on_sources(status, out);
   advise_on_addresses(status, out);

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "base/shown_text.hpp"
 #include "health/advice_texts.hpp"
 
 namespace starling {
@@ -26,6 +27,14 @@ std::string remedy_for_costs_in(LimitUnit unit) {
 }  // namespace
 
 void advise_on_costs(const NodeStatus& status, AdviceList& out) {
+  SomeOf tight;
+  for (const NodeStatus::TightBudget& each : status.tight_budgets)
+    tight.add([&] { return fmt::format("{} of rule {}", each.callers, in_quotes(each.rule)); });
+  if (!tight.empty())
+    out.note("budgets_near_end",
+             "Callers have used 80 % or more of their budget: {}. `starling top --by usage --rule NAME` "
+             "names them.",
+             tight.text());
   const Incidents::View& unknown = status[Incident::costs_unknown];
   const std::uint64_t known = status[Incident::costs_known].recent;
   const LimitUnit unit = status.counts.calls.unknown_unit;

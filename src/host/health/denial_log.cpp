@@ -3,6 +3,7 @@
 #include <bit>
 #include <utility>
 
+#include "base/amount_text.hpp"
 #include "callers/principal_text.hpp"
 #include "rules/duration_text.hpp"
 #include "rules/sent_limit.hpp"
@@ -70,12 +71,16 @@ void DenialLog::say(const Request& request, const LimitStatus& status, const Rul
       : status.kind() == LimitKind::calendar
           ? std::string(name(status.period))
           : format_duration(std::chrono::seconds(status.rate > 0 ? status.per_s : status.window_s));
+  const Hits limit = status.rate > 0 ? status.rate : status.limit;
+  const std::string amount = format_amount(limit, status.unit);
   log_->info({{"rule", status.rule.empty() ? rule_of_requests : status.rule},
               {"principal", text_},
-              {"limit", status.rate > 0 ? status.rate : status.limit},
+              {"limit", limit},
               {"per", per},
               {"reason", name(status.denial)},
-              {"learning", !status.enforced}},
+              {"learning", !status.enforced},
+              {"amount", amount},
+              {"unit", name(status.unit)}},
              "{}",
              !status.enforced  ? "would be denied, but the limit is in learning mode"
              : status.exceeded ? "a reported cost exceeded the limit and was counted"

@@ -29,6 +29,7 @@ health_sources = files(
   'rule_advice.cpp',
   'rule_keys.cpp',
   'setup_advice.cpp',
+  'silence_watch.cpp',
   'standstill.cpp',
   'status.cpp',
   'table_advice.cpp',

@@ -128,6 +128,13 @@ void Monitor::watch(const SavedCounts& saved, Effects& effects) {
   if (counts.egress_limited_lately >= std::chrono::seconds(2))
     incidents_.add(Incident::egress_limited, 1, now);
   refused_.tend(now);
+  silence_.look({.requests = sample_.requests(), .counts_received = counts.gossip.entries_received}, now);
+  facts_.silence = silence_.found(now);
+  facts_.tight_budgets.clear();
+  for (const Nearness& each : engine_->nearness())
+    if (each.budgets.nearly_used > 0)
+      facts_.tight_budgets.push_back(
+          {.rule = engine_->rules().rules[each.rule].name, .callers = each.budgets.nearly_used});
   addresses_.on_second();
   const NodeStatus current = status(saved);
   differing_rules_.look(current.peers, counts.rules_digest, now);
@@ -239,7 +246,10 @@ NodeCounts Monitor::counts(const SavedCounts& saved) const {
                     .tls_failures = incidents_.view(Incident::tls_failed, Loop::now()).total,
                     .tls_valid_until_s = facts_.tls.valid_until_s,
                     .costs_estimated = costs_.estimated(),
-                    .costs_unpriced = incidents_.view(Incident::unpriced, Loop::now()).total};
+                    .costs_unpriced = incidents_.view(Incident::unpriced, Loop::now()).total,
+                    .rule_set = engine_->shared_rules(),
+                    .rule_figures = engine_->rule_figures(Loop::wall()),
+                    .nearness = engine_->nearness()};
 }
 
 void Monitor::on_usage(const TokenUsage& usage, bool lacks_price) {
@@ -299,9 +309,16 @@ void Monitor::log_override(const Notice& notice, std::string_view change) {
   const bool is_deleted = notice.kind == Notice::Kind::override_cleared;
   const std::string what = is_deleted ? describe_subject(view.what) : describe(view.what, view.unit);
   const std::string text = fmt::format("override {} {} {}", change, what, story_of(view, Loop::wall()));
-  // The message names the rule already; only programs that read JSON need it as a field.
+  // The message has all this already; only programs that read JSON need it as fields.
   if (settings_.log_format == LogFormat::json)
-    return log_->info({{"rule", view.what.rule}, {"via", origin_text(notice.peer)}}, "{}", text);
+    return log_->info({{"rule", view.what.rule},
+                       {"change", change},
+                       {"kind", name(view.what.kind)},
+                       {"what", what},
+                       {"by", view.set_by},
+                       {"on", view.set_on},
+                       {"via", origin_text(notice.peer)}},
+                      "{}", text);
   log_->info({{"via", origin_text(notice.peer)}}, "{}", text);
 }
 

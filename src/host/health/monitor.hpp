@@ -139,6 +139,7 @@ class Monitor {
   std::vector<Advice> advice_;  // as of the last `watch`
   AdviceLog advice_log_{log_};
   CostWatch costs_;
+  SilenceWatch silence_;
 };
 
 }  // namespace starling

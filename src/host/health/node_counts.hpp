@@ -13,8 +13,10 @@
 #include "health/status.hpp"
 #include "health/unmatched_requests.hpp"
 #include "io/udp_socket.hpp"
+#include "limiter/limiter.hpp"
 #include "limiter/rule_tallies.hpp"
 #include "log/log_stats.hpp"
+#include "top/survey_view.hpp"
 
 namespace starling {
 
@@ -48,6 +50,9 @@ struct NodeCounts {
   std::int64_t tls_valid_until_s = 0;  ///< since the epoch; 0: no TLS
   std::uint64_t costs_estimated = 0;
   std::uint64_t costs_unpriced = 0;
+  std::shared_ptr<const RuleSet> rule_set = {};  ///< which the next two are about
+  std::vector<RuleFigures> rule_figures = {};
+  std::vector<Nearness> nearness = {};
 };
 
 }  // namespace starling

@@ -22,6 +22,7 @@
 #include "health/missing_keys.hpp"
 #include "health/refused_senders.hpp"
 #include "health/request_sample.hpp"
+#include "health/silence_watch.hpp"
 #include "health/unmatched_requests.hpp"
 #include "io/udp_socket.hpp"
 #include "log/log_stats.hpp"
@@ -111,6 +112,12 @@ struct NodeStatus {
   std::string long_rule;           ///< one with a window of more than a day
   bool waits_for_dns = false;      ///< it joins, reaches no peer and is not listed
   std::vector<std::string> unpriced_models;  ///< as in `CostWatch`
+  std::optional<SilenceWatch::Silence> silence;
+  struct TightBudget {
+    std::string rule;
+    std::uint64_t callers = 0;  ///< that have used 80 % or more
+  };
+  std::vector<TightBudget> tight_budgets;
   AdmissionFacts admission;
   SavedCounts saved;
   TlsStatus tls;

@@ -7,8 +7,10 @@
 #include <new>
 #include <utility>
 
+#include "base/amount_text.hpp"
 #include "base/check.hpp"
 #include "base/shown_text.hpp"
+#include "callers/principal_text.hpp"
 #include "config/key_file.hpp"
 #include "config/node_name.hpp"
 #include "discovery/own_addresses.hpp"
@@ -264,6 +266,13 @@ bool EngineDriver::clear_override(const RuntimeOverride& subject, std::string_vi
   return engine_->clear_override(subject, by, Loop::now(), Loop::wall(), *this);
 }
 
+std::string EngineDriver::principal_of(const Request& request, std::string_view rule) const {
+  std::string text;
+  if (!request.descriptors.empty())
+    write_principal(engine_->rule_named(rule), request.descriptors.front(), text, engine_->secrets().keys());
+  return text;
+}
+
 tl::expected<std::size_t, std::string> EngineDriver::correct(const Request& request, std::string_view rule,
                                                              Hits used, std::string_view by,
                                                              std::optional<std::uint32_t> window_s) {
@@ -287,7 +296,17 @@ tl::expected<std::size_t, std::string> EngineDriver::correct(const Request& requ
     return tl::unexpected<std::string>(
         "expected at most 16 attributes of a caller, with texts of at most 512 "
         "bytes without control characters, found others");
-  log_->info({{"rule", rule}, {"used", used}, {"by", by}, {"limits", *corrected}}, "count set by hand");
+  const Rule* own = engine_->rule_named(rule);
+  const LimitUnit unit = own == nullptr ? LimitUnit::requests : own->unit;
+  log_->info({{"rule", rule},
+              {"used", used},
+              {"by", by},
+              {"limits", *corrected},
+              {"principal", principal_of(request, rule)},
+              {"amount", format_amount(used, unit)},
+              {"unit", starling::name(unit)},
+              {"on", name_}},
+             "count set by hand");
   return *corrected;
 }
 
@@ -298,7 +317,9 @@ tl::expected<bool, std::string> EngineDriver::lift_ban(const Request& request, s
     return tl::unexpected<std::string>(
         "the ban cannot be lifted: the table of counters is full, or a value is too long or has control "
         "characters; `starling ignore add` lets the caller pass");
-  if (*lifted) log_->info({{"rule", rule}, {"by", by}}, "ban lifted");
+  if (*lifted)
+    log_->info({{"rule", rule}, {"by", by}, {"principal", principal_of(request, rule)}, {"on", name_}},
+               "ban lifted");
   return *lifted;
 }
 

@@ -98,6 +98,9 @@ class EngineDriver final : private Effects,
     return engine_->counters(request, Loop::wall());
   }
   TopView top(const TopQuery& query) { return engine_->top(query, Loop::now(), Loop::wall(), *this); }
+  std::vector<Suggestion> suggest(const SuggestQuery& query) {
+    return engine_->suggest(query, Loop::now(), Loop::wall(), *this);
+  }
   tl::expected<UsagePage, UsageRefusal> usage(const UsageQuery& query) {
     return engine_->usage(query, Loop::now(), Loop::wall());
   }
@@ -197,6 +200,7 @@ class EngineDriver final : private Effects,
   void on_resolution(const Resolution& resolution) override;
 
   tl::expected<void, std::string> open(UdpSocket& socket, std::uint16_t port, std::string_view setting);
+  std::string principal_of(const Request& request, std::string_view rule) const;
   void before_sleep();
   /// Called during a loop iteration with many decisions. Receives the datagrams that are waiting and sends
   /// urgent counts and acks. Does nothing while the engine handles a datagram or a tick. An exception ends

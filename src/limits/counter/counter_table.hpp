@@ -222,6 +222,30 @@ class CounterTable {
       if (counter.is_live()) visit(id_of(static_cast<std::uint32_t>(row)), value_of(counter));
     }
   }
+  /// A position among the counters with one window and label.
+  struct Walk {
+    CounterId next;
+    bool is_done = true;
+    bool is_broken = false;  ///< counters were removed before their turn
+  };
+  Walk begin_walk(const Window& window, RowLabel label) const {
+    const auto found = buckets_.find(bucket_of(window, label));
+    const std::uint32_t row = found == buckets_.end() ? none : shelves_[found->second].first;
+    return row == none ? Walk{} : Walk{.next = id_of(row), .is_done = false};
+  }
+  /// Calls `visit(id, value)` for the next counters, and lowers `budget` by their number. The table may
+  /// change between two calls. Counters that came from a node without labels are left out.
+  template <class Visit>
+  void walk_on(Walk& walk, std::size_t& budget, const Visit& visit) const {
+    if (walk.is_done) return;
+    const CounterRow first = find(walk.next);
+    walk.is_broken = first == no_counter_row;
+    std::uint32_t row = walk.is_broken ? none : first.value;
+    for (; row != none && budget > 0; row = counters_[row].next, --budget)
+      visit(id_of(row), value_of(counters_[row]));
+    walk.is_done = row == none;
+    if (!walk.is_done) walk.next = id_of(row);
+  }
   /// Number of rows, free ones included.
   std::size_t rows_count() const { return counters_used_; }
 

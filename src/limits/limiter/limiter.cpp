@@ -101,6 +101,13 @@ IndexedRules Limiter::replace_rules(IndexedRules rules) {
   return old;
 }
 
+std::vector<RuleFigures> Limiter::rule_figures() {
+  std::vector<RuleFigures> all(std::min(rules().rules.size(), RuleTallies::tallies_max));
+  for (std::uint32_t rule = 0; rule < all.size(); ++rule)
+    all[rule] = {.terms = index().usual_terms(rule), .spent = usage_.spending().of(index().tag(rule))};
+  return all;
+}
+
 bool Limiter::follows_demand(std::size_t index, const ClusterState& around) const {
   const AppliedLimits& applied = finder_.applied();
   return has_window(applied.statuses[index].kind()) && !divided(*applied.claims[index].rule, around) &&
@@ -223,6 +230,10 @@ Hits Limiter::level_when_spent(std::size_t index, const ClusterState& around,
   return hits_max;
 }
 
+[[gnu::noinline]] void Limiter::note_spent(std::size_t index, Hits hits) {
+  usage_.spending().on_charge(account(index), hits);
+}
+
 [[gnu::noinline]] void Limiter::count_overflow(std::size_t index, Hits hits, const CounterTable& counters) {
   AppliedLimits& applied = finder_.applied();
   LimitStatus& status = applied.statuses[index];
@@ -260,6 +271,7 @@ Hits Limiter::level_when_spent(std::size_t index, const ClusterState& around,
   if (!charge) return count_overflow(index, hits, counters);
   charge->status = static_cast<std::uint8_t>(index);
   usage_.charges().add(*charge);
+  if (status.unit != LimitUnit::requests) note_spent(index, hits);
   status.used += hits;
   status.remaining = saturating_sub(status.remaining, hits);
   if (!status.allowed) return;
@@ -282,6 +294,8 @@ inline void Limiter::count(std::size_t index, Hits hits, const ClusterState& aro
   } else {
     counters.raise_own(row, hits);
   }
+  if (status.unit != LimitUnit::requests) [[unlikely]]
+    note_spent(index, hits);
   status.used += hits;
   status.remaining = saturating_sub(status.remaining, hits);
   const Rule& rule = *applied.claims[index].rule;

@@ -62,6 +62,11 @@ struct CountedDecision : Decision {
   bool has_banned = false;  ///< a limit has `Denial::banned`
 };
 
+struct RuleFigures {
+  Terms terms;  ///< of callers without an override of their own
+  Spending::Totals spent;
+};
+
 /// `no` is for a request whose end no gateway will report.
 enum class BeginsCall : std::uint8_t { no, yes };
 
@@ -140,6 +145,8 @@ class Limiter {
     return finder_.rules().index.find_rule(name);
   }
 
+  /// Of the first rules, as many as have tallies. Valid until rules or runtime overrides change.
+  std::vector<RuleFigures> rule_figures();
   /// Verdicts per rule since the start, without those of `look`.
   const RuleTallies& tallies() const { return tallies_; }
 
@@ -173,6 +180,7 @@ class Limiter {
 
   void count(std::size_t index, Hits hits, const ClusterState& around, CounterTable& counters);
   void count_in_bucket(std::size_t index, bool passes, const ClusterState& around, CounterTable& counters);
+  void note_spent(std::size_t index, Hits hits);
   void count_overflow(std::size_t index, Hits hits, const CounterTable& counters);
   /// `Charge::limit` for hits that are counted although nothing is left.
   Hits level_when_spent(std::size_t index, const ClusterState& around, const CounterTable& counters) const;

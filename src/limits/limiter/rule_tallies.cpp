@@ -64,13 +64,16 @@ std::uint32_t RuleTallies::free_row() {
   if (rows_.size() <= tallies_max) {
     rows_.emplace_back();
     names_.emplace_back();
+    denials_.emplace_back();
     return static_cast<std::uint32_t>(rows_.size() - 1);
   }
   while (unused_from_ < rows_.size() && names_[unused_from_].in_use) ++unused_from_;
   if (unused_from_ == rows_.size()) return others_row;
   const std::uint32_t row = unused_from_++;
   for (std::size_t i = 0; i < rows_[row].size(); ++i) rows_[others_row][i] += rows_[row][i];
+  for (std::size_t i = 0; i < denials_[row].size(); ++i) denials_[others_row][i] += denials_[row][i];
   rows_[row] = {};
+  denials_[row] = {};
   row_by_name_.erase(key_of(names_[row].domain, names_[row].rule));
   return row;
 }
@@ -82,7 +85,10 @@ std::vector<RuleTally> RuleTallies::list() const {
     const Requests& requests = rows_[row];
     const bool silent = std::all_of(requests.begin(), requests.end(), [](auto count) { return count == 0; });
     if (names_[row].is_rule || !silent)
-      tallies.push_back({.domain = names_[row].domain, .rule = names_[row].rule, .requests = requests});
+      tallies.push_back({.domain = names_[row].domain,
+                         .rule = names_[row].rule,
+                         .requests = requests,
+                         .denials = denials_[row]});
   }
   return tallies;
 }

@@ -37,11 +37,14 @@ enum class RuleVerdict : std::uint8_t {
 inline constexpr std::array<std::string_view, 4> rule_verdict_names{"allowed", "learning_denied", "exceeded",
                                                                     "denied"};
 
+using DenialCounts = std::array<std::uint64_t, static_cast<std::size_t>(Denial::banned) + 1>;
+
 /// For metrics and display. Views are valid until rules are replaced.
 struct RuleTally {
   std::string_view domain;
   std::string_view rule;
   std::array<std::uint64_t, rule_verdict_names.size()> requests{};  ///< by RuleVerdict
+  DenialCounts denials{};  ///< by the `Denial` of the first limit that denied
 };
 
 class RuleTallies {
@@ -64,10 +67,12 @@ class RuleTallies {
     ++request_;
     for (const LimitStatus& limit : limits) {
       Speaker& speaker = limit.rule_index == no_rule ? domains_[domain] : rules_[limit.rule_index];
-      count(speaker, limit.allowed     ? RuleVerdict::allowed
-                     : !limit.enforced ? RuleVerdict::learning_denied
-                     : limit.exceeded  ? RuleVerdict::exceeded
-                                       : RuleVerdict::denied);
+      count(speaker,
+            limit.allowed     ? RuleVerdict::allowed
+            : !limit.enforced ? RuleVerdict::learning_denied
+            : limit.exceeded  ? RuleVerdict::exceeded
+                              : RuleVerdict::denied,
+            limit.denial);
     }
   }
 
@@ -90,7 +95,7 @@ class RuleTallies {
   };
   static constexpr std::uint32_t others_row = 0;
 
-  void count(Speaker& speaker, RuleVerdict verdict) {
+  void count(Speaker& speaker, RuleVerdict verdict, Denial denial) {
     Requests& row = rows_[speaker.row];
     if (speaker.request == request_) {
       if (verdict <= speaker.said) return;
@@ -99,6 +104,7 @@ class RuleTallies {
     speaker.request = request_;
     speaker.said = verdict;
     ++row[static_cast<std::size_t>(verdict)];
+    if (verdict == RuleVerdict::denied) ++denials_[speaker.row][static_cast<std::size_t>(denial)];
   }
   const std::string& key_of(std::string_view domain, std::string_view rule);
   std::uint32_t row_of(std::string_view domain, std::string_view rule, bool is_rule);
@@ -106,6 +112,7 @@ class RuleTallies {
   std::uint32_t free_row();
 
   std::vector<Requests> rows_;
+  std::vector<DenialCounts> denials_{1};  // of the rows
   std::vector<Name> names_;  // of the rows
   /// By `key_of`. One text as key, because it can be looked up without a copy.
   absl::flat_hash_map<std::string, std::uint32_t> row_by_name_;

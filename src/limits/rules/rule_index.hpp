@@ -77,6 +77,8 @@ class RuleIndex {
     if (indexed.exceptions != nullptr) indexed.exceptions->apply(descriptor, runtime_for_all_, terms);
     return terms;
   }
+  /// The same for callers without an override of their own.
+  const Terms& usual_terms(std::uint32_t rule) const { return rules_[rule].terms; }
   /// The same for all callers; null if some have other terms.
   const Terms* terms_of_all(std::uint32_t rule) const {
     return rules_[rule].exceptions == nullptr ? &rules_[rule].terms : nullptr;

@@ -29,6 +29,9 @@ struct Account {
   Holder holder = {};
   /// Not 0: the key of a second counter, whose hits count too (`limiter/limit_finder.hpp`).
   CounterKey beside = {};
+  /// All limits of a rule count a cost, and `Spending` must do so once: with the longest, unless it is in
+  /// requests.
+  bool is_billed = false;
 
   bool has_second() const { return beside != CounterKey{}; }
   CounterId second() const { return {beside, counter.window, counter.label}; }

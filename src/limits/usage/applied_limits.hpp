@@ -41,6 +41,17 @@ struct AppliedLimits {
   /// True if a request that passes is not counted here. In learning mode a bucket would otherwise never fill
   /// again.
   bool skips(std::size_t index) const { return statuses[index].rate > 0 && !statuses[index].allowed; }
+  /// Of the limits that one rule has for one caller.
+  bool is_longest(std::size_t index) const {
+    const auto per_s = [&](std::size_t i) {
+      return statuses[i].rate > 0 ? statuses[i].per_s : counters[i].window.length_s;
+    };
+    for (std::size_t i = 0; i < count; ++i)
+      if (claims[i].caller == claims[index].caller && has_window(statuses[i].kind()) &&
+          per_s(i) > per_s(index))
+        return false;
+    return true;
+  }
   Account account(std::size_t index) const {
     const Claim& claim = claims[index];
     return {.counter = counters[index],
@@ -52,7 +63,8 @@ struct AppliedLimits {
                        .lease_s = claim.rule->lease_s,
                        .expected_cost = claim.rule->expected_cost,
                        .rule = counters[index].label.rule()},
-            .beside = claim.beside};
+            .beside = claim.beside,
+            .is_billed = statuses[index].unit != LimitUnit::requests && is_longest(index)};
   }
 };
 

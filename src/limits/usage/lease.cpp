@@ -159,18 +159,23 @@ bool read_budget(LeaseReader& bytes, LeasedBudget& budget) {
 }  // namespace
 
 Account LeasedBudget::account(const LeasedLimit& limit, const KeyedHash& hash, WallTime wall) const {
+  const bool is_billed =
+      unit != LimitUnit::requests &&
+      std::ranges::none_of(limits, [&](const LeasedLimit& other) { return other.window_s > limit.window_s; });
   if (const Bucket bucket = limit.bucket(); bucket.burst > 0)
     return {.counter = bucket_counter(hash, {holder.caller, holder.rule}, bucket.digest(),
                                       Window::at(wall, bucket.window_s())),
             .limit = bucket.burst,
             .meter = Meter(bucket),
-            .holder = holder};
+            .holder = holder,
+            .is_billed = is_billed};
   const bool is_fixed = limit.began_s == 0;
   return {.counter = limit_counter(hash, {holder.caller, holder.rule}, limit.window_s, limit.began_s, wall),
           .limit = limit.requests,
           .kind = is_fixed ? LimitKind::fixed : LimitKind::calendar,
           .meter = Meter::sliding_if(slides && is_fixed),
-          .holder = holder};
+          .holder = holder,
+          .is_billed = is_billed};
 }
 
 bool Lease::needs_format_4() const {

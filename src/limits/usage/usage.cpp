@@ -79,6 +79,7 @@ Uncounted Usage::charge(const Account& account, Hits hits, const ClusterState& a
       charges_.add({.counter = taken->counter, .limit = taken->limit});
     else
       overflow_.add(account.counter, hits);
+    if (taken) spending_.on_charge(account, hits);
     return taken ? Uncounted::none : Uncounted::full;
   }
   const Balance before = balance(account, around, counters);
@@ -88,6 +89,7 @@ Uncounted Usage::charge(const Account& account, Hits hits, const ClusterState& a
     overflow_.add(overflow_id(account.counter, counters), hits);
     return Uncounted::full;
   }
+  spending_.on_charge(account, hits);
   // What is above the limit already changes no decision, and a packet for each report would be a flood.
   charges_.add(
       {.counter = *row, .limit = before.current >= account.limit ? hits_max : before.level(account.limit)});
@@ -133,6 +135,7 @@ Uncounted Usage::book_refund(const Account& account, Hits& hits, const ClusterSt
   // Other nodes need it soon if they deny this caller.
   charges_.add(
       {.counter = *row, .limit = counters.value(*row) + saturating_sub(account.limit, before.used())});
+  spending_.on_refund(account, amount);
   hits -= amount;
   return Uncounted::none;
 }
@@ -145,7 +148,10 @@ Usage::GivenBack Usage::give_back(const Account& account, Hits hits, Duration wa
     overflow_.give_back(overflow_id(account.counter, counters), hits);
     return {.uncounted = Uncounted::full};
   }
-  if (account.meter.is_bucket()) return {.uncounted = refill(account, hits, around, counters)};
+  if (account.meter.is_bucket()) {
+    spending_.on_refund(account, hits);  // also if the bucket is full again: the call has cost less
+    return {.uncounted = refill(account, hits, around, counters)};
+  }
   const Uncounted uncounted = book_refund(account, hits, around, counters);
   if (uncounted != Uncounted::none || hits == 0) return {.uncounted = uncounted};
   return {.rest = refunds_.wait({.account = account,

@@ -15,6 +15,7 @@
 #include "usage/cluster_state.hpp"
 #include "usage/corrections.hpp"
 #include "usage/refunds.hpp"
+#include "usage/spending.hpp"
 
 namespace starling {
 
@@ -96,6 +97,7 @@ class Usage {
   OverflowCounts& overflow() { return overflow_; }
   Calls& calls() { return calls_; }
   const Calls& calls() const { return calls_; }
+  Spending& spending() { return spending_; }
   Charges& charges() { return charges_; }
   const Refunds& refunds() const { return refunds_; }
 
@@ -116,6 +118,7 @@ class Usage {
   Calls calls_;
   Refunds refunds_;
   OverflowCounts overflow_;
+  Spending spending_;
   // Since the last `settle`, and only keys of corrections and of charges for which refunds wait.
   absl::flat_hash_set<CounterKey> arrived_;
 };
