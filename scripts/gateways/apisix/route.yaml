@@ -40,6 +40,9 @@ routes:
               -- starling.lua marks the value of X-Api-Key as a secret.
               starling.limit({ principal = starling.first(starling.header("x-api-key"), ngx.var.remote_addr) })
             end
+      serverless-post-function:     # ends the call, for rules with `at_once`, `expected_cost` or `count_statuses`
+        phase: log
+        functions: ['return function() require("starling").report() end']
     upstream: {type: roundrobin, nodes: {"127.0.0.1:9000": 1}}
 
   # 3. For language models: as 2, and it reports the tokens of each call. Start the node with
@@ -56,15 +59,17 @@ routes:
               starling.limit({ principal = starling.key() or ngx.var.remote_addr }, { usage = true })
             end
       serverless-post-function:
-        phase: body_filter
-        functions: ['return function() require("starling").read() end']
+        phase: log
+        functions: ['return function() require("starling").report() end']
     upstream: {type: roundrobin, nodes: {"127.0.0.1:9000": 1}, timeout: {connect: 5, send: 60, read: 600}}
 
-# Ends the calls of routes 2 and 3. It is a global rule because each of the two plugins runs in only one phase of a route.
+# Only for route 3: reads the tokens of an answer. It is a global rule because each of the two plugins runs in only one phase of a route.
+# WARNING: APISIX drops a plugin that is in two global rules, from both. If you have a global serverless-post-function, write
+# serverless-pre-function here. Without this rule, only the request of a call is counted, and each call logs an error.
 global_rules:
   - id: starling
     plugins:
       serverless-post-function:
-        phase: log
-        functions: ['return function() require("starling").report() end']
+        phase: body_filter
+        functions: ['return function() require("starling").read() end']
 #END

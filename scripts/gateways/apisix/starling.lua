@@ -39,6 +39,7 @@ local defaults = {
 local question_bytes_max = 8192 -- nodes of 0.2.0 accept 16384
 local head_bytes_max = 16384
 local body_bytes_max = 16384
+local packed_bytes_max = 16 * 1024 * 1024 -- of a compressed answer that is kept until its end
 local probe = "GET /healthcheck HTTP/1.1\r\nHost: starling\r\n\r\n"
 local probe_pause_s = 0.1
 local reports_max = 10000 -- that a worker holds while no node answers
@@ -49,7 +50,11 @@ local client_has_left = 499 -- the status that nginx logs
 -- Why connecting fails if no node is there. The list is of these, because nginx has no fixed text for running out of connections.
 local signs_of_absence = {
   "refused", "reset", "no such file", "not a directory", "denied", "not permitted", "no route", "unreachable", "is down", "resolve",
+  "DNS resolution",
 }
+
+-- Kong replaces ngx.timer.at by a scheduler that runs nothing in an exiting worker. Calls that end after a reload need the original.
+local timer_at = rawget(_G, "native_timer_at") or ngx.timer.at
 
 local nodes = {} -- what this worker knows of each address; see `node_at`
 
@@ -170,7 +175,7 @@ end
 -- Runs in a timer while a node hangs, so that no request has to wait to find out.
 local function watch(_, node, options)
   local _, problem = try(probe, options)
-  node.hangs = (problem == "timeout" or problem == "overload") and ngx.timer.at(probe_pause_s, watch, node, options)
+  node.hangs = (problem == "timeout" or problem == "overload") and timer_at(probe_pause_s, watch, node, options)
 end
 
 -- Returns the answer; or nil and the reason, which is "overload" if the node is there but there are too many checks.
@@ -185,7 +190,7 @@ local function consult(node, request, options)
   elseif problem == "timeout" then
     local silent_ms = (ngx.now() - node.answered_at) * 1000
     if silent_ms < options.timeout_ms / 2 then return nil, "overload" end -- it answers others
-    node.hangs = node.hangs or ngx.timer.at(0, watch, node, options)
+    node.hangs = node.hangs or timer_at(0, watch, node, options)
   end
   return answer, problem
 end
@@ -198,7 +203,7 @@ local function send_reports(is_exiting, node)
       report.options)
     node.reports_wait = not answer
     if not answer then
-      node.is_reporting = not is_exiting and ngx.timer.at(report_pause_s, send_reports, node)
+      node.is_reporting = not is_exiting and timer_at(report_pause_s, send_reports, node)
       return
     end
     if answer.status ~= 200 then ngx.log(ngx.ERR, "starling: the node at ", node.address, " refuses a report: ", answer.body) end
@@ -215,7 +220,7 @@ local function queue_report(node, report)
   end
   node.last = node.last + 1
   node.reports[node.last], node.ending[report.question] = report, (node.ending[report.question] or 0) + 1
-  node.is_reporting = node.is_reporting or ngx.timer.at(0, send_reports, node)
+  node.is_reporting = node.is_reporting or timer_at(0, send_reports, node)
 end
 
 -- A check must not overtake the end of the caller's previous call, which would still count as running.
@@ -271,6 +276,18 @@ function starling.key()
   return key
 end
 
+local function refusal(answer)
+  local headers = answer.headers
+  local verdict = { allowed = false, denied = answer.status == 429, status = answer.status, headers = headers, body = answer.body }
+  headers["Content-Type"] = answer.content_type
+  if verdict.denied and ((ngx.var.content_type or "") .. ";"):find("^application/grpc[+;]") then
+    -- gRPC clients take a 429 for UNAVAILABLE, and retry it. 8 is RESOURCE_EXHAUSTED.
+    headers["Content-Type"], headers["grpc-status"], headers["grpc-message"] = "application/grpc", "8", "rate limit exceeded"
+    verdict.status, verdict.body = 200, ""
+  end
+  return verdict
+end
+
 -- Returns the verdict, and the milliseconds that the request must wait, if any.
 local function decide(address, request, options)
   if #request > question_bytes_max then -- only the client's values can be this long, so the request must not pass as if no node answered
@@ -291,13 +308,12 @@ local function decide(address, request, options)
     return { allowed = true, headers = answer.headers }, answer.wait_ms
   end
   if answer and answer.status >= 400 and answer.status < 500 then -- 429; or 400 for an invalid check, which must not pass either
-    answer.headers["Content-Type"] = answer.content_type
-    return { allowed = false, status = answer.status, headers = answer.headers, body = answer.body }
+    return refusal(answer)
   end
   local passes = options.fail_open and problem ~= "overload" -- clients can cause an overload
   ngx.log(ngx.ERR, "starling: expected 200 or 429 from the node at ", address, ", found ",
     answer and answer.status or problem, passes and "; the request passes uncounted" or "; the request is refused")
-  if passes then return { allowed = true, headers = {} } end
+  if passes then return { allowed = true, unchecked = true, headers = {} } end
   return {
     allowed = false, status = 503, headers = { ["Retry-After"] = "1", ["Content-Type"] = "application/json" },
     body = '{"message":"the rate limit cannot be checked now"}',
@@ -322,7 +338,8 @@ local function decide_and_wait(address, request, options)
 end
 
 -- Returns { allowed = true|false, status, headers, body }. Send the headers to the client in both cases; status and body are set
--- only if the request is refused. The same entries do not count again after an internal redirect.
+-- only if the request is refused, and are what this client understands. `denied` is true if a limit has refused it, and `unchecked` if
+-- it passes because no node has answered. The same entries do not count again after an internal redirect.
 function starling.ask(entries, options)
   options = with_defaults(options)
   local address = options.port and options.address .. ":" .. options.port or options.address
@@ -344,11 +361,7 @@ function starling.limit(entries, options)
     ngx.header[name] = value
   end
   if verdict.allowed then return end
-  if verdict.status == 429 and ((ngx.var.content_type or "") .. ";"):find("^application/grpc[+;]") then
-    -- gRPC clients take a 429 for UNAVAILABLE, and retry it. 8 is RESOURCE_EXHAUSTED.
-    ngx.header["Content-Type"], ngx.header["grpc-status"], ngx.header["grpc-message"] = "application/grpc", "8", "rate limit exceeded"
-    verdict.status, verdict.body = 200, ""
-  elseif verdict.status == 429 and options and options.error_page then
+  if verdict.status == 429 and options and options.error_page then
     refused[request_id()], ngx.ctx.starling_refused, ngx.header["Content-Type"] = verdict, verdict, nil
     return ngx.exit(verdict.status)
   end
@@ -358,11 +371,35 @@ function starling.limit(entries, options)
   return ngx.exit(ngx.HTTP_OK) -- ends the request with ngx.status
 end
 
-local function upstream_header(name) return ngx.var["upstream_http_" .. name:gsub("-", "_")] end
+-- For the header filter. Without it, clients get a header twice if the service sends it too, as vendors of models do.
+function starling.replace_headers()
+  local verdict = (ngx.ctx.starling_passed or {})[1]
+  for name, value in pairs(verdict and verdict.headers or {}) do
+    if type(ngx.header[name]) == "table" then ngx.header[name] = value end
+  end
+end
 
-local function begin_answer(call)
+-- Kong fetches an answer that a plugin wants whole by a subrequest. The request itself then has no variables $upstream_*.
+local function upstream_header(name)
+  if not ngx.ctx.buffered_proxying then return ngx.var["upstream_http_" .. name:gsub("-", "_")] end
+  local value = ngx.header[name]
+  return type(value) == "table" and value[1] or value
+end
+
+-- Kong's ai-proxy asks servers for gzip, and compresses for clients. It changes Content-Encoding before it changes the body, so only
+-- the first bytes tell what arrives here.
+local function begin_answer(call, first_piece)
   call.has_begun = true
-  call.is_read = call.usage:begin(ngx.status, upstream_header)
+  if first_piece:sub(1, 2) == "\31\139" and package.loaded["kong.tools.gzip"] then call.packed = { bytes = 0 } end
+  call.is_read = call.usage:begin(ngx.status, function(name)
+    if name ~= "content-encoding" or not call.packed then return upstream_header(name) end
+  end)
+end
+
+local function keep_packed(call, piece)
+  local packed = call.packed
+  packed[#packed + 1], packed.bytes = piece, packed.bytes + #piece
+  call.is_read = packed.bytes <= packed_bytes_max
 end
 
 -- For the body filter. It changes and delays nothing.
@@ -373,14 +410,21 @@ function starling.read()
     ngx.ctx.starling_call = call
   end
   if not call or not call.usage then return end
-  if not call.has_begun then begin_answer(call) end
-  if call.is_read then call.usage:feed(ngx.arg[1]) end
+  call.has_filter = true
+  if not call.has_begun and ngx.arg[1] ~= "" then begin_answer(call, ngx.arg[1]) end
+  if not call.is_read then return end
+  if call.packed then return keep_packed(call, ngx.arg[1]) end
+  call.usage:feed(ngx.arg[1])
 end
 
 local function cost_of(call)
   if not call.usage then return "tokens=" .. ngx.escape_uri(upstream_header("x-tokens") or "-") end
-  if not ngx.var.upstream_addr then return "tokens=0" end -- the server has not seen the request
-  if not call.has_begun and ngx.status ~= client_has_left then begin_answer(call) end
+  if not ngx.var.upstream_addr and not ngx.ctx.buffered_proxying then return "tokens=0" end -- the server has not seen the request
+  if not call.has_begun and ngx.status ~= client_has_left then begin_answer(call, "") end
+  if call.is_read and not call.has_filter and ngx.var.body_bytes_sent ~= "0" then
+    ngx.log(ngx.ERR, "starling: expected a body filter that calls `read`, found none; the tokens of the answer are not counted")
+  end
+  if call.is_read and call.packed then call.usage:feed(require("kong.tools.gzip").inflate_gzip(table.concat(call.packed)) or "") end
   call.usage.request_bytes = tonumber(ngx.var.content_length) or 0 -- nginx also knows it of a chunked request that it has read
   return call.usage:report()
 end
@@ -388,7 +432,7 @@ end
 -- For the log phase: ends the call. Its cost is `cost`, such as "bytes=" .. ngx.var.bytes_sent; else X-Tokens, or what `read` has found.
 function starling.report(cost)
   local call = not ngx.is_subrequest and calls[request_id()]
-  if not call then return end
+  if not call or #call.leases == 0 then return end
   cost = cost or cost_of(call)
   for _, lease in ipairs(call.leases) do
     -- A lease that begins with A has no use for the status, and may be of a node that would refuse it.

@@ -1,10 +1,11 @@
 # Kong asks Starling before it forwards a request: its plugin post-function runs starling.lua. Declarative
 # configuration. Copy the two Lua files to /etc/starling/, and set in kong.conf
 #     lua_package_path = /etc/starling/?.lua;;
+#     untrusted_lua = sandbox
 #     untrusted_lua_sandbox_requires = starling
 # because the plugin's sandbox cannot open sockets and loads only the modules in this list.
 # Start the node with   starling node --http-listen unix:/run/starling/http.sock
-# For language models, enable the lines with `#models` (remove `--#models` or `#models`), and start the node also with
+# For language models, enable the line with `usage` (remove `--#models`), and start the node also with
 #     --config call-rules.yaml --headers openai
 #
 # For rules with `delay`, also set this, or a request is forwarded even if its client has left while it waited:
@@ -18,7 +19,7 @@
 # Requests that an earlier plugin answers, such as proxy-cache, are not counted. A request that passes unchecked is in the error log.
 # Kong runs only one post-function for a request. If you have one, also a global one, add this code to it.
 #
-# Tested: the Lua file in Debian's nginx. Not tested: Kong itself.
+# Tested with Kong 3.9.3.
 
 _format_version: "3.0"
 services:
@@ -44,5 +45,6 @@ services:
                 return kong.response.exit(verdict.status, verdict.body, verdict.headers)
               end
               kong.response.set_headers(verdict.headers)
-          #models body_filter: ['require("starling").read()']
+          header_filter: ['require("starling").replace_headers()']  # if the service sends rate limit headers too
+          body_filter: ['require("starling").read()']  # only needed with `usage`
           log: ['require("starling").report()']  # ends the call, for rules with `at_once`, `expected_cost` or `count_statuses`
