@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "rules_file/sent_reader.hpp"
 #include "target.hpp"
 
 using namespace starling;
@@ -35,5 +36,11 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t byte
   REQUIRE_THAT(query->hits <= starling::http::query_hits_max);
   REQUIRE_THAT(query->deny_status == 403 || query->deny_status == 429);
   REQUIRE_THAT(query->entries.size() <= starling::http::query_entries_max);
+  std::string definition;
+  if (query->sent_texts == nullptr || !append_definition(*query->sent_texts, query->entries, definition))
+    return 0;
+  const auto rule = read_sent_rule(query->sent_texts->name, definition);
+  REQUIRE_THAT(!rule || (!rule->limits.empty() && rule->by && rule->by->size() == query->entries.size()));
+  (void)read_sent_rule("of-a-peer", query->sent_texts->limit);
   return 0;
 }

@@ -31,6 +31,8 @@ foreach theme : [
   'model_clients',
   'strict',
   'shaping',
+  'sent_limits',
+  'suggest',
   'rls_json',
   'http_hostile',
   'second_tries',

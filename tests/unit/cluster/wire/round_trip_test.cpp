@@ -301,7 +301,7 @@ TEST_SUITE("wire.round_trip") {
     CHECK(encoder.encode(written).size() <= bytes.size());
     // Each of these fields takes the place of peers, so the largest heartbeat may have any subset of them.
     const Heartbeat fullest = written;
-    for (unsigned has = 0; has < 512; ++has) {
+    for (unsigned has = 0; has < 1024; ++has) {
       CAPTURE(has);
       written = fullest;
       written.region = has & 1U;
@@ -310,6 +310,7 @@ TEST_SUITE("wire.round_trip") {
       written.features = has & 8U;
       written.overdue_ms = has & 128U;
       written.wants_holdings = (has & 256U) != 0;
+      written.sent_limits = has & 512U;
       written.installation = has & 16U;
       if ((has & 16U) == 0) written.welcome = Welcome::none;
       if ((has & 32U) == 0) written.vacancies.clear();

@@ -10,6 +10,7 @@ unit_sources = files(
   'refused_senders_test.cpp',
   'rule_advice_test.cpp',
   'setup_advice_test.cpp',
+  'silence_watch_test.cpp',
   'standstill_test.cpp',
   'status_test.cpp',
   'unmatched_requests_test.cpp',
