@@ -112,6 +112,10 @@ tl::expected<NodeInputs, StartError> read_node_inputs(const std::map<std::string
     auto read = read_key_file(settings.key_file);
     if (!read) return cannot_start("--key-file: " + read.error());
     in.keys = std::move(*read);
+  } else if (const char* folder = set_variable("CREDENTIALS_DIRECTORY")) {
+    // systemd before 251 drops a line with `%d`, and starts the node without that setting.
+    if (std::string path = fmt::format("{}/keys", folder); ::access(path.c_str(), F_OK) == 0)
+      in.unused_key_file = std::move(path);
   }
   if (!settings.xds_server.empty()) {
     auto options = xds_options_of(settings);
@@ -132,6 +136,9 @@ void warn_about(const NodeInputs& inputs, const Log& log) {
     for (const std::string& line : writable_by_all(set.config)) log->warn("{}", line);
   if (const std::string& path = set.key_file; !path.empty())
     for (const std::string& line : replaceable_by_all(path)) log->warn("{}", line);
+  if (!inputs.unused_key_file.empty())
+    log->warn("the credential `keys` is not used, so gossip is not encrypted; set STARLING_KEY_FILE={}",
+              inputs.unused_key_file);
   for (const ConfigError& warning : inputs.file.warnings) log->warn("{}", warning.to_string());
   for (const std::string& warning : inputs.loaded.warnings) log->warn("{}", warning);
   if (set.trusted_hops > 0 && !set.attributes.asks(RequestFact::client_ip))

@@ -27,6 +27,7 @@ struct NodeInputs {
   LoadedSettings loaded;
   std::string token;
   wire::KeyRing keys;
+  std::string unused_key_file = {};  ///< as in `NodeStatus`
   std::optional<xds::Client::Options> xds;
 };
 

@@ -125,7 +125,7 @@ void Doctor::check_peers() {
   const Json& node = member_of(status_, "node");
   const std::string same = "the same on " + of_peers(peers_.size());
   compare("cluster name", {"wrong_cluster"}, fmt::format("{}: {}", same, text_of(node, "cluster")));
-  compare("keys", {"sealed", "not_sealed", "unknown_key", "bad_seal", "key_file_refused"},
+  compare("keys", {"sealed", "not_sealed", "unknown_key", "bad_seal", "key_file_refused", "key_unused"},
           text_of(member_of(status_, "keys"), "ring", "none: gossip is not encrypted"));
   compare(
       "heartbeat port",
@@ -159,9 +159,10 @@ void Doctor::check_gateway() {
     return add("matching", "skipped", "no request to look at");
   }
   const std::string keys = text_of(request, "keys", "no keys");
-  add("gateway", "ok",
-      fmt::format("asked {} ago with {} (domain {})", render_age(number_of(request, "ms_ago")), keys,
-                  text_of(request, "domain")));
+  if (!fails("gateway", {"no_longer_asked"}))
+    add("gateway", "ok",
+        fmt::format("asked {} ago with {} (domain {})", render_age(number_of(request, "ms_ago")), keys,
+                    text_of(request, "domain")));
   if (fails("matching", about_matching)) return;
   if (const std::string rules = list_of(request, "rules"); !rules.empty())
     return add("matching", "ok", "that request matched " + rules);

@@ -28,7 +28,8 @@ constexpr std::chrono::milliseconds expires_min{1000};
 constexpr std::chrono::milliseconds expires_max{std::int64_t{window_s_max} * 1000};
 
 bool has_control(std::string_view text) {
-  return std::any_of(text.begin(), text.end(), [](char c) { return (c >= 0 && c < ' ') || c == '\x7f'; });
+  return std::any_of(text.begin(), text.end(),
+                     [](char c) { return (static_cast<unsigned char>(c) < ' ') || c == '\x7f'; });
 }
 
 /// Reads one document. Only the first error is reported.

@@ -10,7 +10,7 @@ constexpr std::size_t chunk_line_bytes_max = 256;
 constexpr std::size_t trailers_bytes_max = std::size_t{4} * 1024;
 
 constexpr bool is_control(char c) {
-  return (c >= 0 && c < ' ' && c != '\t') || c == '\x7f';
+  return (static_cast<unsigned char>(c) < ' ' && c != '\t') || c == '\x7f';
 }
 
 /// The value of a hexadecimal digit, or -1.

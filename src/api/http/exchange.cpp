@@ -219,7 +219,9 @@ void Exchange::finish() {
 }
 
 std::string Exchange::cannot_connect(std::string_view why) const {
-  return fmt::format("cannot connect to {}: {}; is `starling node` running there?", url_.server(), why);
+  return fmt::format(
+      "cannot connect to {}: {}; is `starling node` running there? --server names another address",
+      url_.server(), why);
 }
 
 }  // namespace starling::http

@@ -63,7 +63,7 @@ Response& Response::set_status(int status) {
 
 Response& Response::add_header(std::string_view name, std::string_view value) {
   headers_.append(name, ": ");
-  for (const char c : value) headers_ += (c >= 0 && c < ' ') || c == '\x7f' ? ' ' : c;
+  for (const char c : value) headers_ += (static_cast<unsigned char>(c) < ' ') || c == '\x7f' ? ' ' : c;
   headers_.append("\r\n");
   return *this;
 }

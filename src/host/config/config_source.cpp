@@ -27,6 +27,11 @@ tl::unexpected<ConfigProblems> missing(std::string line) {
 }
 
 tl::unexpected<ConfigProblems> unreadable(const std::string& path, std::string_view why) {
+  if (why == std::strerror(EACCES))
+    return missing(
+        fmt::format("{}: expected a readable YAML file or a directory of them, found: {}; let user {} read "
+                    "it, for example with `chmod -R a+rX`",
+                    path, why, ::geteuid()));
   return missing(fmt::format(
       "{}: expected a readable YAML file or a directory of them, found: {}; check the path given by "
       "--config or STARLING_CONFIG",

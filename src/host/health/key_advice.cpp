@@ -86,6 +86,11 @@ void KeyAdviser::on_old_keys() {
 }  // namespace
 
 void advise_on_keys(const NodeStatus& status, AdviceList& out) {
+  if (!status.unused_key_file.empty())
+    out.add("key_unused",
+            "Gossip is not encrypted, although systemd has given this node a key file. Set "
+            "STARLING_KEY_FILE={}, and restart the node.",
+            status.unused_key_file);
   KeyAdviser adviser(status, out);
   adviser.on_file();
   adviser.on_plain();

@@ -228,6 +228,18 @@ void ReachAdviser::on_refused(ErrorCode reason, const Refused& senders) {
 }
 
 void ReachAdviser::on_sending() {
+  const Address& bound = status_.listeners.heartbeat.address;
+  const auto is_beyond = [](const Endpoint& each) { return !each.address.is_loopback(); };
+  if (bound.is_loopback() && status_.counts.nodes_count <= 1 &&
+      std::ranges::any_of(status_.neighborhood.addresses, is_beyond) &&
+      status_.goes_on(Incident::send_failed, AdviceList::over_soon)) {
+    deaf_ = {};
+    return cause("send_failed",
+                 fmt::format("This node listens only on {}, so it cannot reach its neighbors. Set "
+                             "STARLING_BIND=* or --bind, and restart it.",
+                             bound.to_string()),
+                 true);
+  }
   const Incidents::View& failed = status_[Incident::send_failed];
   if (failed.recent == 0) return;
   const AdviceList::Event event{

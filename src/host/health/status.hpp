@@ -71,6 +71,7 @@ struct NodeStatus {
   std::string reload_error;      ///< of the last reload; empty: it succeeded
   bool config_vanished = false;  ///< `reload_error` means that the configuration could not be read
   bool has_envoy_files = false;  ///< the rules come from files of envoyproxy/ratelimit
+  std::string unused_key_file;   ///< one that systemd has given the node, which runs without keys
   std::vector<std::string> unread_files;  ///< as `ConfigFile::unread`
   struct Reloads {
     std::uint64_t ok = 0;                     ///< rules replaced while running

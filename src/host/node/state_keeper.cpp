@@ -2,8 +2,10 @@
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
+#include <unistd.h>
 
 #include <algorithm>
+#include <cerrno>
 #include <filesystem>
 #include <system_error>
 #include <thread>
@@ -136,6 +138,10 @@ void StateKeeper::wake_after(milliseconds delay) {
 }
 
 void StateKeeper::start() {
+  // The first write is seconds away, and an operator looks at the node now.
+  if (::access(options_.directory.c_str(), W_OK | X_OK) != 0)
+    failed(fmt::format("user {} cannot write in the directory: {}", ::geteuid(),
+                       std::generic_category().message(errno)));
   timer_ = make_handle(uv_timer_init, loop_.get(), this);
   wake_after(options_.interval);
 }

@@ -54,7 +54,8 @@ TEST_SUITE("base.json_text") {
         raw += byte;
       }
       const auto plain = nlohmann::json::parse(raw + '"', nullptr, false);
-      const bool control = std::any_of(text.begin(), text.end(), [](char c) { return c >= 0 && c < ' '; });
+      const bool control =
+          std::any_of(text.begin(), text.end(), [](char c) { return static_cast<unsigned char>(c) < ' '; });
       if (plain.is_string())
         CHECK(parsed == plain);
       else

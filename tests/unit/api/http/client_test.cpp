@@ -151,7 +151,8 @@ TEST_SUITE("http.client") {
     const auto response = fetch(url);
     REQUIRE(!response.has_value());
     CHECK(response.error() ==
-          "cannot connect to " + url.server() + ": connection refused; is `starling node` running there?");
+          "cannot connect to " + url.server() +
+              ": connection refused; is `starling node` running there? --server names another address");
   }
 
   TEST_CASE("the wait for a connection has a time limit") {
@@ -173,7 +174,8 @@ TEST_SUITE("http.client") {
       const auto response = fetch(url, options);
       REQUIRE(!response.has_value());
       CHECK(response.error() ==
-            "cannot connect to " + url.server() + ": no response; is `starling node` running there?");
+            "cannot connect to " + url.server() +
+                ": no response; is `starling node` running there? --server names another address");
     }
     for (const int fd : queued) close(fd);
     close(listener);
