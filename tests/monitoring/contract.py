@@ -7,6 +7,13 @@ GOSSIP_KINDS = {"delta", "pull", "heartbeat", "inquiry", "witness", "overrides",
 # name -> {label: its values, or None if they are not a fixed set}; histograms by their name without _bucket, _sum, _count
 METRICS = {
     "starling_decisions_total": {"domain": None, "rule": None, "result": {"allowed", "denied", "exceeded", "learning_denied"}},
+    "starling_denials_total": {"domain": None, "rule": None, "reason": None},
+    "starling_charged_total": {"domain": None, "rule": None, "unit": None},
+    "starling_refunded_total": {"domain": None, "rule": None, "unit": None},
+    "starling_rule_limit": {"domain": None, "rule": None, "unit": None, "per": None},
+    "starling_rule_learning": {"domain": None, "rule": None},
+    "starling_limit_used_ratio": {"domain": None, "rule": None, "per": None},
+    "starling_budget_callers": {"domain": None, "rule": None, "per": None, "used": {"0.8", "1"}},
     "starling_verdicts_total": {"result": {"allowed", "denied", "exceeded", "failed"}},
     "starling_unmatched_requests_total": {"reason": {"domain", "keys", "values"}},
     "starling_forwarded_ignored_total": {},
@@ -100,11 +107,13 @@ METRICS = {
     "process_max_fds": {},
     "process_start_time_seconds": {},
 }
-HISTOGRAMS = {"starling_decision_duration_seconds", "starling_loop_busy_seconds"}
+HISTOGRAMS = {"starling_decision_duration_seconds", "starling_loop_busy_seconds", "starling_limit_used_ratio"}
+# Each node tells these of the whole cluster, so a sum over nodes is wrong.
+NOT_SUMMED = {"starling_rule_limit", "starling_rule_learning", "starling_limit_used_ratio", "starling_budget_callers"}
 
 # Prometheus' own: labels that scraping adds, and what it says of targets and alerts.
 TARGET_LABELS = {"job", "namespace", "pod", "instance"}
-OF_PROMETHEUS = {"up": set(), "ALERTS": {"alertname", "alertstate"}}
+OF_PROMETHEUS = {"up": set(), "ALERTS": {"alertname", "alertstate", "severity"}}
 
 
 def labels_of(name):
@@ -113,7 +122,7 @@ def labels_of(name):
         return OF_PROMETHEUS[name] | TARGET_LABELS
     for histogram in HISTOGRAMS:
         if name in (histogram + "_bucket", histogram + "_sum", histogram + "_count"):
-            return TARGET_LABELS | ({"le"} if name.endswith("_bucket") else set())
+            return set(METRICS[histogram]) | TARGET_LABELS | ({"le"} if name.endswith("_bucket") else set())
     if name in METRICS and name not in HISTOGRAMS:
         return set(METRICS[name]) | TARGET_LABELS
     return None

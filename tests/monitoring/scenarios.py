@@ -10,7 +10,7 @@ from contract import HISTOGRAMS, METRICS
 
 scrape_s = 15
 open_values = {"domain": {"gateway"}, "rule": {"login"}, "code": {"200", "429"}, "peer": {"other"}, "address": {"10.0.0.9"},
-               "purpose": {"urgent"}, "level": {"info", "warning"}, "reason": {"connection_lost", "accept_failed"},
+               "per": {"month"}, "purpose": {"urgent"}, "level": {"info", "warning"}, "reason": {"connection_lost", "accept_failed"},
                "version": {"0.2.0"}, "commit": {"3f2a1bcdef01"}, "protocol": {"1"}, "node": {"n"}, "cluster": {"starling"}}
 at_rest = {"starling_counters_max": 1_000_000, "starling_ready": 1, "starling_config_last_reload_successful": 1,
            "starling_key_last_reload_successful": 1, "starling_plain_packets_accepted": 1, "starling_rules": 3,

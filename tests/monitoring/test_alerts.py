@@ -80,6 +80,11 @@ class Rules(unittest.TestCase):
                 self.assertRegex(notes["description"], r"Next: \S")
                 self.assertLess(len(notes["summary"]), 150)
 
+    def test_no_command_has_a_hole_outside_kubernetes(self):
+        for name, rule in alert_rules().items():
+            text = re.sub(r"{{ with \$labels.namespace }}.*?{{ end }}", "", rule["annotations"]["description"])
+            self.assertNotRegex(text, r"{{ \$labels\.(namespace|pod) }}", name)
+
     def test_templates_name_labels_that_the_alert_has(self):
         for name, rule in alert_rules().items():
             by = re.findall(r"\bby \(([^)]*)\)", rule["expr"])

@@ -7,7 +7,7 @@
 # - The name of the scrape job is starling or begins with it. All nodes of one job in one namespace count as one cluster.
 # - Rules that compare nodes with each other ignore the first five minutes after a node has started, so that a rolling restart
 #   does not fire them.
-# - {{ $labels.pod }} exists only in Kubernetes. Elsewhere run: starling status --server http://INSTANCE (the label instance).
+# - The labels namespace and pod exist only in Kubernetes. Elsewhere a text names the job, and has no kubectl before starling.
 # - The runbook explains the placeholders in capitals, such as WORKLOAD.
 groups:
   - name: starling-nodes
@@ -29,13 +29,36 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: No Starling node in {{ $labels.namespace }} is ready to answer gateways
+          summary: No Starling node in {{ or $labels.namespace $labels.job }} is ready to answer gateways
           description: >-
             Every node is down or not ready. Requests now pass without a limit or are refused, depending on each gateway's
-            configuration. Next: Run `kubectl -n {{ $labels.namespace }} get pods -l app.kubernetes.io/name=starling`, then `kubectl
-            -n {{ $labels.namespace }} logs POD -c starling` for one of them. If it began with a new version, run `kubectl -n
-            {{ $labels.namespace }} rollout undo WORKLOAD`.
+            configuration. Next: Run `kubectl -n {{ or $labels.namespace "NAMESPACE" }} get pods -l
+            app.kubernetes.io/name=starling`, then `kubectl -n {{ or $labels.namespace "NAMESPACE" }} logs POD -c starling` for one
+            of them. If it began with a new version, run `kubectl -n {{ or $labels.namespace "NAMESPACE" }} rollout undo WORKLOAD`.
           runbook: k8s/README.md#starlingnonodeready
+      - alert: StarlingNoLongerAsked
+        # At night, traffic fades, or it ends as it did the day before. A fault cuts it off. Once the busy minutes are out of sight,
+        # the alert holds itself through ALERTS. The threshold of 0.02 lets somebody try a few requests without ending it.
+        # The advice no_longer_asked is not used, because a node forgets it in the very rollout that may be the cause.
+        expr: >-
+          sum by (job, namespace) (rate(starling_verdicts_total{job=~"starling.*"}[5m])) < 0.02
+          and on (job, namespace) starling_ready{job=~"starling.*"} == 1
+          and on (job, namespace) (
+          (sum by (job, namespace) (rate(starling_verdicts_total{job=~"starling.*"}[5m] offset 5m)) > 1
+          and sum by (job, namespace) (rate(starling_verdicts_total{job=~"starling.*"}[5m] offset 20m)) > 1
+          unless sum by (job, namespace) (rate(starling_verdicts_total{job=~"starling.*"}[15m] offset 23h30m)) < 0.02)
+          or (ALERTS{job=~"starling.*", alertname="StarlingNoLongerAsked"}
+          unless ALERTS{job=~"starling.*", alertname="StarlingNoLongerAsked"} offset 1d))
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: Gateways have stopped asking Starling in {{ or $labels.namespace $labels.job }}
+          description: >-
+            The nodes are ready, but requests fell from more than one a second to almost none. Gateways that cannot reach a node may
+            pass all requests. The alert ends when requests return, or after a day. Next: Read the gateways' error logs. Check their
+            last change, and `kubectl -n {{ or $labels.namespace "NAMESPACE" }} get networkpolicies`. If the traffic was ended on
+            purpose, silence the alert.
+          runbook: k8s/README.md#starlingnolongerasked
       - alert: StarlingNodeDown
         expr: up{job=~"starling.*"} == 0
         for: 5m
@@ -43,8 +66,9 @@ groups:
         annotations:
           summary: Starling node {{ $labels.pod }} ({{ $labels.instance }}) does not answer Prometheus
           description: >-
-            The admin port has not answered for 5 minutes. Next: Run `kubectl -n {{ $labels.namespace }} describe pod
-            {{ $labels.pod }}`. If the pod runs and is ready, check whether a NetworkPolicy blocks Prometheus from TCP port 9090.
+            The admin port has not answered for 5 minutes. Next: Run `kubectl -n {{ or $labels.namespace "NAMESPACE" }} describe pod
+            {{ or $labels.pod "POD" }}`. If the pod runs and is ready, check whether a NetworkPolicy blocks Prometheus from TCP port
+            9090.
           runbook: k8s/README.md#starlingnodedown
       - alert: StarlingNodeNotReady
         expr: starling_ready{job=~"starling.*"} == 0
@@ -53,8 +77,8 @@ groups:
         annotations:
           summary: Starling node {{ $labels.pod }} ({{ $labels.instance }}) has not been ready for 5 minutes
           description: >-
-            A node normally starts within seconds, and stops within its drain timeout. Next: `kubectl -n {{ $labels.namespace }}
-            exec {{ $labels.pod }} -c starling -- starling status` shows what the node is waiting for.
+            A node normally starts within seconds, and stops within its drain timeout. Next: `{{ with $labels.namespace }}kubectl -n
+            {{ . }} exec {{ $labels.pod }} -c starling -- {{ end }}starling status` shows what the node is waiting for.
           runbook: k8s/README.md#starlingnodenotready
       - alert: StarlingRestarting
         expr: changes(process_start_time_seconds{job=~"starling.*"}[30m]) > 2
@@ -63,20 +87,21 @@ groups:
           summary: Starling node {{ $labels.pod }} ({{ $labels.instance }}) restarted {{ $value }} times in 30 minutes
           description: >-
             More than two restarts cause this alert. Each crash loses the hits that the node had not sent to its peers yet. Next:
-            Run `kubectl -n {{ $labels.namespace }} logs {{ $labels.pod }} -c starling --previous`. Check `kubectl -n
-            {{ $labels.namespace }} describe pod {{ $labels.pod }}` for a failed liveness probe or OOMKilled. If OOMKilled, lower
-            `STARLING_MAX_COUNTERS` or raise the memory limit.
+            Run `kubectl -n {{ or $labels.namespace "NAMESPACE" }} logs {{ or $labels.pod "POD" }} -c starling --previous`. Check
+            `kubectl -n {{ or $labels.namespace "NAMESPACE" }} describe pod {{ or $labels.pod "POD" }}` for a failed liveness probe
+            or OOMKilled. If OOMKilled, lower `STARLING_MAX_COUNTERS` or raise the memory limit.
           runbook: k8s/README.md#starlingrestarting
       - alert: StarlingVersionsMixed
         expr: count by (job, namespace) (count by (job, namespace, version, commit, protocol) (starling_build_info{job=~"starling.*"})) > 1
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} versions of Starling are running in {{ $labels.namespace }}"
+          summary: "{{ $value }} versions of Starling are running in {{ or $labels.namespace $labels.job }}"
           description: >-
-            An upgrade has been incomplete for an hour. Next: For any POD, `kubectl -n {{ $labels.namespace }} exec POD -c starling
-            -- starling nodes` shows the version of each node. Run `kubectl -n {{ $labels.namespace }} rollout status WORKLOAD
-            --watch=false`. Finish the rollout, or revert it with `kubectl -n {{ $labels.namespace }} rollout undo WORKLOAD`.
+            An upgrade has been incomplete for an hour. Next: `{{ with $labels.namespace }}kubectl -n {{ . }} exec POD -c starling
+            -- {{ end }}starling nodes` shows the version of each node. Run `kubectl -n {{ or $labels.namespace "NAMESPACE" }}
+            rollout status WORKLOAD --watch=false`. Finish the rollout, or revert it with `kubectl -n
+            {{ or $labels.namespace "NAMESPACE" }} rollout undo WORKLOAD`.
           runbook: k8s/README.md#starlingversionsmixed
 
   - name: starling-neighborhood
@@ -88,10 +113,11 @@ groups:
         annotations:
           summary: Starling node {{ $labels.pod }} ({{ $labels.instance }}) reaches no other node
           description: >-
-            The node cannot share counts, so each rule follows its `when_isolated` setting. Next: Run `kubectl -n
-            {{ $labels.namespace }} exec {{ $labels.pod }} -c starling -- starling doctor`. Check DNS, and that UDP ports 4290 and
-            4291 are open in both directions between the pods (`kubectl -n {{ $labels.namespace }} get networkpolicies`).
-            `STARLING_CLUSTER` (`--cluster`) and the version must be the same on all nodes.
+            The node cannot share counts, so each rule follows its `when_isolated` setting. Next: Run
+            `{{ with $labels.namespace }}kubectl -n {{ . }} exec {{ $labels.pod }} -c starling -- {{ end }}starling doctor`. Check
+            DNS, and that UDP ports 4290 and 4291 are open in both directions between the pods (`kubectl -n
+            {{ or $labels.namespace "NAMESPACE" }} get networkpolicies`). `STARLING_CLUSTER` (`--cluster`) and the version must be
+            the same on all nodes.
           runbook: k8s/README.md#starlingisolated
       - alert: StarlingPartition
         expr: >-
@@ -102,12 +128,12 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: The Starling nodes in {{ $labels.namespace }} do not all reach each other
+          summary: The Starling nodes in {{ or $labels.namespace $labels.job }} do not all reach each other
           description: >-
             One node sees only {{ $value }} live node(s), including itself, but more nodes are running. Each part of the cluster
-            enforces the limits separately. Next: Run `kubectl -n {{ $labels.namespace }} exec POD -c starling -- starling peers`
-            for each POD. Check the network between the nodes that do not see each other. If nodes without `neighborhood.host` run
-            alone on purpose, give each of them its own scrape job.
+            enforces the limits separately. Next: Run `{{ with $labels.namespace }}kubectl -n {{ . }} exec POD -c starling --
+            {{ end }}starling peers` for each POD. Check the network between the nodes that do not see each other. If nodes without
+            `neighborhood.host` run alone on purpose, give each of them its own scrape job.
           runbook: k8s/README.md#starlingpartition
       - alert: StarlingPeersLost
         expr: >-
@@ -118,8 +144,9 @@ groups:
         annotations:
           summary: Starling node {{ $labels.pod }} ({{ $labels.instance }}) has not reached {{ $value }} known node(s) for 10 minutes
           description: >-
-            These nodes are listed in DNS or were reached before, but are dead or do not answer. Next: `kubectl -n
-            {{ $labels.namespace }} exec {{ $labels.pod }} -c starling -- starling peers` lists them.
+            These nodes are listed in DNS or were reached before, but are dead or do not answer. Next:
+            `{{ with $labels.namespace }}kubectl -n {{ . }} exec {{ $labels.pod }} -c starling -- {{ end }}starling peers` lists
+            them.
           runbook: k8s/README.md#starlingpeerslost
       - alert: StarlingPeersFlapping
         expr: avg_over_time(starling_peers{job=~"starling.*", state="suspect"}[10m]) > 0.2
@@ -128,10 +155,10 @@ groups:
         annotations:
           summary: Starling node {{ $labels.pod }} ({{ $labels.instance }}) repeatedly misses heartbeats of its peers
           description: >-
-            On average {{ printf "%.1f" $value }} peers were in the state suspect during the last 10 minutes. Next: Run `kubectl -n
-            {{ $labels.namespace }} exec {{ $labels.pod }} -c starling -- starling peers`. If one peer is affected, check whether it
-            is throttled or lacks CPU (`kubectl -n {{ $labels.namespace }} top pod -l app.kubernetes.io/name=starling`). If all are
-            affected, the network loses packets.
+            On average {{ printf "%.1f" $value }} peers were in the state suspect during the last 10 minutes. Next: Run
+            `{{ with $labels.namespace }}kubectl -n {{ . }} exec {{ $labels.pod }} -c starling -- {{ end }}starling peers`. If one
+            peer is affected, check whether it is throttled or lacks CPU (`kubectl -n {{ or $labels.namespace "NAMESPACE" }} top pod
+            -l app.kubernetes.io/name=starling`). If all are affected, the network loses packets.
           runbook: k8s/README.md#starlingpeersflapping
       - alert: StarlingPortBlocked
         expr: >-
@@ -143,9 +170,9 @@ groups:
           summary: A UDP port is blocked between Starling node {{ $labels.pod }} ({{ $labels.instance }}) and a peer
           description: >-
             The peer runs, but packets get through on only one port or in only one direction. Callers can exceed their limits. Next:
-            `kubectl -n {{ $labels.namespace }} exec {{ $labels.pod }} -c starling -- starling doctor` names the peer and the port.
-            Open UDP 4290 and 4291 in both directions: check `kubectl -n {{ $labels.namespace }} get networkpolicies`, the service
-            mesh and the firewalls.
+            `{{ with $labels.namespace }}kubectl -n {{ . }} exec {{ $labels.pod }} -c starling -- {{ end }}starling doctor` names
+            the peer and the port. Open UDP 4290 and 4291 in both directions: check `kubectl -n
+            {{ or $labels.namespace "NAMESPACE" }} get networkpolicies`, the service mesh and the firewalls.
           runbook: k8s/README.md#starlingportblocked
       - alert: StarlingCountsLate
         expr: starling_peer_lag_seconds_max{job=~"starling.*"} > 2
@@ -154,9 +181,9 @@ groups:
         annotations:
           summary: Starling node {{ $labels.pod }} ({{ $labels.instance }}) is {{ $value | humanizeDuration }} behind a peer's counts
           description: >-
-            Heartbeats arrive but counts do not, so callers can exceed their limits. Next: `kubectl -n {{ $labels.namespace }} exec
-            {{ $labels.pod }} -c starling -- starling peers -o wide` shows the peer. Check UDP port 4290 between the two nodes, and
-            whether gossip traffic reaches `--egress-limit`.
+            Heartbeats arrive but counts do not, so callers can exceed their limits. Next: `{{ with $labels.namespace }}kubectl -n
+            {{ . }} exec {{ $labels.pod }} -c starling -- {{ end }}starling peers -o wide` shows the peer. Check UDP port 4290
+            between the two nodes, and whether gossip traffic reaches `--egress-limit`.
           runbook: k8s/README.md#starlingcountslate
       - alert: StarlingClockSkew
         expr: starling_peer_clock_skew_seconds_max{job=~"starling.*"} > starling_window_seconds_min{job=~"starling.*"} / 10
@@ -165,10 +192,10 @@ groups:
         annotations:
           summary: The clock of Starling node {{ $labels.pod }} ({{ $labels.instance }}) differs from a peer's by {{ $value | humanizeDuration }}
           description: >-
-            This is more than a tenth of the smallest window of the rules, so limits are inexact. Next: `kubectl -n
-            {{ $labels.namespace }} exec {{ $labels.pod }} -c starling -- starling peers -o wide` shows the peer, and `kubectl -n
-            {{ $labels.namespace }} get pods -l app.kubernetes.io/name=starling -o wide` the machines. Check time synchronisation on
-            both: run `chronyc tracking` on the machine, not in the pod.
+            This is more than a tenth of the smallest window of the rules, so limits are inexact. Next:
+            `{{ with $labels.namespace }}kubectl -n {{ . }} exec {{ $labels.pod }} -c starling -- {{ end }}starling peers -o wide`
+            shows the peer, and `kubectl -n {{ or $labels.namespace "NAMESPACE" }} get pods -l app.kubernetes.io/name=starling -o
+            wide` the machines. Check time synchronisation on both: run `chronyc tracking` on the machine, not in the pod.
           runbook: k8s/README.md#starlingclockskew
       - alert: StarlingDnsFailing
         expr: >-
@@ -180,8 +207,9 @@ groups:
           summary: Starling node {{ $labels.pod }} ({{ $labels.instance }}) cannot resolve the DNS name of its peers
           description: >-
             No DNS query has succeeded for at least 5 minutes. The node keeps the peers that it knows, but finds no new ones. Next:
-            `kubectl -n {{ $labels.namespace }} exec {{ $labels.pod }} -c starling -- starling status` shows the answer from DNS.
-            Check that the headless Service has `publishNotReadyAddresses`, and that egress to port 53 is open for UDP and TCP.
+            `{{ with $labels.namespace }}kubectl -n {{ . }} exec {{ $labels.pod }} -c starling -- {{ end }}starling status` shows
+            the answer from DNS. Check that the headless Service has `publishNotReadyAddresses`, and that egress to port 53 is open
+            for UDP and TCP.
           runbook: k8s/README.md#starlingdnsfailing
 
   - name: starling-gossip
@@ -194,8 +222,8 @@ groups:
           summary: Starling node {{ $labels.pod }} ({{ $labels.instance }}) receives packets from nodes with another --cluster name
           description: >-
             Either two clusters share a DNS name, or nodes of one cluster have different names and do not share limits. Next: Run
-            `kubectl -n {{ $labels.namespace }} exec {{ $labels.pod }} -c starling -- starling status`, then compare
-            `STARLING_CLUSTER` of the pods.
+            `{{ with $labels.namespace }}kubectl -n {{ . }} exec {{ $labels.pod }} -c starling -- {{ end }}starling status`, then
+            compare `STARLING_CLUSTER` of the pods.
           runbook: k8s/README.md#starlingwrongcluster
       - alert: StarlingKeysDiffer
         expr: >-
@@ -205,9 +233,10 @@ groups:
         annotations:
           summary: Starling node {{ $labels.pod }} ({{ $labels.instance }}) refuses gossip packets because of their keys
           description: >-
-            Nodes that do not have each other's keys do not share limits. Forged packets are another possible cause. Next: `kubectl
-            -n {{ $labels.namespace }} exec {{ $labels.pod }} -c starling -- starling status` shows where the packets come from and
-            which key is missing. Check the Secret, and whether a step of a change of keys missed some pods (k8s/README.md#keys).
+            Nodes that do not have each other's keys do not share limits. Forged packets are another possible cause. Next:
+            `{{ with $labels.namespace }}kubectl -n {{ . }} exec {{ $labels.pod }} -c starling -- {{ end }}starling status` shows
+            where the packets come from and which key is missing. Check the Secret, and whether a step of a change of keys missed
+            some pods (k8s/README.md#keys).
           runbook: k8s/README.md#starlingkeysdiffer
       - alert: StarlingWrongProtocol
         expr: rate(starling_gossip_dropped_total{job=~"starling.*", reason="wrong_protocol"}[5m]) > 0
@@ -216,8 +245,8 @@ groups:
         annotations:
           summary: Starling node {{ $labels.pod }} ({{ $labels.instance }}) receives packets of an incompatible protocol version
           description: >-
-            Old and new nodes do not share limits until the upgrade is finished. Next: Run `kubectl -n {{ $labels.namespace }}
-            rollout status WORKLOAD --watch=false`, then finish the rollout.
+            Old and new nodes do not share limits until the upgrade is finished. Next: Run `kubectl -n
+            {{ or $labels.namespace "NAMESPACE" }} rollout status WORKLOAD --watch=false`, then finish the rollout.
           runbook: k8s/README.md#starlingwrongprotocol
       - alert: StarlingBadPackets
         expr: >-
@@ -229,8 +258,9 @@ groups:
           summary: Starling node {{ $labels.pod }} ({{ $labels.instance }}) receives invalid packets
           description: >-
             {{ printf "%.1f" $value }} packets/s are invalid. Either another program sends to UDP port 4290 or 4291, or nodes run
-            different versions. Next: `kubectl -n {{ $labels.namespace }} exec {{ $labels.pod }} -c starling -- starling status -o
-            json` shows the reasons (`datagrams.dropped`). Allow only the nodes to send to these two ports.
+            different versions. Next: `{{ with $labels.namespace }}kubectl -n {{ . }} exec {{ $labels.pod }} -c starling --
+            {{ end }}starling status -o json` shows the reasons (`datagrams.dropped`). Allow only the nodes to send to these two
+            ports.
           runbook: k8s/README.md#starlingbadpackets
       - alert: StarlingGossipLoss
         expr: >-
@@ -244,9 +274,9 @@ groups:
           summary: Starling node {{ $labels.pod }} ({{ $labels.instance }}) sends more than a fifth of its counts again
           description: >-
             Counts arrive late, so callers can exceed their limits. Next: Check for UDP loss on the network, and for peers without
-            enough CPU (`kubectl -n {{ $labels.namespace }} top pod -l app.kubernetes.io/name=starling`). `kubectl -n
-            {{ $labels.namespace }} exec {{ $labels.pod }} -c starling -- starling nodes` shows which nodes report `packet_loss`, or
-            `receive_dropped` for a full receive buffer.
+            enough CPU (`kubectl -n {{ or $labels.namespace "NAMESPACE" }} top pod -l app.kubernetes.io/name=starling`).
+            `{{ with $labels.namespace }}kubectl -n {{ . }} exec {{ $labels.pod }} -c starling -- {{ end }}starling nodes` shows
+            which nodes report `packet_loss`, or `receive_dropped` for a full receive buffer.
           runbook: k8s/README.md#starlinggossiploss
       - alert: StarlingUdpErrors
         expr: >-
@@ -257,10 +287,10 @@ groups:
         annotations:
           summary: The {{ $labels.socket }} socket of Starling node {{ $labels.pod }} ({{ $labels.instance }}) loses packets
           description: >-
-            {{ printf "%.1f" $value }} packets/s could not be sent or received. Next: `kubectl -n {{ $labels.namespace }} exec
-            {{ $labels.pod }} -c starling -- starling status -o json` shows the reason (`datagrams.socket`). For `send_failed`,
-            check routes and firewalls. For `send_dropped`, the send buffer is full; raise `net.core.wmem_max`. For
-            `receive_dropped`, the receive buffer is full; give the node more CPU, or raise `net.core.rmem_max` and restart the
+            {{ printf "%.1f" $value }} packets/s could not be sent or received. Next: `{{ with $labels.namespace }}kubectl -n
+            {{ . }} exec {{ $labels.pod }} -c starling -- {{ end }}starling status -o json` shows the reason (`datagrams.socket`).
+            For `send_failed`, check routes and firewalls. For `send_dropped`, the send buffer is full; raise `net.core.wmem_max`.
+            For `receive_dropped`, the receive buffer is full; give the node more CPU, or raise `net.core.rmem_max` and restart the
             node.
           runbook: k8s/README.md#starlingudperrors
 
@@ -275,8 +305,9 @@ groups:
           description: >-
             {{ printf "%.1f" $value }} limits/s are not counted, and follow `when_full`. The rule that takes the most is
             `{{ printf "starling_counters_fullest_rule{instance='%s'} or on () vector(0)" $labels.instance | query | first | label "rule" }}`.
-            Next: `kubectl -n {{ $labels.namespace }} exec {{ $labels.pod }} -c starling -- starling status` tells what a larger table takes.
-            If the callers are real, raise `STARLING_MAX_COUNTERS` and the memory limit. If not, limit them by their address too.
+            Next: `{{ with $labels.namespace }}kubectl -n {{ . }} exec {{ $labels.pod }} -c starling -- {{ end }}starling status`
+            tells what a larger table takes. If the callers are real, raise `STARLING_MAX_COUNTERS` and the memory limit. If not,
+            limit them by their address too.
           runbook: k8s/README.md#starlinglimitsuncounted
       - alert: StarlingCountersAlmostFull
         # Nodes of 0.3.0 and before have only the second metric.
@@ -313,9 +344,9 @@ groups:
         annotations:
           summary: Starling node {{ $labels.pod }} ({{ $labels.instance }}) checks requests against only some of their limits
           description: >-
-            More limits apply to these requests than a node checks for one request. Next: Run `kubectl -n {{ $labels.namespace }}
-            exec {{ $labels.pod }} -c starling -- starling rules`. Let fewer rules match one request, or let gateways send fewer
-            descriptors.
+            More limits apply to these requests than a node checks for one request. Next: Run `{{ with $labels.namespace }}kubectl
+            -n {{ . }} exec {{ $labels.pod }} -c starling -- {{ end }}starling rules`. Let fewer rules match one request, or let
+            gateways send fewer descriptors.
           runbook: k8s/README.md#starlingdecisionstruncated
       - alert: StarlingRequestsUnmatched
         expr: >-
@@ -324,12 +355,12 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value | humanizePercentage }} of the requests in {{ $labels.namespace }} match no rule and pass without a limit"
+          summary: "{{ $value | humanizePercentage }} of the requests in {{ or $labels.namespace $labels.job }} match no rule and pass without a limit"
           description: >-
-            More than 1% of the requests have a domain or keys that no rule uses. Next: For any POD, `kubectl -n
-            {{ $labels.namespace }} exec POD -c starling -- starling status` lists the keys that gateways send and the keys that
-            rules use. Correct the gateway's keys, `STARLING_ATTRIBUTES` or the rules' `match`. If these requests should pass, add a
-            rule with `unlimited: true` that matches them; this also ends the alert.
+            More than 1% of the requests have a domain or keys that no rule uses. Next: `{{ with $labels.namespace }}kubectl -n
+            {{ . }} exec POD -c starling -- {{ end }}starling status` lists the keys that gateways send and the keys that rules use.
+            Correct the gateway's keys, `STARLING_ATTRIBUTES` or the rules' `match`. If these requests should pass, add a rule with
+            `unlimited: true` that matches them; this also ends the alert.
           runbook: k8s/README.md#starlingrequestsunmatched
       - alert: StarlingDecisionsFailing
         expr: >-
@@ -338,12 +369,12 @@ groups:
         for: 3m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $value | humanizePercentage }} of the requests in {{ $labels.namespace }} end in an error instead of a decision"
+          summary: "{{ $value | humanizePercentage }} of the requests in {{ or $labels.namespace $labels.job }} end in an error instead of a decision"
           description: >-
             More than 1% fail. Gateways pass or refuse these requests, depending on their configuration. Next: `kubectl -n
-            {{ $labels.namespace }} logs -l app.kubernetes.io/name=starling -c starling --since=10m --tail=-1 --prefix` shows the
-            reason. If the errors began with a new version, run `kubectl -n {{ $labels.namespace }} rollout undo WORKLOAD`. Report
-            the error as a bug.
+            {{ or $labels.namespace "NAMESPACE" }} logs -l app.kubernetes.io/name=starling -c starling --since=10m --tail=-1
+            --prefix` shows the reason. If the errors began with a new version, run `kubectl -n
+            {{ or $labels.namespace "NAMESPACE" }} rollout undo WORKLOAD`. Report the error as a bug.
           runbook: k8s/README.md#starlingdecisionsfailing
       - alert: StarlingDecisionFailed
         expr: increase(starling_verdicts_total{job=~"starling.*", result="failed"}[15m]) > 0
@@ -351,8 +382,9 @@ groups:
         annotations:
           summary: Starling node {{ $labels.pod }} ({{ $labels.instance }}) could not decide some requests
           description: >-
-            At least one request ended in an error. This should never happen. Next: `kubectl -n {{ $labels.namespace }} logs
-            {{ $labels.pod }} -c starling --since=30m` shows the reason. Report it as a bug.
+            At least one request ended in an error. This should never happen. Next: `kubectl -n
+            {{ or $labels.namespace "NAMESPACE" }} logs {{ or $labels.pod "POD" }} -c starling --since=30m` shows the reason. Report
+            it as a bug.
           runbook: k8s/README.md#starlingdecisionfailed
       - alert: StarlingDenialsSurge
         expr: >-
@@ -367,11 +399,23 @@ groups:
           summary: Rule {{ $labels.rule }} denies more than half of its requests, and three times as many as an hour ago
           description: >-
             {{ printf "%.0f" $value }} requests/s are denied. Either some callers send far too many requests, or the limit is too
-            low. Next: For any POD, `kubectl -n {{ $labels.namespace }} exec POD -c starling -- starling top` shows the callers.
-            `kubectl -n {{ $labels.namespace }} exec POD -c starling -- starling override set --rule '{{ $labels.rule }}' --limit
-            LIMIT --expires 1h` raises the limit for an hour, to a LIMIT such as 2000/10s. Keep the
+            low. Next: `{{ with $labels.namespace }}kubectl -n {{ . }} exec POD -c starling -- {{ end }}starling top` shows the
+            callers. `{{ with $labels.namespace }}kubectl -n {{ . }} exec POD -c starling -- {{ end }}starling override set --rule
+            '{{ $labels.rule }}' --limit LIMIT --expires 1h` raises the limit for an hour, to a LIMIT such as 2000/10s. Keep the
             windows of the rule: a limit that LIMIT leaves out is not enforced meanwhile.
           runbook: k8s/README.md#starlingdenialssurge
+      - alert: StarlingBudgetsNearEnd
+        # Each node counts the callers of the whole cluster.
+        expr: max by (job, namespace, domain, rule, per) (starling_budget_callers{job=~"starling.*", used="0.8"}) > 0
+        for: 5m
+        labels: {severity: info}
+        annotations:
+          summary: "{{ $value }} caller(s) of rule {{ $labels.rule }} have used at least 80% of their budget for the {{ $labels.per }}"
+          description: >-
+            At 100%, an enforced rule denies them until the period ends. Next: `{{ with $labels.namespace }}kubectl -n {{ . }} exec
+            POD -c starling -- {{ end }}starling top --rule '{{ $labels.rule }}' --by usage` names them. Tell them, or raise their
+            limits (docs/overrides.md).
+          runbook: k8s/README.md#starlingbudgetsnearend
       - alert: StarlingLearningWouldDeny
         expr: sum by (job, namespace, domain, rule) (rate(starling_decisions_total{job=~"starling.*", result="learning_denied"}[15m])) > 0
         for: 15m
@@ -379,21 +423,23 @@ groups:
         annotations:
           summary: Rule {{ $labels.rule }} is in learning mode and would deny {{ printf "%.1f" $value }} requests/s
           description: >-
-            The rule does not deny requests yet. Next: For any POD, `kubectl -n {{ $labels.namespace }} exec POD -c starling --
-            starling top` shows the callers that are over the limit. Raise the limit, or enforce the rule (`learning: false` in the
-            rules file).
+            The rule does not deny requests yet. Next: `{{ with $labels.namespace }}kubectl -n {{ . }} exec POD -c starling --
+            {{ end }}starling top` shows the callers that are over the limit, and `{{ with $labels.namespace }}kubectl -n {{ . }}
+            exec POD -c starling -- {{ end }}starling suggest --rule '{{ $labels.rule }}'` what other limits would deny. Raise the
+            limit, or enforce the rule (`learning: false` in the rules file).
           runbook: k8s/README.md#starlinglearningwoulddeny
       - alert: StarlingLearningLeftOn
         expr: max by (job, namespace) (starling_overrides{job=~"starling.*", kind="learning"}) > 0
         for: 24h
         labels: {severity: info}
         annotations:
-          summary: An override has kept learning mode set in {{ $labels.namespace }} for more than a day
+          summary: An override has kept learning mode set in {{ or $labels.namespace $labels.job }} for more than a day
           description: >-
-            Such overrides are for emergencies; permanent settings belong in the rules file. Next: For any POD, `kubectl -n
-            {{ $labels.namespace }} exec POD -c starling -- starling override list` shows who set it and when. If it is for all
-            rules, `kubectl -n {{ $labels.namespace }} exec POD -c starling -- starling learning clear` removes it. If it is for
-            one, run `kubectl -n {{ $labels.namespace }} exec POD -c starling -- starling learning clear --rule 'RULE'`.
+            Such overrides are for emergencies; permanent settings belong in the rules file. Next:
+            `{{ with $labels.namespace }}kubectl -n {{ . }} exec POD -c starling -- {{ end }}starling override list` shows who set
+            it and when. If it is for all rules, `{{ with $labels.namespace }}kubectl -n {{ . }} exec POD -c starling --
+            {{ end }}starling learning clear` removes it. If it is for one, run `{{ with $labels.namespace }}kubectl -n {{ . }} exec
+            POD -c starling -- {{ end }}starling learning clear --rule 'RULE'`.
           runbook: k8s/README.md#starlinglearninglefton
 
   - name: starling-configuration
@@ -405,9 +451,9 @@ groups:
         annotations:
           summary: Starling node {{ $labels.pod }} ({{ $labels.instance }}) refused its changed rules and keeps the old ones
           description: >-
-            The node cannot start with the refused rules, so its next restart will fail. Next: `kubectl -n {{ $labels.namespace }}
-            exec {{ $labels.pod }} -c starling -- starling status` shows the file, line and column. Fix the file, and run `starling
-            config validate FILE` on your copy before the next apply.
+            The node cannot start with the refused rules, so its next restart will fail. Next: `{{ with $labels.namespace }}kubectl
+            -n {{ . }} exec {{ $labels.pod }} -c starling -- {{ end }}starling status` shows the file, line and column. Fix the
+            file, and run `starling config validate FILE` on your copy before the next apply.
           runbook: k8s/README.md#starlingreloadrefused
       - alert: StarlingKeyFileRefused
         expr: starling_key_last_reload_successful{job=~"starling.*"} == 0
@@ -417,8 +463,8 @@ groups:
           summary: Starling node {{ $labels.pod }} ({{ $labels.instance }}) refused its changed key file and keeps the old keys
           description: >-
             The old keys stay in force only until a restart. The node loses contact with its peers when they remove the old keys.
-            Next: `kubectl -n {{ $labels.namespace }} exec {{ $labels.pod }} -c starling -- starling status` shows the line and what
-            was expected. Check the Secret, its `defaultMode` and the pod's `fsGroup`.
+            Next: `{{ with $labels.namespace }}kubectl -n {{ . }} exec {{ $labels.pod }} -c starling -- {{ end }}starling status`
+            shows the line and what was expected. Check the Secret, its `defaultMode` and the pod's `fsGroup`.
           runbook: k8s/README.md#starlingkeyfilerefused
       - alert: StarlingRulesDiffer
         expr: >-
@@ -429,13 +475,13 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: The Starling nodes in {{ $labels.namespace }} have different rules
+          summary: The Starling nodes in {{ or $labels.namespace $labels.job }} have different rules
           description: >-
-            The rules have differed for 15 minutes. A caller may get the whole limit from each part of the cluster. Next: `kubectl
-            -n {{ $labels.namespace }} exec POD -c starling -- starling peers` lists the nodes whose rules differ from those of POD.
-            `kubectl -n {{ $labels.namespace }} exec POD -c starling -- starling nodes` shows the rules digest of each. Give all
-            nodes the same file. A ConfigMap that is mounted by `subPath` is never updated. If a node refused the file,
-            StarlingReloadRefused fires too.
+            The rules have differed for 15 minutes. A caller may get the whole limit from each part of the cluster. Next:
+            `{{ with $labels.namespace }}kubectl -n {{ . }} exec POD -c starling -- {{ end }}starling peers` lists the nodes whose
+            rules differ from those of POD. `{{ with $labels.namespace }}kubectl -n {{ . }} exec POD -c starling --
+            {{ end }}starling nodes` shows the rules digest of each. Give all nodes the same file. A ConfigMap that is mounted by
+            `subPath` is never updated. If a node refused the file, StarlingReloadRefused fires too.
           runbook: k8s/README.md#starlingrulesdiffer
       - alert: StarlingOverridesDiffer
         expr: >-
@@ -445,11 +491,12 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: The Starling nodes in {{ $labels.namespace }} have different overrides ({{ $labels.kind }})
+          summary: The Starling nodes in {{ or $labels.namespace $labels.job }} have different overrides ({{ $labels.kind }})
           description: >-
-            Overrides normally reach all live nodes within seconds. Next: Run `kubectl -n {{ $labels.namespace }} exec POD -c
-            starling -- starling override list` for each POD. A node that lacks some of them is disconnected, has no space for more,
-            or has a wrong clock; `kubectl -n {{ $labels.namespace }} exec POD -c starling -- starling status` says which.
+            Overrides normally reach all live nodes within seconds. Next: Run `{{ with $labels.namespace }}kubectl -n {{ . }} exec
+            POD -c starling -- {{ end }}starling override list` for each POD. A node that lacks some of them is disconnected, has no
+            space for more, or has a wrong clock; `{{ with $labels.namespace }}kubectl -n {{ . }} exec POD -c starling --
+            {{ end }}starling status` says which.
           runbook: k8s/README.md#starlingoverridesdiffer
       - alert: StarlingOverridesRefused
         expr: increase(starling_overrides_refused_total{job=~"starling.*"}[15m]) > 0
@@ -458,9 +505,9 @@ groups:
         annotations:
           summary: Starling node {{ $labels.pod }} ({{ $labels.instance }}) refused overrides, reason {{ $labels.reason }}
           description: >-
-            These overrides have no effect on this node. Next: `kubectl -n {{ $labels.namespace }} exec {{ $labels.pod }} -c
-            starling -- starling status` says what to do. For `full` (no space), delete some overrides. For `clock`, synchronise the
-            clocks. For `flawed` (invalid) or `unknown`, run the same version on all nodes.
+            These overrides have no effect on this node. Next: `{{ with $labels.namespace }}kubectl -n {{ . }} exec
+            {{ $labels.pod }} -c starling -- {{ end }}starling status` says what to do. For `full` (no space), delete some
+            overrides. For `clock`, synchronise the clocks. For `flawed` (invalid) or `unknown`, run the same version on all nodes.
           runbook: k8s/README.md#starlingoverridesrefused
 
   - name: starling-front-ends
@@ -475,8 +522,8 @@ groups:
           summary: Starling node {{ $labels.pod }} ({{ $labels.instance }}) refuses {{ $labels.front_end }} connections
           description: >-
             The node has as many connections open as its file descriptors allow. It closes further ones. Next: Let gateways keep
-            their connections open (keepalive, one HTTP/2 connection each). Then add nodes, or raise the limit of open files:
-            `LimitNOFILE` of the service or the container runtime, or the ulimit of the shell that starts the node.
+            their connections open (keepalive, one HTTP/2 connection each). Then raise the limit of open files: `LimitNOFILE` of the
+            service or the container runtime, or the ulimit of the shell that starts the node.
           runbook: k8s/README.md#starlingconnectionsrefused
       - alert: StarlingRequestsFailing
         expr: >-
@@ -485,11 +532,11 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value | humanizePercentage }} of the {{ $labels.protocol }} requests in {{ $labels.namespace }} fail"
+          summary: "{{ $value | humanizePercentage }} of the {{ $labels.protocol }} requests in {{ or $labels.namespace $labels.job }} fail"
           description: >-
             For more than 1% of the requests, gateways receive an error instead of a decision. Next: Run `kubectl -n
-            {{ $labels.namespace }} logs -l app.kubernetes.io/name=starling -c starling --since=10m --tail=-1 --prefix`, and see the
-            codes in the dashboard's row "Front ends".
+            {{ or $labels.namespace "NAMESPACE" }} logs -l app.kubernetes.io/name=starling -c starling --since=10m --tail=-1
+            --prefix`, and see the codes in the dashboard's row "Front ends".
           runbook: k8s/README.md#starlingrequestsfailing
       - alert: StarlingRequestsMalformed
         expr: >-
@@ -498,12 +545,12 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: A gateway sends malformed {{ $labels.protocol }} requests to Starling in {{ $labels.namespace }}
+          summary: A gateway sends malformed {{ $labels.protocol }} requests to Starling in {{ or $labels.namespace $labels.job }}
           description: >-
             {{ printf "%.1f" $value }} requests/s are refused as malformed, so no limit is enforced for them. Next: Run `kubectl -n
-            {{ $labels.namespace }} port-forward POD 8080` for any POD. In another terminal, send the gateway's request and read the
-            answer. A correct request is `curl -i 'http://127.0.0.1:8080/v1/check?principal=test'`. Compare the gateway's
-            configuration with the examples in scripts/gateways.
+            {{ or $labels.namespace "NAMESPACE" }} port-forward POD 8080` for any POD. In another terminal, send the gateway's
+            request and read the answer. A correct request is `curl -i 'http://127.0.0.1:8080/v1/check?principal=test'`. Compare the
+            gateway's configuration with the examples in scripts/gateways.
           runbook: k8s/README.md#starlingrequestsmalformed
 
   - name: starling-process
@@ -515,12 +562,13 @@ groups:
         annotations:
           summary: The event loop of Starling node {{ $labels.pod }} ({{ $labels.instance }}) is busy {{ $value | humanizePercentage }} of the time
           description: >-
-            A node has one thread for requests, so it uses one core. Above 90%, answers and gossip are delayed. Next: `kubectl -n
-            {{ $labels.namespace }} exec {{ $labels.pod }} -c starling -- starling nodes` shows the decisions per second of each
-            node. Below ten nodes, add nodes with `kubectl -n {{ $labels.namespace }} scale WORKLOAD --replicas=COUNT` (a DaemonSet needs more
-            machines instead). With Helm, upgrade with a higher value `replicas` instead: Helm 4 refuses to upgrade what was scaled
-            by hand. Spread the gateways' connections evenly, and set no CPU limit below one core (throttling).
-            Beyond ten, more nodes help little: split the callers over several clusters (docs/sizing.md).
+            A node has one thread for requests, so it uses one core. Above 90%, answers and gossip are delayed. Next:
+            `{{ with $labels.namespace }}kubectl -n {{ . }} exec {{ $labels.pod }} -c starling -- {{ end }}starling nodes` shows the
+            decisions per second of each node. Below ten nodes, add nodes with `kubectl -n {{ or $labels.namespace "NAMESPACE" }}
+            scale WORKLOAD --replicas=COUNT` (a DaemonSet needs more machines instead). With Helm, upgrade with a higher value
+            `replicas` instead: Helm 4 refuses to upgrade what was scaled by hand. Spread the gateways' connections evenly, and set
+            no CPU limit below one core (throttling). Beyond ten, more nodes help little: split the callers over several clusters
+            (docs/sizing.md).
           runbook: k8s/README.md#starlingloopsaturated
       - alert: StarlingLoopStalls
         expr: >-
@@ -531,8 +579,8 @@ groups:
           summary: The event loop of Starling node {{ $labels.pod }} ({{ $labels.instance }}) blocks for {{ $value | humanizeDuration }}
           description: >-
             One loop iteration in a hundred takes at least that long, which is over 50 ms. All requests wait meanwhile. Next: Run
-            `kubectl -n {{ $labels.namespace }} top pod {{ $labels.pod }}`. The usual cause is a CPU limit that throttles the pod
-            (`container_cpu_cfs_throttled_periods_total`), the second a machine that swaps.
+            `kubectl -n {{ or $labels.namespace "NAMESPACE" }} top pod {{ or $labels.pod "POD" }}`. The usual cause is a CPU limit
+            that throttles the pod (`container_cpu_cfs_throttled_periods_total`), the second a machine that swaps.
           runbook: k8s/README.md#starlingloopstalls
       - alert: StarlingStandsStill
         expr: >-
@@ -544,10 +592,10 @@ groups:
           summary: Starling node {{ $labels.pod }} ({{ $labels.instance }}) stands still again and again
           description: >-
             The node had work and got no CPU at least three times in 30 minutes, for {{ $value | humanizeDuration }} in all. It
-            answered neither gateways nor peers meanwhile. Next: Look for a CPU limit in `kubectl -n {{ $labels.namespace }}
-            describe pod {{ $labels.pod }}`, and remove it. If there is none, check whether the machine is paused, migrated or
-            swapping. `kubectl -n {{ $labels.namespace }} exec {{ $labels.pod }} -c starling -- starling nodes` shows whether other
-            nodes report `stood_still` now.
+            answered neither gateways nor peers meanwhile. Next: Look for a CPU limit in `kubectl -n
+            {{ or $labels.namespace "NAMESPACE" }} describe pod {{ or $labels.pod "POD" }}`, and remove it. If there is none, check
+            whether the machine is paused, migrated or swapping. `{{ with $labels.namespace }}kubectl -n {{ . }} exec
+            {{ $labels.pod }} -c starling -- {{ end }}starling nodes` shows whether other nodes report `stood_still` now.
           runbook: k8s/README.md#starlingstandsstill
       - alert: StarlingFileDescriptorsLow
         expr: process_open_fds{job=~"starling.*"} / process_max_fds{job=~"starling.*"} > 0.85
@@ -566,7 +614,7 @@ groups:
         annotations:
           summary: Starling node {{ $labels.pod }} ({{ $labels.instance }}) drops log lines
           description: >-
-            The node's stderr is not read fast enough, or the disk of the log is full. The node does not wait. Next: `kubectl -n
-            {{ $labels.namespace }} exec {{ $labels.pod }} -c starling -- starling status` says which. Check the log collector and
-            the free disk space on that machine, or set `--log-level` to a less verbose level.
+            The node's stderr is not read fast enough, or the disk of the log is full. The node does not wait. Next:
+            `{{ with $labels.namespace }}kubectl -n {{ . }} exec {{ $labels.pod }} -c starling -- {{ end }}starling status` says
+            which. Check the log collector and the free disk space on that machine, or set `--log-level` to a less verbose level.
           runbook: k8s/README.md#starlingloglinesdropped

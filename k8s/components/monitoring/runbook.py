@@ -9,6 +9,10 @@ BEGIN = "<!-- Written by components/monitoring/generate.py from alerts.yaml. Edi
 END = "<!-- End of what generate.py writes. -->\n"
 HEAD = "| alert | severity | meaning | what to do |\n|---|---|---|---|\n"
 VALUES = {
+    "with $labels.namespace": "",
+    ".": "NAMESPACE",
+    "end": "",
+    "$labels.per": "PERIOD",
     "$value": "N",
     'printf "%.0f" $value': "N",
     'printf "%.1f" $value': "N",
@@ -20,13 +24,13 @@ VALUES = {
 def placeholder(template: re.Match[str]) -> str:
     """What stands in the table where Prometheus fills in a label or the value."""
     inner = template.group(1).strip()
-    if label := re.fullmatch(r"\$labels\.(\w+)", inner):
+    if inner in VALUES:
+        return VALUES[inner]
+    if label := re.fullmatch(r"(?:or )?\$labels\.(\w+)(?: \S+)?", inner):
         return label.group(1).upper()
     if "| query |" in inner:
         return "RULE" if inner.endswith('label "rule"') else "N "
-    if inner not in VALUES:
-        raise SystemExit(f"alerts.yaml: expected a label or one of VALUES in runbook.py, found {template.group()}")
-    return VALUES[inner]
+    raise SystemExit(f"alerts.yaml: expected a label or one of VALUES in runbook.py, found {template.group()}")
 
 
 def cell(text: str) -> str:
