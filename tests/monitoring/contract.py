@@ -113,7 +113,7 @@ NOT_SUMMED = {"starling_rule_limit", "starling_rule_learning", "starling_limit_u
 
 # Prometheus' own: labels that scraping adds, and what it says of targets and alerts.
 TARGET_LABELS = {"job", "namespace", "pod", "instance"}
-OF_PROMETHEUS = {"up": set(), "ALERTS": {"alertname", "alertstate", "severity"}}
+OF_PROMETHEUS = {"up": set(), "ALERTS": {"alertname", "alertstate", "severity"}, "ALERTS_FOR_STATE": {"alertname"}}
 
 
 def labels_of(name):

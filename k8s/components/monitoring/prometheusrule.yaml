@@ -34,7 +34,7 @@ spec:
             runbook: k8s/README.md#starlingnonodeready
         - alert: StarlingNoLongerAsked
           # At night, traffic fades, or it ends as it did the day before. A fault cuts it off. Once the busy minutes are out of sight,
-          # the alert holds itself through ALERTS. The threshold of 0.02 lets somebody try a few requests without ending it.
+          # the alert holds itself: ALERTS_FOR_STATE is the time at which it began. Below 0.02, a few requests by hand do not end it.
           # The advice no_longer_asked is not used, because a node forgets it in the very rollout that may be the cause.
           expr: >-
             sum by (job, namespace) (rate(starling_verdicts_total{job=~"starling.*"}[5m])) < 0.02
@@ -43,8 +43,7 @@ spec:
             (sum by (job, namespace) (rate(starling_verdicts_total{job=~"starling.*"}[5m] offset 5m)) > 1
             and sum by (job, namespace) (rate(starling_verdicts_total{job=~"starling.*"}[5m] offset 20m)) > 1
             unless sum by (job, namespace) (rate(starling_verdicts_total{job=~"starling.*"}[15m] offset 23h30m)) < 0.02)
-            or (ALERTS{job=~"starling.*", alertname="StarlingNoLongerAsked"}
-            unless ALERTS{job=~"starling.*", alertname="StarlingNoLongerAsked"} offset 1d))
+            or time() - last_over_time(ALERTS_FOR_STATE{job=~"starling.*", alertname="StarlingNoLongerAsked"}[15m]) < 86400)
           for: 2m
           labels: {severity: critical}
           annotations:
