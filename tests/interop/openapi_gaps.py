@@ -1,0 +1,64 @@
+"""A hook for Schemathesis: what the schemas of protocol/openapi.json do not say about requests.
+
+No failure that concerns a response is dropped. Add a line here only if a schema cannot say it, or would make generated clients awkward.
+"""
+
+import re
+
+import schemathesis
+from schemathesis.core.failures import AcceptedNegativeData
+from schemathesis.openapi.checks import RejectedPositiveData, UnsupportedMethodResponse
+
+# How the node's message begins if it rightly refuses a request that fits the schemas.
+refusals = [
+    # It depends on the node's rules or calls.
+    r"rule: expected (the name of a rule|a rule that counts)",
+    r"rule .* has no limit per",
+    r"limits: expected \w+, the unit of rule",
+    r"starling-lease: expected a lease of this cluster",
+    r"not counted: expected a cost in the unit",
+    # One parameter depends on another.
+    r"starling-name: .* found none",
+    r"domain: expected none beside starling-limit",
+    r"a key beside starling-limit",
+    r"expected starling-lease, `hits` or a unit",
+    r"cache\w+_tokens: expected at most",
+    # The fields of an override depend on its kind.
+    r"rule: expected the name of the rule whose limits change",
+    r"(enforcing|ignoring): expected a principal or a match",
+    r"learning: expected (a rule, or none|none with kind|true or false, found none)",
+    r"limits: (a limit: expected one amount|expected (at least one limit|limits or unlimited|none with kind|the callers as a match))",
+    # A text has a grammar, or a range that depends on its unit.
+    r"starling-limit: ",
+    r"starling-headers: .*(each once|share no header)",
+    r"(limits: )?(per|expires): expected (whole seconds|a duration|a window|the window)",
+    r"(limits: \w+|limit|used|usd): expected an amount",
+    r".*without control characters",
+    # JSON Schema takes 5.0 for an integer.
+    r"(used|limits: requests): .* found [\d.]+(\.0|e\+\d+)$",
+]
+
+
+def is_lenient(failure, case):
+    """Whether the node may take this request, although it does not fit the schemas."""
+    if "`keys` in query" in failure.message:  # In a URL, every value is a string.
+        return True
+    if (case.method, case.path) == ("DELETE", "/v1/overrides"):  # Only setting refuses a long name.
+        return "set_by" in failure.message and "maxLength" in failure.message
+    if case.path == "/v1/report":
+        if any(case.query.get(name) in ("", "-") for name in re.findall(r"`(\w+)`", failure.message)):  # An unknown amount.
+            return True
+        # These two can also be keys of a caller.
+        return re.search(r"`(status|estimated)`", failure.message) and "starling-lease" not in case.query
+    # Here null is the same as a missing field.
+    return case.path in ("/json", "/v1/counters") and ": None" in repr(case.body)
+
+
+@schemathesis.hook
+def filter_failure(context, failure, case, response):
+    if isinstance(failure, RejectedPositiveData) and response.status_code == 400:
+        return not any(re.match(each, response.json()["message"]) for each in refusals)
+    if isinstance(failure, AcceptedNegativeData):
+        return not is_lenient(failure, case)
+    # A check takes any method.
+    return not (isinstance(failure, UnsupportedMethodResponse) and case.path.startswith("/v1/check"))
