@@ -1,3 +1,5 @@
+# Prefer the plugin in this folder (docs/kong.md). This file is for a Kong on which you cannot enable another plugin.
+#
 # Kong asks Starling before it forwards a request: its plugin post-function runs starling.lua. Declarative
 # configuration. Copy the two Lua files to /etc/starling/, and set in kong.conf
 #     lua_package_path = /etc/starling/?.lua;;

@@ -3,7 +3,7 @@
 -- with every answer.
 --
 --   nginx (Debian's libnginx-mod-http-lua), OpenResty   site.conf, calls.conf
---   Kong, plugin post-function                          kong.yaml
+--   Kong, plugin starling or post-function              handler.lua, kong.yaml
 --   APISIX, plugin serverless-pre-function              route.yaml
 --
 --   local starling = require("starling")
@@ -21,6 +21,10 @@
 -- WARNING: under `satisfy any`, nginx takes every access_by_lua that returns for a login. site.conf says what to do.
 
 local starling = {}
+
+-- Kong's plugin loads this file from its own folder, and a post-function may load it a second time.
+local folder = (... or ""):match("^.*%.") or ""
+local usage_module, call_key = folder .. "starling_usage", folder .. "starling_call"
 
 -- Defaults of the options, the second argument of `limit` and `ask`.
 local defaults = {
@@ -232,10 +236,10 @@ end
 local function remember_lease(lease, options)
   local id = request_id()
   local call = calls[id] or { leases = {} }
-  calls[id], ngx.ctx.starling_call = call, call
+  calls[id], ngx.ctx[call_key] = call, call
   call.leases[#call.leases + 1] = lease
   if options.usage and not call.usage then
-    call.usage = require("starling_usage").new(ngx.req.get_method(), 0, ngx.var.request_uri)
+    call.usage = require(usage_module).new(ngx.req.get_method(), 0, ngx.var.request_uri)
     ngx.req.set_header("Accept-Encoding", "identity")
   end
 end
@@ -268,7 +272,7 @@ end
 -- Returns the API key in Authorization: Bearer, X-Api-Key, X-Goog-Api-Key or Api-Key, or nil. Refuses a request with different ones.
 function starling.key()
   local headers = ngx.req.get_headers(0) -- all of them, or a second key could hide behind the first hundred
-  local key = require("starling_usage").key(function(name)
+  local key = require(usage_module).key(function(name)
     return type(headers[name]) == "table" and headers[name] or { headers[name] }
   end)
   if key == false then return ngx.exit(ngx.HTTP_BAD_REQUEST) end
@@ -404,10 +408,10 @@ end
 
 -- For the body filter. It changes and delays nothing.
 function starling.read()
-  local call = ngx.ctx.starling_call
+  local call = ngx.ctx[call_key]
   if not call and ngx.req.is_internal() and not ngx.is_subrequest then
     call = calls[request_id()]
-    ngx.ctx.starling_call = call
+    ngx.ctx[call_key] = call
   end
   if not call or not call.usage then return end
   call.has_filter = true
