@@ -1,6 +1,7 @@
 # Tests of Starling with real proxies, clients and tools, on private loopback networks. A file whose counterpart is not
 # installed is skipped and prints what to install.
 foreach theme : [
+  'apisix',
   'caddy',
   'azure',
   'calls',
@@ -15,6 +16,8 @@ foreach theme : [
   'haproxy',
   'haproxy_spoe',
   'helm',
+  'kong',
+  'kong_drawn',
   'kubernetes',
   'litellm',
   'llama',
@@ -39,7 +42,7 @@ foreach theme : [
     env: integration_env,
     depends: starling_exe,
     suite: 'interop',
-    timeout: theme in ['sites', 'models', 'llama', 'litellm'] ? 600 : 240,
+    timeout: theme in ['sites', 'models', 'llama', 'litellm', 'kong', 'kong_drawn'] ? 600 : 240,
     is_parallel: true)
 endforeach
 

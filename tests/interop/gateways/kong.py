@@ -1,0 +1,105 @@
+"""Kong, real or as a stand-in in nginx, with the plugin installed as from a ConfigMap. Both take a declarative configuration."""
+
+import json
+import os
+import pathlib
+import shutil
+import signal
+import subprocess
+import uuid
+
+from harness import patience, request, wait_until
+
+from .case import gateway_port
+from .copied import gateways
+from .for_models import lua_modules
+from .nginx_conf import nginx_conf
+from .process import Process, program
+
+real_kong = os.environ.get("STARLING_KONG")
+admin_port, http_2_port = 8001, 8002
+
+
+def consumer(*keys, **names):
+    return {"id": str(uuid.uuid4()), **names, "keyauth_credentials": [{"id": str(uuid.uuid4()), "key": key} for key in keys]}
+
+
+def _install(folder):
+    """Returns Lua's search path. The files of post-function are not on it unless a test copies them to `folder`."""
+    shutil.copytree(gateways / "kong", folder / "kong/plugins/starling")
+    folder.parent.chmod(0o755)  # for workers that are not root
+    return f"{folder}/?.lua;;"
+
+
+def _as_lua(value):
+    if isinstance(value, dict):
+        return "{" + ",".join(f"[{_as_lua(key)}]={_as_lua(each)}" for key, each in value.items()) + "}"
+    if isinstance(value, list):
+        return "{" + ",".join(map(_as_lua, value)) + "}"
+    return "nil" if value is None else json.dumps(value, ensure_ascii=False)
+
+
+class StandInKong:
+    def __init__(self, case, folder, address, node, declared):
+        lua_path, service = _install(folder), declared["services"][0]["url"]
+        shutil.copy(pathlib.Path(__file__).with_name("kong_stand_in.lua"), folder)
+        (folder / "declared.lua").write_text("return " + _as_lua(declared), encoding="utf-8")
+        (folder / "site.conf").write_text(f"""
+            lua_package_path "{lua_path}";
+            init_by_lua_block {{ require("kong_stand_in").init(require("declared")) }}
+            server {{
+                listen {address}:{gateway_port};
+                listen {address}:{http_2_port} http2;
+                proxy_http_version 1.1;
+                location /buffered/ {{ internal; proxy_pass {service}/; }}
+                location / {{
+                    access_by_lua_block {{ require("kong_stand_in").access() }}
+                    header_filter_by_lua_block {{ require("kong_stand_in").run("header_filter") }}
+                    body_filter_by_lua_block {{ require("kong_stand_in").run("body_filter") }}
+                    log_by_lua_block {{ require("kong_stand_in").run("log") }}
+                    proxy_pass {service};
+                }}
+            }}""")
+        config = nginx_conf(folder, lua_modules)
+        config.write_text(config.read_text().replace("master_process off;", ""))  # a reload needs one
+        self._process = Process([program("nginx"), "-p", folder, "-e", "stderr", "-c", config], folder.with_suffix(".log"),
+                                {"KONG_STARLING_NODE": node})
+        case.addCleanup(self._process.close)
+        wait_until("nginx to start or to end", lambda: "start worker process " in self.log() or not self._process.running())
+        self._process.check_running()
+
+    def log(self):
+        return self._process.log()
+
+    def reload(self):
+        self._process.signal(signal.SIGHUP)
+
+
+class RealKong:
+    def __init__(self, case, folder, address, node, declared):
+        self._log = folder.with_suffix(".log")
+        settings = {
+            "prefix": folder / "prefix", "database": "off", "declarative_config": folder / "declared.json",
+            "plugins": "starling,rate-limiting,key-auth,ai-proxy,post-function", "lua_package_path": _install(folder),
+            "untrusted_lua": "sandbox", "untrusted_lua_sandbox_requires": "starling", "starling_node": node,
+            "proxy_listen": f"{address}:{gateway_port}, {address}:{http_2_port} http2", "admin_listen": f"{address}:{admin_port}",
+            "status_listen": f"{address}:8007", "admin_gui_listen": "off", "anonymous_reports": "off", "dns_resolver": address,
+            "nginx_worker_processes": 1, "proxy_error_log": self._log, "trusted_ips": "127.0.0.0/8",
+            "upstream_keepalive_pool_size": 0,  # the stand-in for vendors closes its connections without saying so
+        }
+        self._environment = {**os.environ, **{f"KONG_{name.upper()}": str(value) for name, value in settings.items()}}
+        settings["declarative_config"].write_text(json.dumps({"_format_version": "3.0", **declared}))
+        self._run("start")
+        case.addCleanup(self._run, "stop")
+        wait_until("Kong to be ready", lambda: request(address, 8007, "/status/ready").status == 200)
+
+    def _run(self, command):
+        done = subprocess.run([real_kong, command], env=self._environment, capture_output=True, text=True, timeout=120 * patience(),
+                              check=False)
+        assert done.returncode == 0, f"kong {command}: {done.stdout}{done.stderr}"
+
+    def log(self):
+        return self._log.read_text(errors="replace")
+
+    def reload(self):
+        self._run("reload")

@@ -1,0 +1,66 @@
+#!/usr/bin/env python3
+"""The Lua of scripts/gateways/apisix/route.yaml, each function in its phase of a plain nginx. This is no test of APISIX."""
+
+from app_server import app_port
+from gateways import (
+    GatewayCase,
+    Process,
+    gateways,
+    main,
+    need,
+    nginx_conf,
+    skip,
+    wait_equal,
+)
+from gateways.copied import copied
+from gateways.for_models import lua_modules
+from test_models import StandIn as Vendor
+from test_models import rules
+
+nginx, = need("apisix", "nginx")
+if not lua_modules[1].exists():
+    skip(f"expected {lua_modules[1]}, found none; run scripts/interop --install --only apisix")
+try:
+    import yaml
+except ImportError:
+    skip("expected python3-yaml, found none; run scripts/interop --install --only apisix")
+
+
+def phases(owner):
+    return "".join(f"{plugin['phase']}_by_lua_block {{ (function() {plugin['functions'][0]} end)()() }}\n"
+                   for plugin in owner["plugins"].values())
+
+
+class Apisix(GatewayCase):
+    def start_proxy(self, node_address, listen, scratch, variant):
+        self.addCleanup(Vendor(self.subnet.host(9)).close)
+        copied("apisix/starling.lua", scratch / "starling.lua",
+               {"/run/starling/http.sock": str(self.socket_path()), "timeout_ms = 1000": "timeout_ms = 10000"})
+        file = yaml.safe_load((gateways / "apisix/route.yaml").read_text(encoding="utf-8"))
+        routes = "".join(f"location {route['uri'].rstrip('*')} {{ {phases(route)} proxy_pass http://{self.subnet.host(9)}:{app_port}/; }}"
+                         for route in file["routes"][1:])
+        (scratch / "site.conf").write_text(f"""
+            lua_package_path "{scratch}/?.lua;{gateways}/apisix/?.lua;;";
+            server {{ listen {listen}:8000; {"" if variant == "dropped" else phases(file["global_rules"][0])} {routes} }}""")
+        return Process([nginx, "-p", scratch, "-e", "stderr", "-c", nginx_conf(scratch, lua_modules)], scratch.with_suffix(".log"))
+
+    def call_each_route_twice(self, variant):
+        node = self.node(1, config=self.rules(rules(at_once=1)), **self.settings_beside()).wait_ready()
+        process = self.gateway(node, variant=variant)
+        with self.client() as client:
+            for target, key in [("/chat", "bob"), ("/v1/responses", "alice")] * 2:
+                self.assertEqual(client.request("POST", target, key, body="{}").status, 200)
+        return node, process
+
+    def test_the_route_for_models_counts_tokens(self):
+        node, process = self.call_each_route_twice("open")
+        wait_equal("the tokens", lambda: sum(each["used"] for each in node.counters(principal="alice")), 2 * 152)
+        self.assertNotIn("starling:", process.log())
+
+    def test_calls_end_and_the_log_warns_if_apisix_drops_the_global_rule(self):
+        _, process = self.call_each_route_twice("dropped")
+        wait_equal("the errors", lambda: process.log().count("expected a body filter"), 2)
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,290 @@
+#!/usr/bin/env python3
+"""The Kong plugin and kong.yaml: with a stand-in for Kong in nginx, and with the `kong` command in $STARLING_KONG."""
+
+import concurrent.futures
+import itertools
+import json
+import re
+import shutil
+import subprocess
+import unittest
+
+from app_server import app_port
+from gateways import Backend, GatewayCase, gateways, main, skip, wait_equal, wait_until
+from gateways.case import backend_host, backend_port
+from gateways.for_models import lua_modules
+from gateways.kong import RealKong, StandInKong, consumer, http_2_port, real_kong
+from gateways.process import program, tree
+from harness import HTTP_PORT, patience
+from test_models import StandIn as Vendor
+
+try:
+    import yaml
+except ImportError:
+    skip("expected python3-yaml, found none; run scripts/interop --install --only kong")
+
+login = {"name": "key-auth", "config": {}}
+tokens_rule = 'rules: [{name: tokens, match: {principal: "*"}, limits: [{tokens: 450, per: year}], expected_cost: 7}]'
+long_route = "straße-" + "x" * 130
+
+
+def starling(scope=None, **config):
+    return {"name": "starling", **(scope or {}), "config": {"timeout": 10000, **config}}
+
+
+class KongCase(GatewayCase):
+    """The service `shop` has the routes of `paths`. With `vendor`, it answers as a language model."""
+
+    kind = None
+
+    def setUp(self):
+        super().setUp()
+        self.folders = (self.directory / f"kong-{number}" for number in itertools.count())
+        self.address, self.node_address = self.subnet.host(101), self.subnet.host(1)
+
+    def start_node(self, rules="rules: []", **settings):
+        return self.node(1, config=self.rules(rules), max_counters="10000", **settings).wait_ready()
+
+    def start(self, *plugins, vendor=False):
+        if vendor:
+            self.addCleanup(Vendor(self.subnet.host(backend_host)).close)
+        else:
+            self.backend()
+        paths = {"all": "/", "chat": "/chat", "chat-stream": "/chat-stream", long_route: "/long", long_route + "y": "/longer"}
+        declared = {
+            "services": [{"name": "shop", "url": f"http://{self.subnet.host(backend_host)}:{app_port if vendor else backend_port}"}],
+            "routes": [{"name": name, "service": "shop", "paths": [path], "strip_path": False} for name, path in paths.items()],
+            "consumers": [consumer("alice", "alice-2", username="alice"), consumer("bob", username="bob"),
+                          consumer("namesake", custom_id="alice"), consumer("c-1", custom_id="c-1"), consumer("c-2", custom_id="c-2")],
+            "plugins": list(plugins),
+        }
+        folder = next(self.folders)
+        if any(plugin["name"] == "post-function" for plugin in plugins):
+            shutil.copytree(gateways / "kong", folder)
+        self.kong = self.kind(self, folder, self.address, f"{self.node_address}:{HTTP_PORT}", declared)
+        self.addCleanup(lambda: self.assertNotRegex(self.kong.log(), "runtime error|stack traceback"))
+
+    def get(self, target="/", source=None, **headers):
+        with self.client(source=source) as client:
+            return client.get(target, **headers)
+
+    def passed(self, target="/", **headers):
+        """How many of five requests pass."""
+        statuses = [self.get(target, **headers).status for _ in range(5)]
+        self.assertLessEqual(set(statuses), {200, 429})
+        return statuses.count(200)
+
+    def head_by_grpc(self):
+        return subprocess.run(["curl", "--noproxy", "*", "-si", "--http2-prior-knowledge", "-X", "POST", "-H",
+                               "Content-Type: application/grpc", f"http://{self.address}:{http_2_port}/"],
+                              capture_output=True, text=True, timeout=20 * patience(), check=True).stdout
+
+
+class Rules:
+    """What the plugin and kong.yaml both do. `by_rules(usage)` is either of them, and `by_imported_rules()` sends the import's keys."""
+
+    def ai_proxy(self, route):
+        model = {"provider": "openai", "name": "m", "options": {"upstream_url": f"http://{self.subnet.host(backend_host)}:{app_port}/{route}"}}
+        return {"name": "ai-proxy", "route": route,
+                "config": {"route_type": "llm/v1/chat", "auth": {"header_name": "Authorization", "header_value": "a"}, "model": model}}
+
+    def chat(self, target, key, **headers):
+        body = json.dumps({"messages": [{"role": "user", "content": "hello"}], "stream": "stream" in target})
+        with self.client() as client:
+            return client.request("POST", target, body=body, apikey=key, Content_Type="application/json", **headers)
+
+    def test_whole_and_streamed_calls_behind_ai_proxy_cost_their_tokens(self):
+        node = self.start_node(tokens_rule)
+        self.start(login, self.by_rules(usage=True), self.ai_proxy("chat"), self.ai_proxy("chat-stream"), vendor=True)
+        for target, key in (("/chat", "alice"), ("/chat-stream", "bob")):
+            for count, encoding in enumerate(("identity", "gzip", "identity"), start=1):
+                self.assertEqual(self.chat(target, key, Accept_Encoding=encoding).status, 200)
+                wait_equal(f"the tokens of {target}", lambda key=key: node.counters(principal=key)[0]["used"], count * 150)
+            self.assertEqual(self.chat(target, key).status, 429)
+
+    def test_x_tokens_of_a_buffered_answer_counts(self):
+        node, proxy = self.start_node(tokens_rule), self.ai_proxy("chat")
+        self.start(login, self.by_rules(), proxy, vendor=True)
+        self.assertEqual(self.chat("/chat?told", "alice").status, 200)
+        wait_equal("the tokens", lambda: node.counters(principal="alice")[0]["used"], 1500)
+
+    def test_calls_that_run_during_a_reload_end_with_their_cost(self):
+        node = self.start_node(tokens_rule)
+        self.start(login, self.by_rules(usage=True))
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            calls = [pool.submit(self.chat, "/", "alice", X_Hold="1") for _ in range(4)]
+            wait_equal("the calls at the service", self.backend().requests_count, 4)
+            self.kong.reload()
+            wait_until("the old worker to be exiting", lambda: "gracefully shutting down" in self.kong.log())
+            for _ in calls:
+                self.backend().end_stream()
+        self.assertEqual([call.result().status for call in calls], [200] * 4)
+        wait_equal("the running calls", lambda: node.metrics().sum("starling_calls_open"), 0)
+        self.assertEqual(node.counters(principal="alice")[0]["used"], 4 * 18)  # the estimate for such a request
+        self.assertEqual(self.get(apikey="bob").headers["X-RateLimit-Limit"], "450")
+
+    def test_a_header_that_the_service_sends_too_arrives_once(self):
+        self.start_node(tokens_rule, headers="openai")
+        self.start(login, self.by_rules(), vendor=True)
+        self.assertEqual(self.chat("/chat", "alice").headers.get_all("X-RateLimit-Limit-Tokens"), ["450"])
+
+    def test_a_denied_grpc_client_gets_resource_exhausted(self):
+        self.beside(0)
+        self.start(self.by_rules())
+        self.assertIn("grpc-status: 8\n", self.head_by_grpc())
+
+    def test_imported_rules_know_consumers_without_a_username(self):
+        old = {"_format_version": "3.0", "plugins": [{"name": "rate-limiting", "config": {"year": 2}}],
+               "consumers": [{"custom_id": "c-1", "plugins": [{"name": "rate-limiting", "config": {"year": 4}}]}]}
+        self.start_node(self.starling("config", "import", "--from", "kong", self.rules(json.dumps(old), "old.yaml")).stdout)
+        self.start(login, self.by_imported_rules())
+        self.assertEqual([self.passed(apikey=key) for key in ("c-1", "c-2", "bob")], [4, 2, 2])
+
+
+class PostFunction(Rules):
+    def options(self):
+        return f'address = "{self.node_address}", port = {HTTP_PORT}, timeout_ms = 10000,'
+
+    def by_rules(self, usage=False):
+        text = (gateways / "kong/kong.yaml").read_text(encoding="utf-8").replace("secret = {},", "secret = {}, " + self.options())
+        for marker in re.findall(r"`(.*?)`", re.search(r"\(remove (.*?)\)", text)[1]) if usage else ():
+            text = text.replace(marker, "")
+        return yaml.safe_load(text)["services"][0]["plugins"][0]
+
+    def by_imported_rules(self):
+        code = re.search(r"(?s)```lua\n(.*?)\)\n```", (tree / "docs/moving.md").read_text(encoding="utf-8"))[1]
+        plugin = self.by_rules()
+        access = plugin["config"]["access"]
+        access[0] = re.sub(r"(?s)local consumer.*?\n}\)", f"{code}, {{ {self.options()} }})", access[0])
+        return plugin
+
+
+class Plugin(Rules):
+    def by_rules(self, usage=False):
+        return starling(rules=True, usage=usage)
+
+    by_imported_rules = by_rules
+
+    def test_clients_get_the_headers_the_code_and_the_message_of_kong(self):
+        self.start_node(headers="none")
+        self.start(starling(month=9, year=1.5, error_code=418, error_message="enough", policy="redis", sync_rate=1,
+                            redis={"host": "nowhere", "password": ""}, redis_port=6379),
+                   starling({"route": "chat"}, year=1, hide_client_headers=True))
+        first, _, denied = (self.get() for _ in range(3))
+        names = ("RateLimit-Limit", "RateLimit-Remaining", "X-RateLimit-Remaining-Month", "X-RateLimit-Limit-Year")
+        self.assertEqual([first.headers[name] for name in names], ["2", "1", "8", "2"])
+        self.assertEqual((denied.status, denied.json()["message"], denied.headers["RateLimit-Remaining"]), (418, "enough", "0"))
+        self.assertEqual(denied.headers["Retry-After"], denied.headers["RateLimit-Reset"])
+        for status in (200, 429):
+            answer = self.get("/chat")
+            self.assertEqual(answer.status, status)
+            self.assertNotRegex(str(answer.headers), "(?i)ratelimit|retry|starling")
+
+    def test_of_windows_with_equally_much_left_the_headers_describe_the_longest(self):
+        self.start_node()
+        self.start(login, starling(month=5, year=6, limit_name="plan"),
+                   starling({"route": "chat"}, year=6, limit_name="plan"))
+        self.get("/chat", apikey="bob")
+        headers = self.get(apikey="bob").headers
+        self.assertEqual([headers[name] for name in ("X-RateLimit-Remaining-Month", "RateLimit-Remaining", "RateLimit-Limit")], ["4", "4", "6"])
+
+    def test_a_limit_is_named_after_its_route_or_service_and_never_after_a_consumer(self):
+        node = self.start_node()
+        self.start(login, starling({"service": "shop"}, year=1), starling({"route": "chat"}, year=2, admission="strict"),
+                   starling({"route": "chat-stream"}, year=3, limit_name="plan", algorithm="sliding_window"),
+                   starling({"consumer": "bob"}, year=4))
+        self.assertEqual([self.passed(target, apikey="alice") for target in ("/", "/long", "/chat", "/chat-stream")], [1, 0, 2, 3])
+        self.assertEqual([self.passed(target, apikey="bob") for target in ("/", "/chat")], [4, 0])
+        for name in ("kong", "kong:service:shop", "kong:route:chat", "plan"):
+            wait_until(f"{name} in the metrics", lambda name=name: node.metrics().sum("starling_decisions_total", rule=name))
+
+    def test_routes_with_long_and_foreign_names_have_limits_of_their_own(self):
+        self.start_node()
+        self.start(starling({"route": long_route}, year=2), starling({"route": long_route + "y"}, year=2))
+        self.assertEqual([self.passed("/long"), self.passed("/longer")], [2, 2])
+
+    def test_limit_by_chooses_the_caller(self):
+        self.start_node()
+        self.start(login, starling(year=1), starling({"route": "chat"}, year=1, limit_by="credential"),
+                   starling({"route": "chat-stream"}, year=1, limit_by="service"),
+                   starling({"route": long_route}, year=1, limit_by="path", path="/long/a"))
+        callers = [{"apikey": key, "source": self.client_address(host)} for key, host in (("alice", 1), ("alice-2", 2), ("namesake", 2))]
+        for target, expected in {"/": [1, 0, 1], "/chat": [1, 1, 1], "/chat-stream": [1, 0, 0], "/long/a": [1, 0, 0],
+                                 "/long/b": [1, 1, 0]}.items():
+            self.assertEqual([self.passed(target, **caller) for caller in callers], expected, target)
+
+    def test_a_header_is_a_secret_and_no_value_of_it_avoids_the_limit(self):
+        node = self.start_node()
+        self.start(starling(year=2, limit_by="header", header_name="X-Api-Key"))
+        for key in ("sk-1", "m&starling-limit=9/1s&hits=0", "", "\xff\t%00", "&" * 7000, "&" * 7001, self.client_address(), None):
+            self.assertEqual(self.passed("/?starling-limit=9/1s", key=key, source=self.client_address()), 2, repr(key)[:40])
+        wait_until("the caller's fingerprint", lambda: self.fingerprint("header:sk-1").encode() in node.get("/v1/top").body)
+        self.assertNotIn(b"sk-1", node.get("/v1/top").body)
+
+    def test_its_own_limit_and_the_rules_both_apply(self):
+        self.start_node('rules: [{name: team, match: {header.x-team: "*", route: chat}, limits: [{requests: 1, per: year}]}]')
+        self.start(login, starling(year=3, rules=True, rule_headers=["X-Team"]))
+        self.assertEqual([self.passed(apikey="alice", X_Team="a"), self.passed("/chat", apikey="bob", X_Team="a")], [3, 1])
+
+    def test_its_own_limit_denies_a_grpc_client_with_resource_exhausted(self):
+        self.start_node(http_listen=f"unix:{self.socket_path()}")
+        self.start(starling(year=1, node=f"unix:{self.socket_path()}"))
+        self.assertEqual(self.passed(), 1)
+        self.assertIn("grpc-status: 8\n", self.head_by_grpc())
+
+    def test_fault_tolerant_decides_without_a_node_and_if_the_node_refuses_the_limit(self):
+        self.start(starling(year=1, limit_name="tokens"), starling({"route": "chat"}, year=1, limit_name="tokens", fault_tolerant=False),
+                   starling({"route": long_route}, year=1, node="nowhere.invalid:8080"))
+        self.assertEqual([self.get(target).status for target in ("/", "/chat", "/long")], [200, 500, 200])
+        self.assertEqual(self.kong.log().count("the request passes uncounted"), 2)
+        self.start_node(tokens_rule)
+        self.assertEqual([self.get(target).status for target in ("/", "/chat")], [200, 500])
+        self.assertIn("the node refuses the limit tokens", self.kong.log())
+        self.assertNotIn("too old", self.kong.log())
+
+    def test_a_node_that_does_not_know_sent_limits_is_in_the_log(self):
+        self.addCleanup(Backend(self.node_address, HTTP_PORT).close)  # it also answers 200 without rate limit headers
+        self.start(starling(year=1))
+        self.assertEqual(self.passed(), 5)
+        self.assertEqual(self.kong.log().count("the node is too old"), 1)
+
+    def test_a_configuration_that_would_not_limit_is_refused(self):
+        for config, words in (({}, "expected one of second"), ({"year": 1, "limit_by": "header"}, "expected header_name"),
+                              ({"year": 1, "usage": True}, "expected `rules: true`"), ({"year": 1, "node": "gw"}, "expected HOST:PORT")):
+            with self.assertRaisesRegex(AssertionError, words):
+                self.start(starling(**config))
+
+
+with_nginx = unittest.skipUnless(program("nginx") and lua_modules[1].exists(), "no nginx with Lua; scripts/interop --install brings one")
+with_kong = unittest.skipUnless(real_kong, "no Kong in $STARLING_KONG")
+
+
+@with_nginx
+class PluginInNginx(Plugin, KongCase):
+    kind = StandInKong
+
+
+@with_nginx
+class PostFunctionInNginx(PostFunction, KongCase):
+    kind = StandInKong
+
+
+@with_kong
+class PluginInKong(Plugin, KongCase):
+    kind = RealKong
+
+
+@with_kong
+class PostFunctionInKong(PostFunction, KongCase):
+    kind = RealKong
+
+
+class Rock(unittest.TestCase):
+    def test_it_has_each_lua_file_under_the_name_that_a_config_map_gives_it(self):
+        rockspec, = (gateways / "kong").glob("*.rockspec")
+        self.assertEqual(dict(re.findall(r'\["(.*)"\] = "(.*)"', rockspec.read_text())),
+                         {f"kong.plugins.starling.{path.stem}": path.name for path in (gateways / "kong").glob("*.lua")})
+
+
+if __name__ == "__main__":
+    main()
