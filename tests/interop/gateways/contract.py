@@ -7,9 +7,10 @@ import contextlib
 import select
 import socket
 
-from harness import patience, wait_equal, wait_until
+from harness import HTTP_PORT, patience, request, wait_equal, wait_until
 from harness.burst import together
 
+from . import spellings
 from .case import first_gateway_host, gateway_port
 
 limit_names = ("RateLimit-Policy", "RateLimit", "X-RateLimit-Limit", "X-RateLimit-Remaining", "X-RateLimit-Reset")
@@ -142,6 +143,20 @@ class Contract:
                     self.assertEqual(node.total(principal=key), 1)
             for key in ("alice", "bob", "mallory"):
                 self.assertEqual(node.total(principal=key), 0, key)
+
+    def test_a_client_cannot_send_a_limit_of_its_own(self):
+        node, limit = self.beside(0), spellings.own_limit
+        self.gateway(node)
+        self.assertEqual(request(node.address, HTTP_PORT, f"/v1/check?principal=mallory&{limit}").status, 200, "it would pass")
+        headers = [*(("X-Api-Key", f"mallory{joint}{limit}") for joint in ("&", "?", "%26", ";")), ("X-Forwarded-For", f"9.9.9.9&{limit}"),
+                   *((name, f"/?{limit}") for name in ("X-Forwarded-Uri", "X-Original-URI"))]
+        for spelling in (*(spellings.Spelling((), path=target) for target in spellings.targets_with_limit),
+                         *(spellings.Spelling((header,)) for header in headers)):
+            spellings.send_by_http_1(self.subnet.host(first_gateway_host + 1), gateway_port, spelling)
+            self.assertEqual(self.backend().requests_count(), 0, spelling)
+        with self.client() as client:
+            form = client.request("POST", "/", "mallory", body=limit, Content_Type="application/x-www-form-urlencoded")
+        self.assertEqual(form.status, 429)
 
     def test_an_absurd_key_is_no_way_around_the_limit(self):
         """The node may refuse what it takes for nonsense, and the proxy may; but nobody passes uncounted by it."""

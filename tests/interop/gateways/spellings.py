@@ -18,6 +18,10 @@ one_header = (("X-Api-Key", ""),)
 model_headers = (("Authorization", "Bearer "), ("X-Api-Key", ""), ("X-Goog-Api-Key", ""), ("Api-Key", ""))
 # Those of a node's errors that no client of a gateway may cause.
 failures = ("stream_malformed", "protocol_violated", "method_unsupported", "message_malformed", "handler_failed")
+# A limit that would apply instead of the rules. Targets without a path could put it right behind a gateway's /v1/check.
+own_limit = "starling-name=mine&starling-limit=999/1s"
+targets_with_limit = tuple(before + own_limit for before in (
+    "/?", "/chat?a&", "/chat%3F", "/chat&", "/..?", "/%2e%2e/check?", "//?", "?", "*?", "http://shop.example?", "/v1/check?", "/_starling?"))
 
 
 @dataclasses.dataclass(frozen=True)
@@ -43,7 +47,7 @@ def table(key, kinds):
            ("X-Forwarded-For", "\xff, "), ("X-Forwarded-Uri", "/\t"), ("Starling-Secret", ","), ("Starling-Address", "principal")]
     return [*(Spelling(tuple(each)) for each in found), *(Spelling((plain, each)) for each in odd),
             *(Spelling((plain,), method) for method in ("FOO", "post", "PROPFIND")),
-            *(Spelling((plain,), path=path) for path in ("/chat?\xff", "/chat?%zz&hits=0", "/chat?a#b"))]
+            *(Spelling((plain,), path=path) for path in ("/chat?\xff", "/chat?%zz&hits=0", "/chat?a#b", *targets_with_limit))]
 
 
 def drawn(key, kinds, count):
