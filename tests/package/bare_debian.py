@@ -2,14 +2,17 @@
 """Installs, upgrades and removes the packages on bare machines: `bare_debian.py PACKAGES BASES [unittest arguments]`.
 
 PACKAGES is a folder that scripts/package has filled. In BASES is a folder for each release of Debian below; a missing one is made by
-debootstrap, which downloads about 80 MB. `scripts/check install` calls this file. Needs root. No test of the suite: it takes minutes.
+debootstrap, which downloads about 80 MB. The package of the last release is built there once, from the history.
+`scripts/check install` calls this file. Needs root. No test of the suite: it takes minutes.
 """
 
 import json
 import pathlib
+import re
 import subprocess
 import sys
 import tempfile
+import textwrap
 import time
 import unittest
 
@@ -17,7 +20,10 @@ from machine import Machine
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "integration"))
 from harness import long_window, wait_until
+from harness.certificates import Authority
 
+tree = pathlib.Path(__file__).resolve().parents[2]
+released = "bc24cb8"
 conffiles = {"/etc/default/starling", "/etc/starling/rules.yaml"}
 # What dpkg, apt and systemd write with every package, or now and then.
 busy = ("/var/lib/dpkg", "/var/lib/apt", "/var/cache", "/var/log", "/root", "/tmp", "/var/tmp", "/var/lib/systemd/timers",
@@ -35,9 +41,24 @@ def base_of(release):
     return base
 
 
-class Scenarios:
-    """On one machine, in the order of their names: each begins where the last one has ended."""
+def released_package():
+    folder = bases / released
+    if not any(folder.glob("starling_*.deb")):
+        with tempfile.TemporaryDirectory(dir=bases) as source:
+            archive = subprocess.run(["git", "-C", tree, "archive", released], stdout=subprocess.PIPE, check=True).stdout
+            subprocess.run(["tar", "-x", "-C", source], input=archive, check=True)
+            subprocess.run([f"{source}/scripts/package", folder], check=True, stdout=sys.stderr)
+    return next(folder.glob("starling_*.deb"))
 
+
+def printed(words):
+    """The one example of docs/securing.md that has these words."""
+    blocks = re.findall(r"(?m)(?:^    .*\n)+", (tree / "docs/securing.md").read_text(encoding="utf-8"))
+    block, = (each for each in blocks if words in each)
+    return textwrap.dedent(block).replace("sudo ", "")
+
+
+class OnMachine:
     release = ""
 
     @classmethod
@@ -60,6 +81,10 @@ class Scenarios:
 
     def status(self):
         return json.loads(self.run_on("starling", "status", "-o", "json").stdout)
+
+
+class Scenarios(OnMachine):
+    """On one machine, in the order of their names: each begins where the last one has ended."""
 
     def assert_stopped_and_gone(self):
         """Nothing runs, and no file says that something did."""
@@ -184,6 +209,111 @@ class Scenarios:
         self.assertEqual(len(commands.splitlines()), 4, commands)
         self.machine.shell(f"cd /root/starling-*/ && {commands}")
         self.assertIn("allowed", self.run_on("/usr/local/bin/starling", "check", "principal=alice").stdout)
+
+
+class Service(OnMachine):
+    """The steps of docs/securing.md as printed, and upgrades. Each test begins with a new installation."""
+
+    def setUp(self):
+        self.addCleanup(self.machine.shell, "dpkg --purge starling; rm -rf /etc/starling /etc/systemd/system/starling.service.d")
+
+    def unpack(self, package):
+        """Installs it over any version, keeps edited files, and returns the warnings."""
+        return self.run_on("dpkg", "--force-confold", "--install", package).stderr
+
+    def edit(self, words):
+        """As `systemctl edit starling` with an example, and a restart."""
+        self.run_on("sh", "-ec", 'mkdir -p "$0"; echo "$1" >>"$0/override.conf"; systemctl daemon-reload; systemctl restart starling',
+                    "/etc/systemd/system/starling.service.d", printed(words))
+
+    def process(self):
+        return int(self.run_on("systemctl", "show", "--property=MainPID", "--value", "starling").stdout)
+
+    def assert_an_upgrade_restarts_it(self):
+        before = self.process()
+        said = self.unpack(self.package)
+        self.assertNotIn(self.process(), (0, before), said + self.machine.shell("journalctl -n 20 -u starling"))
+
+    def test_a_key_encrypts_gossip(self):
+        self.unpack(self.package)
+        key_id = self.machine.shell("umask 077; starling keygen >/etc/starling/keys; starling keygen --ids /etc/starling/keys").split()[0]
+        self.edit("LoadCredential=keys")
+        self.assertIn(key_id, json.dumps(self.status()["keys"]))
+        self.assertEqual(self.status()["verdict"], "healthy")
+        self.assert_an_upgrade_restarts_it()
+
+    def test_tls_files_are_private_and_renewed_without_a_restart(self):
+        self.unpack(self.package)
+        authority = Authority(pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())))
+
+        def issue(name):
+            for file in authority.issue("node", name)[0].parent.iterdir():
+                self.machine.copy(file)
+
+        def answers(name, identity="--cert-file tls.crt --cert-key-file tls.key"):
+            command = f"cd /root; starling status --server https://127.0.0.1:9090 --server-name {name} --ca-file ca.crt {identity}"
+            return self.run_on("sh", "-c", command, check=False).returncode == 0
+        add_group, copy_files = printed("groupadd").splitlines()
+        issue("first")
+        self.machine.shell(f"cd /root; {add_group}; {copy_files}")
+        self.edit("STARLING_TLS_KEY_FILE")
+        self.assertTrue(answers("first"))
+        self.assertFalse(answers("first", identity=""))
+        self.assertIn("Permission denied", self.run_on("runuser", "-u", "nobody", "cat", "/etc/starling/tls/tls.key", check=False).stderr)
+        issue("second")
+        self.machine.shell(f"cd /root; {copy_files}")
+        wait_until("the new certificate", lambda: answers("second"))
+        self.assert_an_upgrade_restarts_it()
+
+    def test_only_the_gateway_reaches_the_socket(self):
+        self.unpack(self.package)
+        self.edit("?mode=0660")
+        ask = r"""$s = IO::Socket::UNIX->new("/run/starling/http.sock") or print($!), exit;
+                  print $s "GET /v1/check?principal=a HTTP/1.1\r\nHost: a\r\n\r\n"; print scalar <$s>"""
+        for user, answer in (("www-data", "HTTP/1.1 200"), ("nobody", "Permission denied")):
+            self.assertIn(answer, self.run_on("runuser", "-u", user, "--", "perl", "-MIO::Socket::UNIX", "-e", ask).stdout)
+
+    def test_the_node_sees_the_boot_id(self):
+        self.unpack(self.package)
+        self.run_on("cat", f"/proc/{self.process()}/root/proc/sys/kernel/random/boot_id")
+
+    def test_an_upgrade_from_the_last_release_keeps_saved_counts(self):
+        self.unpack(self.machine.copy(released_package(), "released.deb"))
+        self.machine.shell("""
+            sed -i 's/per: 10s/per: 366d/' /etc/starling/rules.yaml
+            echo STARLING_STATE_DIR=/var/lib/starling >>/etc/default/starling
+            systemctl restart starling
+            starling check principal=alice --hits 37""")
+        self.assert_an_upgrade_restarts_it()
+        self.assertEqual(json.loads(self.machine.shell("starling check principal=alice --hits 0 -o json"))["limits"][0]["used"], 37)
+
+    def test_an_upgrade_leaves_the_node_running_if_a_new_one_would_refuse_the_rules(self):
+        self.unpack(self.machine.copy(released_package(), "released.deb"))
+        before = self.process()
+        for fault, repair in (("echo 'rules: 7' >broken.yaml", "rm broken.yaml"), ("chmod 640 rules.yaml", "chmod 644 rules.yaml")):
+            self.machine.shell(f"cd /etc/starling; {fault}")
+            said = self.unpack(self.package)
+            self.assertEqual(self.process(), before, fault)
+            self.assertIn("The old version still runs", said)
+            self.assertIn("allowed", self.machine.shell("starling check principal=alice"))
+            self.machine.shell(f"cd /etc/starling; {repair}")
+        self.assert_an_upgrade_restarts_it()
+
+
+class Service11(Service, unittest.TestCase):
+    release = "bullseye"
+
+
+class Service12(Service, unittest.TestCase):
+    release = "bookworm"
+
+
+class Service13(Service, unittest.TestCase):
+    release = "trixie"
+
+
+class Debian11(Scenarios, unittest.TestCase):
+    release = "bullseye"
 
 
 class Debian12(Scenarios, unittest.TestCase):

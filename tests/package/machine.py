@@ -49,6 +49,7 @@ hostname "$4"
 cd "$root"
 pivot_root . mnt
 umount -l /mnt
+mount --make-rshared /  # systemd mounts credentials in another namespace, and expects them to appear here
 exec env -i container=starling-test PATH=/usr/sbin:/usr/bin:/sbin:/bin /sbin/init --log-target=journal --show-status=no
 """
 
@@ -101,10 +102,11 @@ class Machine:
         return subprocess.Popen(["nsenter", f"--target={self._init()}", "--net", *command], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
                                 text=True)
 
-    def copy(self, file: pathlib.Path) -> str:
+    def copy(self, file: pathlib.Path, name: str = "") -> str:
         """Puts a file into /root, and returns its path there."""
-        shutil.copy(file, f"/proc/{self._init()}/root/root/")
-        return f"/root/{file.name}"
+        path = f"/root/{name or file.name}"
+        shutil.copy(file, f"/proc/{self._init()}/root{path}")
+        return path
 
     def _init(self) -> int:
         """The process id, as seen from outside, of process 1."""
