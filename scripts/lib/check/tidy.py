@@ -57,8 +57,12 @@ class Batch:
             self.source.write_text("".join(f'#include "{path}"\n' for path in self.files), encoding="utf-8")
 
     def errors(self, compiler):
-        """The errors of the compiler. Also finds the files on which the batch depends."""
-        command = [compiler, *self.flags, "-fsyntax-only", "-w", "-ferror-limit=0", "-MD", "-MT", "x", "-MF", str(self.dependencies), str(self.source)]
+        """The errors of the compiler. Also finds the files on which the batch depends.
+
+        Here `char` is unsigned, as on arm64. clang-tidy keeps this machine's, because some of its checks need a signed one."""
+        as_on_arm64 = ["-funsigned-char", "-Werror=tautological-unsigned-char-zero-compare", "-Werror=tautological-constant-out-of-range-compare"]
+        command = [compiler, *self.flags, "-fsyntax-only", "-Wno-everything", *as_on_arm64, "-ferror-limit=0",
+                   "-MD", "-MT", "x", "-MF", str(self.dependencies), str(self.source)]
         result = subprocess.run(command, cwd=self.build, capture_output=True, text=True, check=False)
         return "\n".join(line for line in result.stderr.splitlines() if ": error: " in line) if result.returncode else ""
 
@@ -120,6 +124,7 @@ class Tidy:
             return []
         self.looked_at_count += len(batch.files)
         findings = list(self._findings(result.stdout))
+        findings += self._findings("".join(f"{line}\n" for line in errors.splitlines() if "-Wtautological-" in line))
         if result.returncode != 0 and not findings:
             findings = [f"{batch.name}: {self._clang_tidy} has failed: {result.stderr.strip()[-2000:]}\n"]
         if not findings:
