@@ -78,7 +78,7 @@ hpa:
 sidecar:
   nginx:
     enabled: false
-    image: nginx:1.28
+    image: nginx:1.30
     site: ""                # your site.conf, instead of files/nginx/site.conf:  --set-file sidecar.nginx.site=site.conf
     resources:
       requests: {cpu: 100m, memory: 64Mi}

@@ -16,7 +16,7 @@ services:
     stop_grace_period: 15s  # longer than --drain-timeout
 
   nginx:
-    image: nginx:1.28
+    image: nginx:1.30
     # The files of scripts/gateways/nginx, with the names of these services instead of the addresses in site.conf.
     command:
       - sh
@@ -34,4 +34,4 @@ services:
       backend: {condition: service_started}
 
   backend:
-    image: nginx:1.28  # answers with its welcome page
+    image: nginx:1.30  # answers with its welcome page

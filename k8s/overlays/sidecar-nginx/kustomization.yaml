@@ -16,7 +16,7 @@ images:
   - name: starling
     newTag: 0.3.0
   - name: nginx
-    newTag: "1.28"
+    newTag: "1.30"
 labels:
   - pairs:
       app.kubernetes.io/name: starling
