@@ -72,9 +72,10 @@ void write_denial(const DenialBody& how, const Decision& decision, const RankedL
       response.add(content_type, "application/json");
       if (how.as_openai)
         return append_openai_error(out, decision, tightest, how.as_spinnaker ? spinnaker_message : "");
-      out += R"({"message":")";
+      out += std::string_view(R"({"message":")");
       append_reason(out, how, decision, tightest);
-      out += R"("})";
+      out += '"';
+      out += '}';
       return;
     case DenialForm::problem:
       response.add_header("Content-Type", "application/problem+json");
