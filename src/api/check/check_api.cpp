@@ -305,7 +305,8 @@ void CheckApi::answer(const http::RequestView& request, const http::CheckQuery& 
   write(query, decision, decision.allowed ? DenialForm::message : choose_denial_form(request.headers),
         response);
   if (query.explain) return explain(query, asker, decision, undecided.failed, response);
-  if (request.body_owed && query.entries.empty() && decision.allowed) [[unlikely]]
+  if (request.body_owed && query.entries.empty() && decision.allowed &&
+      request.path.size() <= check_path.size() + 1) [[unlikely]]
     response.set_message(200,
                          "the body was ignored, and the query has no key; put the keys into the query, as in "
                          "/v1/check?principal=alice");

@@ -38,11 +38,15 @@ void add_verdicts_of(const ByName& rules, FamilyList& out) {
     }
 
   out.counter("starling_denials_total", "Requests that each rule has denied, by reason.");
-  for (const auto& [labels, tally] : rules)
+  std::size_t label_bytes = 0;
+  for (const auto& [labels, tally] : rules) {
+    label_bytes += labels.first.size() + labels.second.size();
     for (std::size_t i = 0; i < tally.denials.size(); ++i)
-      if (const auto reason = static_cast<Denial>(i); reason == Denial::limit || tally.denials[i] > 0)
+      if (const auto reason = static_cast<Denial>(i);
+          (reason == Denial::limit && label_bytes <= rule_label_bytes_max) || tally.denials[i] > 0)
         out.add({{"domain", labels.first}, {"rule", labels.second}, {"reason", name(reason)}},
                 tally.denials[i]);
+  }
 }
 
 void add_strict(const StrictCounts& strict, FamilyList& out) {

@@ -14,6 +14,9 @@ namespace starling::metrics {
 
 /// Maximum number of peers with series of their own. The `_max` metrics cover all live peers.
 inline constexpr std::size_t peers_shown_max = 100;
+/// Each series repeats domain and name. Only the first rules, with this many bytes of both, have series
+/// beyond their verdicts.
+inline constexpr std::size_t rule_label_bytes_max = 100'000;
 
 /// Decisions, and responses to gateways.
 void add_decisions(const Snapshot& snapshot, FamilyList& out);

@@ -27,7 +27,9 @@ using LabelledRules = std::map<std::uint32_t, LabelledRule>;
 LabelledRules labelled_rules(const NodeCounts& node) {
   LabelledRules all;
   std::set<std::string> seen;
-  for (std::uint32_t index = 0; index < node.rule_figures.size(); ++index) {
+  std::size_t label_bytes = 0;
+  for (std::uint32_t index = 0; index < node.rule_figures.size() && label_bytes <= rule_label_bytes_max;
+       ++index) {
     const Rule& rule = node.rule_set->rules[index];
     std::string name = label_text(rule.name);
     if (!seen.insert(name).second) continue;
@@ -35,6 +37,7 @@ LabelledRules labelled_rules(const NodeCounts& node) {
                   .name = std::move(name),
                   .unit = rule.unit,
                   .figures = node.rule_figures[index]};
+    label_bytes += all[index].domain.size() + all[index].name.size();
   }
   return all;
 }

@@ -83,7 +83,9 @@ TEST_SUITE("check.gateway_api") {
     CHECK(denied.has("Content-Type: application/json"));
     CHECK(denied.has("Retry-After: 3"));
     CHECK(denied.body.starts_with(R"({"overallCode":"OVER_LIMIT","statuses":[{"code":"OVER_LIMIT",)"));
-    CHECK(denied.body.ends_with(R"("responseHeadersToAdd":[{"key":"retry-after","value":"3"}]})"));
+    CHECK(denied.body.find(
+              R"("responseHeadersToAdd":[{"key":"retry-after","value":"3"}],"dynamicMetadata":{)") !=
+          std::string::npos);
   }
 
   TEST_CASE("an incomplete request gets 400 with the reason, and is not decided") {

@@ -269,7 +269,8 @@ TEST_SUITE("check.rls_json") {
           R"({"code":"OK"},{"code":"OK","limitRemaining":4294967295},)"
           R"({"code":"OVER_LIMIT","currentLimit":{},"durationUntilReset":"1s"}],"responseHeadersToAdd":[)"
           R"({"key":"x-ratelimit-limit","value":"0"},{"key":"x-ratelimit-remaining","value":"0"},)"
-          R"({"key":"x-ratelimit-reset","value":"1"}]})");
+          R"({"key":"x-ratelimit-reset","value":"1"}])"
+          R"(,"dynamicMetadata":{"starling-rule":"request","starling-reason":"limit"}})");
     CHECK(write({}, 1) == R"({"overallCode":"OK","statuses":[{"code":"OK"}]})");
     CHECK(write({}, 0) == R"({"overallCode":"OK"})");
     const std::array nameless{

@@ -69,7 +69,7 @@ TEST_SUITE("grpc.rate_limit_service") {
     CHECK(denied.code == grpc::Code::ok);
     CHECK(denied.reply.starts_with(number(1, 2) + bytes(2, number(1, 2) + limit + number(3, 4) +  //
                                                                bytes(4, number(1, 1)))));
-    CHECK(denied.reply.ends_with(bytes(3, bytes(1, "retry-after") + bytes(2, "1"))));
+    CHECK(denied.reply.find(bytes(3, bytes(1, "retry-after") + bytes(2, "1"))) != std::string::npos);
   }
 
   TEST_CASE("what asks nothing is invalid and is not decided") {

@@ -197,6 +197,11 @@ TEST_SUITE("grpc.rls_codec") {
     CHECK(errors < 20'000);
   }
 
+  std::string denied_by(const std::string& rule) {
+    return bytes(6, bytes(1, bytes(1, "starling-rule") + bytes(2, bytes(3, rule))) +
+                        bytes(1, bytes(1, "starling-reason") + bytes(2, bytes(3, "limit"))));
+  }
+
   TEST_CASE("an answer, byte by byte") {
     const std::array limits{
         LimitStatus{.rule = "per user",
@@ -222,11 +227,12 @@ TEST_SUITE("grpc.rls_codec") {
     const std::string unlimited = number(1, 1) + number(3, 0xFFFF'FFFF);
     const std::string last = number(1, 2) + bytes(2, number(1, 0) + bytes(3, "odd")) + bytes(4, number(1, 7));
     const std::string statuses = bytes(2, first) + bytes(2, nothing) + bytes(2, unlimited) + bytes(2, last);
-    CHECK(write(denied, 4) == number(1, 2) + statuses);
+    CHECK(write(denied, 4) == number(1, 2) + statuses + denied_by("odd"));
     const std::string x = bytes(3, bytes(1, "x-ratelimit-limit") + bytes(2, "0")) +
                           bytes(3, bytes(1, "x-ratelimit-remaining") + bytes(2, "0")) +
                           bytes(3, bytes(1, "x-ratelimit-reset") + bytes(2, "7"));
-    CHECK(write(denied, 4, HeaderFamilies().with(HeaderFamily::x_ratelimit)) == number(1, 2) + statuses + x);
+    CHECK(write(denied, 4, HeaderFamilies().with(HeaderFamily::x_ratelimit)) ==
+          number(1, 2) + statuses + x + denied_by("odd"));
   }
 
   TEST_CASE("a lease is dynamic metadata, where Envoy finds it again") {
@@ -250,7 +256,7 @@ TEST_SUITE("grpc.rls_codec") {
                                         .allowed = false,
                                         .denial = Denial::limit}};
     const Decision denied{.allowed = false, .limits = limits, .tightest = &limits[1]};
-    CHECK(write(denied, 2) == from_hex(recorded_denied_response));
+    CHECK(write(denied, 2) == from_hex(recorded_denied_response) + denied_by("per user"));
   }
 
   TEST_CASE("the overall code is there whatever else is not") {

@@ -97,17 +97,23 @@ TEST_SUITE("health.denial_log") {
     bench.ask_often("alice", 2);
     CHECK(bench.taken().empty());
     bench.ask_often("alice", 1000);
-    CHECK(bench.taken() ==
-          Lines{R"(denied rule=per-user principal="user=alice" limit=2 per=1m reason=limit learning=false)"});
+    CHECK(
+        bench.taken() ==
+        Lines{
+            R"(denied rule=per-user principal="user=alice" limit=2 per=1m reason=limit learning=false amount=2 unit=requests)"});
     bench.ask_often("bob", 3);
-    CHECK(bench.taken() ==
-          Lines{R"(denied rule=per-user principal="user=bob" limit=2 per=1m reason=limit learning=false)"});
+    CHECK(
+        bench.taken() ==
+        Lines{
+            R"(denied rule=per-user principal="user=bob" limit=2 per=1m reason=limit learning=false amount=2 unit=requests)"});
     bench.ask("user", "carol", 0);
     bench.ask_often("carol", 2);
     CHECK(bench.taken().empty());
     bench.ask("user", "carol", 0);  // whether a call may begin
-    CHECK(bench.taken() ==
-          Lines{R"(denied rule=per-user principal="user=carol" limit=2 per=1m reason=limit learning=false)"});
+    CHECK(
+        bench.taken() ==
+        Lines{
+            R"(denied rule=per-user principal="user=carol" limit=2 per=1m reason=limit learning=false amount=2 unit=requests)"});
   }
 
   TEST_CASE("a new window has a line again, and rows leave with theirs") {
@@ -139,16 +145,22 @@ TEST_SUITE("health.denial_log") {
     Bench bench(
         set_of({rule_of("both", "user", {{3, 1}, {5, 3600}}), rule_of("other", "user", {{100, 60}})}));
     bench.ask_often("alice", 20);
-    CHECK(bench.taken() ==
-          Lines{R"(denied rule=both principal="user=alice" limit=3 per=1s reason=limit learning=false)"});
+    CHECK(
+        bench.taken() ==
+        Lines{
+            R"(denied rule=both principal="user=alice" limit=3 per=1s reason=limit learning=false amount=3 unit=requests)"});
     bench.pass(seconds(1));
     bench.ask_often("alice", 20);
-    CHECK(bench.taken() ==
-          Lines{R"(denied rule=both principal="user=alice" limit=5 per=1h reason=limit learning=false)"});
+    CHECK(
+        bench.taken() ==
+        Lines{
+            R"(denied rule=both principal="user=alice" limit=5 per=1h reason=limit learning=false amount=5 unit=requests)"});
     bench.ask("user", "alice", 101);
-    CHECK(bench.taken() ==
-          Lines{R"(denied rule=both principal="user=alice" limit=3 per=1s reason=cost learning=false)",
-                R"(denied rule=other principal="user=alice" limit=100 per=1m reason=cost learning=false)"});
+    CHECK(
+        bench.taken() ==
+        Lines{
+            R"(denied rule=both principal="user=alice" limit=3 per=1s reason=cost learning=false amount=3 unit=requests)",
+            R"(denied rule=other principal="user=alice" limit=100 per=1m reason=cost learning=false amount=100 unit=requests)"});
   }
 
   TEST_CASE("a limit that learns says so, and that it is enforced once it is") {
@@ -161,13 +173,15 @@ TEST_SUITE("health.denial_log") {
         bench.taken() ==
         Lines{
             R"(would be denied, but the limit is in learning mode rule=per-user principal="user=alice" limit=1 )"
-            R"(per=1m reason=limit learning=true)"});
+            R"(per=1m reason=limit learning=true amount=1 unit=requests)"});
     set.rules[0].learning = false;
     bench.engine.replace_rules(set);
     bench.ask_often("alice", 100);
     CHECK_FALSE(bench.ask("user", "alice"));
-    CHECK(bench.taken() ==
-          Lines{R"(denied rule=per-user principal="user=alice" limit=1 per=1m reason=limit learning=false)"});
+    CHECK(
+        bench.taken() ==
+        Lines{
+            R"(denied rule=per-user principal="user=alice" limit=1 per=1m reason=limit learning=false amount=1 unit=requests)"});
     set.rules[0].learning = true;
     bench.engine.replace_rules(set);
     bench.ask_often("alice", 100);
@@ -181,8 +195,8 @@ TEST_SUITE("health.denial_log") {
     bench.ask_often("alice", 100);
     const Lines lines = bench.taken();
     REQUIRE(lines.size() == 2);
-    CHECK(lines[0].ends_with("learning=true"));
-    CHECK(lines[1].ends_with("learning=false"));
+    CHECK(lines[0].find(" learning=true ") != std::string::npos);
+    CHECK(lines[1].find(" learning=false ") != std::string::npos);
   }
 
   TEST_CASE("a reload brings no line again, and names what the rule is now") {
@@ -197,13 +211,17 @@ TEST_SUITE("health.denial_log") {
     bench.ask_often("alice", 10);
     CHECK(bench.taken().empty());
     bench.ask_often("bob", 10);
-    CHECK(bench.taken() ==
-          Lines{R"(denied rule=a principal="user=bob" limit=0 per=1m reason=limit learning=false)"});
+    CHECK(
+        bench.taken() ==
+        Lines{
+            R"(denied rule=a principal="user=bob" limit=0 per=1m reason=limit learning=false amount=0 unit=requests)"});
     set.rules[1].name = "b";
     bench.engine.replace_rules(set);
     bench.ask_often("alice", 10);
-    CHECK(bench.taken() ==
-          Lines{R"(denied rule=b principal="user=alice" limit=0 per=1m reason=limit learning=false)"});
+    CHECK(
+        bench.taken() ==
+        Lines{
+            R"(denied rule=b principal="user=alice" limit=0 per=1m reason=limit learning=false amount=0 unit=requests)"});
   }
 
   TEST_CASE("a limit that the request brings has all of its descriptor as principal") {
@@ -212,7 +230,7 @@ TEST_SUITE("health.denial_log") {
     const Descriptor descriptor{.entries = entries, .limit = RequestLimit{.requests = 0, .window_s = 90}};
     for (int i = 0; i < 100; ++i) bench.ask(std::span(&descriptor, 1));
     CHECK(bench.taken() == Lines{R"(denied rule=(request) principal="user=alice,path=/a b" limit=0 per=90s )"
-                                 R"(reason=limit learning=false)"});
+                                 R"(reason=limit learning=false amount=0 unit=requests)"});
   }
 
   TEST_CASE("whatever bytes a caller sends, a principal is one bounded line of printable text") {
