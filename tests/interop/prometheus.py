@@ -55,8 +55,8 @@ class Prometheus:
                 "__meta_kubernetes_pod_phase": phase, "__meta_kubernetes_namespace": "gw", "__meta_kubernetes_pod_name": name}}
         groups = [target(name, address, port_name, number) for name, address in pods.items()
                   for port_name, number in (("http", 8080), ("grpc", 8081), ("admin", 9090))]
-        groups.append(target("finished", "127.0.0.250", "admin", 9090, phase="Succeeded"))
-        groups.append(target("other", "127.0.0.251", "admin", 9090, app="gateway"))
+        groups.append(target("finished", self.address, "admin", 9090, phase="Succeeded"))
+        groups.append(target("other", self.address, "admin", 9090, app="gateway"))
         written = self._targets.with_suffix(".new")
         written.write_text(json.dumps(groups), encoding="utf-8")
         os.replace(written, self._targets)

@@ -19,7 +19,15 @@ sys.path[:0] = [str(here.parents[1] / "integration"), str(here.parents[1] / "mon
 from contract import HISTOGRAMS, METRICS
 from harness import Clients, ClusterCase, main, skip, wait_equal, wait_until
 from harness.grpc import RATE_LIMIT, GrpcClient, rate_limit_request
-from product import alerts_file, component, panels, written_out
+from product import (
+    alerts_file,
+    component,
+    displayed,
+    first_screen,
+    panel_named,
+    panels,
+    written_out,
+)
 from prometheus import Prometheus, rate_window
 
 # What a machine that is busy with other things may add.
@@ -33,12 +41,19 @@ rules:
   - {name: each, match: {principal: "*"}, limits: [{requests: 100, per: 1s}]}
   - {name: tried, match: {trial: "*"}, limits: [{requests: 2, per: 10s}], learning: true}
   - {name: narrow, match: {flood: "*"}, limits: [{requests: 1, per: 1s}], admission: guarded}
+  - {name: money, match: {team: "*"}, limits: [{usd: 10, per: year}]}
+  - {name: tokens, match: {app: "*"}, limits: [{tokens: 1000, per: 1h}]}
+  - {name: bytes, match: {app: "*"}, limits: [{bytes: 1000, per: 1h}]}
 """
 bad_rules = good_rules.replace("per: 1s", "per: soon")
 
 # Queries that find nothing while all is well, and why.
 empty_when_well = {
     "Advice by code": "shows only codes that occur",
+    "Advice now": "shows only codes that occur",
+    "Alerts": "shows only alerts that fire",
+    "Counts on disk": "has no line without --state-dir; test_dashboard.py gives it one",
+    "TLS: certificate": "has no line without TLS; test_dashboard.py gives it one",
     "Packets refused": "shows only reasons that occur",
     "UDP errors": "shows only reasons that occur",
     "Errors by reason": "shows only reasons that occur",
@@ -146,6 +161,41 @@ class Monitoring(ClusterCase):
         traffic.stop()
         self.wait_quiet()
 
+    def shown(self, title, **chosen):
+        """Legend -> value. Rates look back for an hour here, so none ends only because time passes."""
+        return {re.sub(r"{{(\w+)}}", r"{\1}", target["legendFormat"]).format(**labels): value for target in panel_named(title)["targets"]
+                for labels, value in self.prometheus.query(written_out(target["expr"], rate="1h", **chosen))}
+
+    def wait_limits(self, words, color):
+        wait_equal("the panel Limits", lambda: displayed(panel_named("Limits"), self.shown("Limits").get("limits")), (words, color), deadline_s)
+
+    def test_the_first_screen_tells_what_happens_and_shows_no_life_once_all_nodes_are_dead(self):
+        clients = Clients(self.nodes, pause_s=0.02, flood="yes")
+        self.wait_limits("some rules learn", "orange")
+        wait_until("denials", lambda: self.shown("Denied by reason").get("gateway narrow: limit"), deadline_s)
+        for mode, words, color in (("off --rule tried", "enforced", "green"), ("clear --rule tried", "some rules learn", "orange"),
+                                   ("on", "learning on", "orange")):
+            self.assertEqual(self.starling("learning", *mode.split(), "--server", self.nodes[0].address).returncode, 0)
+            self.wait_limits(words, color)
+        wait_equal("names", lambda: set(self.shown("Memory")), {"n1", "n2", "n3"}, deadline_s)
+        wait_equal("one node", lambda: set(self.shown("Memory", instance=self.pods["n2"] + ":9090")), {"n2"}, deadline_s)
+        self.nodes[1].check(team="search", hits=8_100_000)
+        self.wait_firing("StarlingBudgetsNearEnd")
+        wait_equal("budgets", lambda: self.shown("Budgets near their end"), {"gateway money, year": 1}, deadline_s)
+        for title in ("Nodes ready", "Requests", "Share denied", "Denied by rule", "Would be denied in learning mode"):
+            wait_until(title, lambda title=title: any(self.shown(title).values()), deadline_s)
+        clients.stop()
+
+        for node in self.nodes:
+            node.kill()
+        # One failed scrape is enough, which takes 15 s with the shipped configuration.
+        wait_equal("up", lambda: [value for _, value in self.prometheus.query("up")], [0, 0, 0], deadline_s)
+        left = {panel["title"]: found for panel in first_screen() if (found := self.shown(panel["title"]))}
+        self.assertEqual(set(left) - {"Alerts", "Spent in this time range"}, {"Nodes ready", "Nodes not ready", "Limits"})
+        for title, value in (("Nodes ready", 0), ("Nodes not ready", 3), ("Limits", "no node ready")):
+            self.assertEqual(displayed(panel_named(title), *left[title].values()), (value, "red"))
+        wait_until("the alert on the screen", lambda: "StarlingNoNodeReady" in self.shown("Alerts"), deadline_s)
+
     def test_a_node_serves_exactly_the_metrics_of_the_contract(self):
         traffic = Traffic(self.nodes)
         wait_until("requests by all protocols", lambda: all(
@@ -157,6 +207,8 @@ class Monitoring(ClusterCase):
         self.rules(bad_rules, "n1/rules.yaml")
         wait_until("a thing to do", lambda: b'starling_advice{code="reload_refused",kind="to_do"} 1' in self.nodes[0].get("/metrics").body,
                    deadline_s)
+        for name in ("starling_limit_used_ratio_count", "starling_budget_callers"):
+            wait_until(name, lambda name=name: self.nodes[0].metrics().values(name), deadline_s)
         lines = [line for node in self.nodes for line in parsed(node.get("/metrics").body.decode())]
         names, values = {}, {}
         for name, labels in lines:

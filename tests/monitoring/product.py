@@ -30,13 +30,32 @@ def run(*command):
 
 def panels(dashboard=None):
     """Those that show something: rows are left out."""
-    return [panel for panel in (dashboard or json.loads(dashboard_file.read_text(encoding="utf-8")))["panels"]
-            if panel["type"] != "row"]
+    top = (dashboard or json.loads(dashboard_file.read_text(encoding="utf-8")))["panels"]
+    return [panel for each in top for panel in each.get("panels", [each])]
 
 
-def written_out(expression, job=".*", namespace=".*", pod=".*", rule=".*", rate="1m", range_="1h"):
+def first_screen():
+    """The panels that are not in a collapsed row."""
+    return [panel for panel in json.loads(dashboard_file.read_text(encoding="utf-8"))["panels"] if panel["type"] != "row"]
+
+
+def panel_named(title):
+    return next(panel for panel in panels() if panel["title"] == title)
+
+
+def displayed(panel, value):
+    """(words or value, colour) of a stat, by its mappings and thresholds. None stands for no data."""
+    defaults = panel["fieldConfig"]["defaults"]
+    if value is not None and "mappings" in defaults:
+        found = defaults["mappings"][0]["options"][f"{value:g}"]
+        return found["text"], found["color"]
+    reached = [step for step in defaults["thresholds"]["steps"] if step["value"] is None or (value is not None and value >= step["value"])]
+    return value, reached[-1]["color"]
+
+
+def written_out(expression, job=".*", namespace=".*", pod=".*", rule=".*", instance=".*", rate="1m", range_="1h"):
     """A dashboard's query with Grafana's variables replaced as Grafana does."""
     for name, value in (("$__rate_interval", rate), ("$__range", range_), ("$job", job), ("$namespace", namespace), ("$pod", pod),
-                        ("$rule", rule)):
+                        ("$rule", rule), ("$instance", instance)):
         expression = expression.replace(name, value)
     return expression

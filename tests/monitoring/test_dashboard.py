@@ -7,12 +7,30 @@ import re
 import tempfile
 import unittest
 
-from contract import HISTOGRAMS, METRICS, OF_PROMETHEUS, labels_of, values_of
-from product import dashboard_file, need, panels, run, written_out
+from contract import (
+    HISTOGRAMS,
+    METRICS,
+    NOT_SUMMED,
+    OF_PROMETHEUS,
+    labels_of,
+    values_of,
+)
+from product import (
+    dashboard_file,
+    displayed,
+    first_screen,
+    need,
+    panel_named,
+    panels,
+    run,
+    written_out,
+)
 from promql import scan
 
 grid_width = 24
-units = {"none", "short", "reqps", "ops", "pps", "Bps", "bytes", "s", "percentunit", "bool"}  # of Grafana's, those that are used
+units = {"none", "short", "reqps", "pps", "Bps", "bytes", "s", "percentunit", "bool"}  # of Grafana's, those that are used
+units |= {"suffix:/s", "suffix: per hour", "suffix: cores"}
+units |= {f"suffix: {each}/s" for each in ("calls", "connections", "counters", "errors", "flushes", "handshakes", "lines", "lookups", "tokens")}
 deprecated = {"graph", "singlestat", "table-old", "grafana-singlestat-panel"}
 
 
@@ -32,7 +50,7 @@ class Shape(unittest.TestCase):
         self.assertRegex(board["uid"], r"^[a-z0-9-]{1,40}$")
         self.assertGreaterEqual(board["schemaVersion"], 39)
         variables = {each["name"]: each for each in board["templating"]["list"]}
-        self.assertEqual(list(variables), ["datasource", "job", "namespace", "pod", "rule"])
+        self.assertEqual(list(variables), ["datasource", "job", "namespace", "pod", "instance", "rule"])
         self.assertEqual((variables["datasource"]["type"], variables["datasource"]["query"]), ("datasource", "prometheus"))
         text = dashboard_file.read_text(encoding="utf-8")
         self.assertEqual(set(re.findall(r'"uid": "([^"]*)"', text)), {board["uid"], "${datasource}"}, "no data source of somebody's")
@@ -44,12 +62,34 @@ class Shape(unittest.TestCase):
 
     def test_rows_cover_what_there_is_to_see(self):
         rows = [panel["title"] for panel in read()["panels"] if panel["type"] == "row"]
-        self.assertEqual(rows, ["At a glance", "Decisions", "Latency", "Neighborhood", "Gossip", "Counters and memory", "Front ends",
-                                "Configuration and overrides", "Process"])
+        self.assertEqual(rows, ["At a glance", "Nodes and advice", "Limits and budgets", "Decisions", "Latency", "Neighborhood", "Gossip",
+                                "Counters and memory", "Front ends", "Configuration and overrides", "Process"])
+
+    def test_one_screen_is_open(self):
+        self.assertEqual([row["title"] for row in read()["panels"] if row["type"] == "row" and not row["collapsed"]], ["At a glance"])
+        self.assertLessEqual(max(panel["gridPos"]["y"] + panel["gridPos"]["h"] for panel in first_screen()), 20)  # of 38 pixels each
+
+    def test_no_figure_of_the_past_looks_like_the_present(self):
+        for panel, target in queries():
+            if panel["type"] == "stat":
+                self.assertEqual((target.get("instant"), target.get("range")), (True, False), panel["title"])
+                self.assertNotEqual(displayed(panel, None)[1], "green", panel["title"])
+            else:
+                self.assertEqual(panel["options"]["legend"]["calcs"], ["max"], panel["title"])
+
+    def test_axes_of_shares_end_at_the_whole(self):
+        for panel in panels():
+            if (panel["type"], panel["fieldConfig"]["defaults"]["unit"]) == ("timeseries", "percentunit"):
+                self.assertEqual(panel["fieldConfig"]["defaults"].get("max"), 1, panel["title"])
 
     def test_panels_do_not_overlap(self):
+        self.assert_apart(read()["panels"])
+        for row in read()["panels"]:
+            self.assert_apart([row, *row.get("panels", [])])
+
+    def assert_apart(self, placed):
         taken = {}
-        for panel in read()["panels"]:
+        for panel in placed:
             grid = panel["gridPos"]
             self.assertLessEqual(grid["x"] + grid["w"], grid_width, panel["title"])
             for x in range(grid["x"], grid["x"] + grid["w"]):
@@ -58,7 +98,7 @@ class Shape(unittest.TestCase):
                     taken[x, y] = panel["title"]
 
     def test_ids_and_titles_are_unique(self):
-        everything = read()["panels"]
+        everything = [panel for each in read()["panels"] for panel in (each, *each.get("panels", []))]
         self.assertEqual(len({panel["id"] for panel in everything}), len(everything))
         self.assertEqual(len({panel["title"] for panel in everything}), len(everything))
         for panel in panels():
@@ -104,12 +144,15 @@ class Queries(unittest.TestCase):
                         if allowed is not None:
                             self.assertLessEqual(set(value.split("|")), allowed)
                     if metric not in OF_PROMETHEUS:
-                        self.assertLessEqual({("job", "=~", "$job"), ("namespace", "=~", "$namespace"), ("pod", "=~", "$pod")}, set(matchers))
+                        self.assertLessEqual({(each, "=~", f"${each}") for each in ("job", "namespace", "pod", "instance")}, set(matchers))
             self.assertLessEqual(listed, known, target["expr"])
 
     def test_variables_and_annotations_ask_for_what_there_is(self):
         for variable in read()["templating"]["list"][1:]:
-            series, label = re.fullmatch(r"label_values\((.*), (\w+)\)", variable["query"]["query"]).groups()
+            if "regex" in variable:
+                series, label = variable["query"]["query"], re.search(r'\\b(\w+)="\(\?<value>', variable["regex"]).group(1)
+            else:
+                series, label = re.fullmatch(r"label_values\((.*), (\w+)\)", variable["query"]["query"]).groups()
             (metric, matchers), = scan(series)[0]
             self.assertLessEqual({label, *(each for each, _, _ in matchers)}, labels_of(metric))
             self.assertEqual(label, variable["name"])
@@ -136,11 +179,69 @@ class Queries(unittest.TestCase):
                         self.assertIn(function, ("rate", "increase"))
                         self.assertIn(over, ("$__rate_interval", "$__range"))
 
+    def test_what_each_node_tells_of_the_whole_cluster_is_not_summed(self):
+        for panel, target in queries():
+            for metric in NOT_SUMMED:
+                for before in target["expr"].split(metric)[:-1]:
+                    self.assertNotIn(re.findall(r"\b(sum|count|max|min)\b", before)[-1:], (["sum"], ["count"]), panel["title"])
+
     def test_every_metric_is_on_it(self):
-        shown = {re.sub(r"_(bucket|sum|count)$", "", selector.metric) if "seconds_" in selector.metric else selector.metric
+        shown = {re.sub(r"_(bucket|sum|count)$", "", selector.metric) if selector.metric not in METRICS else selector.metric
                  for _, target in queries() for selector in scan(target["expr"])[0]}
         self.assertEqual(set(METRICS) - shown, set())
         self.assertLessEqual(HISTOGRAMS, shown)
+
+
+class Figures(unittest.TestCase):
+    """What panels show in the tenth minute of an invented node outside Kubernetes, which is scraped every 15 s."""
+
+    def assert_shows(self, title, changes, value, labels="{}"):
+        series = {"starling_ready{}": "1+0x40", 'starling_node_info{node="gw1"}': "1+0x40", 'starling_rule_learning{rule="a"}': "0+0x40",
+                  'starling_verdicts_total{result="allowed"}': "0+150x40", **changes}
+        test = {"interval": "15s",
+                "input_series": [{"series": name.replace("{", '{job="starling", instance="a", '), "values": values}
+                                 for name, values in series.items()],
+                "promql_expr_test": [{"expr": written_out(panel_named(title)["targets"][0]["expr"]), "eval_time": "10m",
+                                      "exp_samples": [] if value is None else [{"labels": labels, "value": value}]}]}
+        with tempfile.TemporaryDirectory(prefix="starling-dashboard-") as folder:
+            path = pathlib.Path(folder) / "figures.yaml"
+            path.write_text(json.dumps({"tests": [test]}), encoding="utf-8")
+            result = run("promtool", "test", "rules", path)
+        self.assertEqual(result.returncode, 0, result.stdout + result.stderr)
+
+    def test_limits_are_green_only_while_they_are_enforced(self):
+        causes = {
+            "enforced": {},
+            "no node ready": {"starling_ready{}": "1+0x39 stale"},
+            "learning on": {'starling_rule_learning{rule="a"}': "1+0x40"},
+            "some rules learn": {'starling_rule_learning{rule="b"}': "1+0x40"},
+            "not asked": {'starling_verdicts_total{result="allowed"}': "0+150x30 4500+0x10"},
+            "decisions fail": {'starling_verdicts_total{result="failed"}': "0+1x40"},
+            "table full": {"starling_uncounted_limits_total{}": "0+1x40"},
+            "node isolated": {"starling_isolated{}": "1+0x40"},
+            "some match no rule": {'starling_unmatched_requests_total{reason="keys"}': "0+15x40"},
+        }
+        for number in range(len(causes)):
+            words, color = displayed(panel_named("Limits"), number)
+            with self.subTest(words):
+                self.assert_shows("Limits", causes[words], number)
+                self.assertEqual(color == "green", words == "enforced")
+
+    def test_the_rate_ends_with_the_first_scrape_that_fails(self):
+        self.assert_shows("Requests", {}, 10)
+        self.assert_shows("Requests", {"starling_ready{}": "1+0x39 stale", 'starling_verdicts_total{result="allowed"}': "0+150x39 stale"}, None)
+
+    def test_an_alert_has_its_name_and_the_colour_of_its_severity(self):
+        for number, (severity, color) in enumerate((("critical", "red"), ("warning", "orange"), ("info", "blue"))):
+            alert = f'ALERTS{{alertname="StarlingX", alertstate="firing", severity="{severity}"}}'
+            self.assert_shows("Alerts", {alert: "1+0x40"}, number, '{alertname="StarlingX"}')
+            self.assertEqual(displayed(panel_named("Alerts"), number), (severity, color))
+
+    def test_what_is_switched_off_has_no_line(self):
+        for title, metric, off, on in (("TLS: certificate", "starling_tls_certificate_expiry_timestamp_seconds{}", 0, 607),
+                                       ("Counts on disk", "starling_saved_counts_age_seconds{}", -1, 7)):
+            self.assert_shows(title, {metric: f"{off}+0x40"}, None)
+            self.assert_shows(title, {metric: f"{on}+0x40"}, 7, '{instance="a", node="gw1"}')
 
 
 if __name__ == "__main__":

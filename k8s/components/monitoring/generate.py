@@ -8,6 +8,7 @@ as files because kubectl reads only files. Also writes the table of alerts in k8
 Exit codes: 0 done, 1 out of date, 2 wrong usage.
 """
 
+import itertools
 import json
 import pathlib
 import re
@@ -40,7 +41,7 @@ def prometheus_rule():
 # --- the dashboard
 
 datasource = {"type": "prometheus", "uid": "${datasource}"}
-chosen = 'job=~"$job", namespace=~"$namespace", pod=~"$pod"'
+chosen = 'job=~"$job", namespace=~"$namespace", pod=~"$pod", instance=~"$instance"'
 
 
 def promql(query):
@@ -48,50 +49,76 @@ def promql(query):
     def selector(match):
         inner = match.group(2)
         return f"{match.group(1)}{{{inner + ', ' if inner else ''}{chosen}}}"
-    query = re.sub(r"\b((?:starling|process)_\w+)\{([^}]*)\}", selector, query)
+    query = re.sub(r"\b((?:starling|process)_\w+|up)\{([^}]*)\}", selector, query)
     return query.replace("[rate]", "[$__rate_interval]")
 
 
-def steps(thresholds):
-    return {"mode": "absolute", "steps": [{"color": color, "value": value} for color, value in thresholds or [("green", None)]]}
+def named(query):
+    """Adds the labels node and cluster. topk keeps the join valid while Prometheus has two names for one address."""
+    return f"({query}) * on (pod, instance) group_left (node, cluster) topk {panels.NODE} (1, starling_node_info{{}})"
+
+
+def stat_style(panel):
+    """(defaults of the fields, options)"""
+    steps = [{"color": color, "value": value} for color, value in panel.get("thresholds", [("text", None)])]
+    defaults = {"color": {"mode": "thresholds"}, "thresholds": {"mode": "absolute", "steps": steps}}
+    if "words" in panel:
+        defaults["mappings"] = [{"type": "value", "options": {
+            str(number): {"text": words, "color": color, "index": number} for number, (words, color) in enumerate(panel["words"])}}]
+    options = {"colorMode": "value", "graphMode": "none", "reduceOptions": {"calcs": ["last"]}, "textMode": "value"}
+    if panel.get("listed"):
+        options.update(textMode="value_and_name", orientation="horizontal", text={"titleSize": 14, "valueSize": 18})
+    return defaults, options
+
+
+def graph_style(panel):
+    """(defaults of the fields, options)"""
+    defaults = {
+        "color": {"mode": "shades", "fixedColor": panel["color"]} if "color" in panel else {"mode": "palette-classic"},
+        "custom": {"lineWidth": 1, "fillOpacity": 20 if panel.get("stack") else 0, "showPoints": "always" if panel.get("points") else "never",
+                   "stacking": {"mode": "normal" if panel.get("stack") else "none", "group": "A"}, "axisSoftMin": 0}}
+    if panel["unit"] == "percentunit":
+        defaults.update(min=0, max=1)  # Grafana gives a line at zero an axis up to 100, which is 10000 %
+    # The last value of a line that has ended would be taken for the present, so legends have none.
+    legend = {"showLegend": True, "displayMode": "table", "placement": "right", "calcs": ["max"], "sortBy": "Max", "sortDesc": True}
+    return defaults, {"legend": legend, "tooltip": {"mode": "multi", "sort": "desc"}}
 
 
 def draw(panel, identity, x, y):
-    is_graph = panel["type"] == "timeseries"
-    defaults = {"unit": panel["unit"], "thresholds": steps(panel.get("thresholds"))}
-    if "max" in panel:
-        defaults.update(min=0, max=panel["max"])
-    options = {"colorMode": "value", "graphMode": "none", "reduceOptions": {"calcs": ["lastNotNull"]},
-               "textMode": panel.get("text", "auto")}
-    if is_graph:
-        stacking = {"mode": "normal" if panel.get("stack") else "none", "group": "A"}
-        defaults["color"] = {"mode": "palette-classic"}
-        defaults["custom"] = {"lineWidth": 1, "fillOpacity": 20 if panel.get("stack") else 0, "showPoints": "never", "stacking": stacking}
-        options = {"legend": {"displayMode": "table", "placement": "bottom", "calcs": ["lastNotNull", "max"]},
-                   "tooltip": {"mode": "multi", "sort": "desc"}}
+    is_stat = panel["type"] == "stat"
+    defaults, options = stat_style(panel) if is_stat else graph_style(panel)
+    defaults["unit"] = panel["unit"]
+    if "empty" in panel:
+        defaults["noValue"] = panel["empty"]
     overrides = [] if "dashed" not in panel else [
         {"matcher": {"id": "byName", "options": panel["dashed"]},
          "properties": [{"id": "custom.lineStyle", "value": {"fill": "dash", "dash": [10, 10]}}]}]
-    targets = [{"refId": chr(ord("A") + index), "datasource": datasource, "expr": promql(query), "legendFormat": legend}
+    targets = [{"refId": chr(ord("A") + index), "datasource": datasource, "legendFormat": legend, "instant": is_stat, "range": not is_stat,
+                "expr": promql(named(query) if panels.NODE_LEGEND in legend else query)}
                for index, (query, legend) in enumerate(panel["queries"])]
-    return {"id": identity, "type": panel["type"], "title": panel["title"], "description": panel["description"],
-            "datasource": datasource, "gridPos": {"x": x, "y": y, "w": panel["width"], "h": panel["height"]},
-            "fieldConfig": {"defaults": defaults, "overrides": overrides}, "options": options, "targets": targets}
+    drawn = {"id": identity, "type": panel["type"], "title": panel["title"], "description": panel["description"],
+             "datasource": datasource, "gridPos": {"x": x, "y": y, "w": panel["width"], "h": panel["height"]},
+             "fieldConfig": {"defaults": defaults, "overrides": overrides}, "options": options, "targets": targets}
+    if is_stat and any("[rate]" in query for query, _ in panel["queries"]):
+        drawn.update(timeFrom="5m", hideTimeOverride=True)  # $__rate_interval grows with the time range
+    return drawn
 
 
 def lay_out():
-    """Places panels from left to right. A new row, or a panel that does not fit, starts a new line."""
-    drawn, y = [], 0
+    """Places panels from left to right; one that does not fit starts a new line. A collapsed row holds its panels itself."""
+    drawn, top, identities = [], 0, itertools.count(1)
     for title, row in panels.ROWS:
-        drawn.append({"id": len(drawn) + 1, "type": "row", "title": title, "collapsed": False, "panels": [],
-                      "gridPos": {"x": 0, "y": y, "w": grid_width, "h": 1}})
-        x, y, height = 0, y + 1, 0
+        head = {"id": next(identities), "type": "row", "title": title, "collapsed": bool(drawn),
+                "gridPos": {"x": 0, "y": top, "w": grid_width, "h": 1}, "panels": []}
+        drawn.append(head)
+        place = head["panels"] if head["collapsed"] else drawn
+        x, y, height = 0, top + 1, 0
         for panel in row:
             if x + panel["width"] > grid_width:
                 x, y, height = 0, y + height, 0
-            drawn.append(draw(panel, len(drawn) + 1, x, y))
+            place.append(draw(panel, next(identities), x, y))
             x, height = x + panel["width"], max(height, panel["height"])
-        y += height
+        top = top + 1 if head["collapsed"] else y + height
     return drawn
 
 
@@ -109,6 +136,10 @@ def dashboard():
         variable("job", "Job", "label_values(starling_node_info, job)"),
         variable("namespace", "Namespace", 'label_values(starling_node_info{job=~"$job"}, namespace)'),
         variable("pod", "Pod", 'label_values(starling_node_info{job=~"$job", namespace=~"$namespace"}, pod)'),
+        # It shows names and selects addresses, because only starling_node_info has the name.
+        {**variable("instance", "Node",
+                    'query_result(last_over_time(starling_node_info{job=~"$job", namespace=~"$namespace", pod=~"$pod"}[$__range]))'),
+         "regex": r'/\bnode="(?<text>[^"]+)|\binstance="(?<value>[^"]+)/g'},
         variable("rule", "Rule", f"label_values(starling_decisions_total{{{chosen}}}, rule)"),
     ]
     return {
@@ -118,7 +149,7 @@ def dashboard():
         "time": {"from": "now-1h", "to": "now"}, "links": [],
         "annotations": {"list": [{
             "name": "Node starts", "enable": True, "iconColor": "purple", "datasource": datasource, "titleFormat": "start",
-            "textFormat": panels.NODE_LEGEND, "expr": promql("process_start_time_seconds{} * 1000"), "useValueForTime": True}]},
+            "textFormat": panels.NODE_LEGEND, "expr": promql(named("process_start_time_seconds{} * 1000")), "useValueForTime": True}]},
         "templating": {"list": variables}, "panels": lay_out(),
     }
 
@@ -127,6 +158,7 @@ def as_lines(document):
     """JSON with one line per panel, so that a diff shows which panels changed."""
     head = {**document, "panels": "PANELS"}
     lines = ",\n".join("    " + json.dumps(panel) for panel in document["panels"])
+    lines = re.sub(r'(?<=[\[,]) ?(?={"id": \d)', "\n      ", lines)  # those in collapsed rows
     return json.dumps(head, indent=1).replace('"PANELS"', f"[\n{lines}\n ]") + "\n"
 
 
