@@ -4,13 +4,14 @@ rolling restart too."""
 
 import json
 import pathlib
+import random
 import shutil
 import subprocess
 import sys
 import threading
 from urllib.parse import urlencode
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "integration"))
+sys.path[:0] = [str(pathlib.Path(__file__).resolve().parents[1] / folder) for folder in ("integration", "monitoring")]
 
 from harness import (
     ADMIN_PORT,
@@ -23,6 +24,7 @@ from harness import (
     wait_until,
 )
 from launch.process import die_with_parent
+from product import panel_named, written_out
 
 prometheus_host, prometheus_port = 200, 9091
 decisions = "starling_decisions_total"
@@ -69,13 +71,13 @@ scrape_configs:
         assert len(found) <= 1, f"expected one value of {text}, found {found}"
         return float(found[0]["value"][1]) if found else None
 
-    def sums(self):
-        """(rule, result) -> all that was ever counted, by the samples as they are: what a restart lost is added up."""
+    def sums(self, metric=decisions, label="result"):
+        """(rule, label) -> all that was ever counted, by the samples as they are: what a restart lost is added up."""
         sums = {}
-        for series in self.query(decisions + "[1h]"):
+        for series in self.query(metric + "[1h]"):
             values = [float(value) for _, value in series["values"]]
             total = values[-1] + sum(before for before, after in zip(values, values[1:]) if after < before)
-            key = (series["metric"]["rule"], series["metric"]["result"])
+            key = (series["metric"]["rule"], series["metric"][label])
             sums[key] = sums.get(key, 0) + total
         return sums
 
@@ -201,6 +203,79 @@ rules:
         said = node.metrics().sum(decisions)
         where = f'{{instance="{node.address}:{ADMIN_PORT}"}}'
         wait_equal("what Prometheus read of " + node.name, lambda: prometheus.value(f"sum({decisions}{where})"), said)
+
+
+class Money(ClusterCase):
+    """Amounts are in millionths of a dollar, so that they can be compared exactly."""
+
+    def setUp(self):
+        super().setUp()
+        self.nodes = self.cluster(3, config=self.rules("""
+prices: {usd: {model-x: {input: 2, output: 10}}}
+rules:
+  - {name: calls, match: {team: "*"}, limits: [{usd: 900, per: year}, {usd: 500, per: 1h}], expected_cost: 0.25, lease: 10m}
+  - {name: prepaid, match: {user: "*"}, limits: [{usd: 900, per: year}], lease: 10m}
+"""))
+        self.prometheus = Prometheus(self, self.nodes)
+        self.random = random.Random(1)
+        self.paid = {"calls": 0, "prepaid": 0}
+
+    def report(self, node, lease=None, **values):
+        with node.session() as session:
+            answer = session.request("/v1/report?" + urlencode({"starling-lease": lease, **values} if lease else values), "POST")
+        self.assertEqual(answer.status, 200, answer)
+
+    def spend(self, here, there):
+        """Each way to pay, once. Calls begin `here`, and some end `there`."""
+        def begin(**keys):
+            return here.check(**keys).headers["Starling-Lease"]
+
+        name, cost = f"c{self.random.randrange(5)}", self.random.randrange(1000, 900_000)
+        usd = f"0.{cost:06}"
+        lease = begin(team=name)
+        for _ in range(2):  # a repeated report counts once
+            self.report(there, lease, usd=usd)
+        self.report(here, begin(team=name), input_tokens=1200, output_tokens=300, model="model-x", estimated=1)
+        self.report(here, team=name, usd="-0.0004")
+        begin(team=name)  # it only holds its estimate
+        self.paid["calls"] += cost + 5400 - 400
+
+        self.report(there, begin(user=name, hits=500), usd=usd)
+        self.report(there, begin(user=name, hits=1_000_000), usd=usd)
+        self.report(there, begin(user=name, hits=cost), usd="-5")  # only what the check counted is given back
+        self.report(there, user="has spent nothing", usd="-5")
+        self.assertEqual(here.check(user=name, hits=901_000_000).status, 429)
+        self.paid["prepaid"] += 2 * cost
+
+    def by_usage(self, node):
+        rows = json.loads(self.starling("usage", "--server", node.address, "-o", "json").stdout)["rows"]
+        return {rule: sum(row["used"] for row in rows if row["rule"] == rule) for rule in self.paid}
+
+    def by_metrics(self):
+        charged, refunded = (self.prometheus.sums(f"starling_{name}_total", "unit") for name in ("charged", "refunded"))
+        return {rule: round((amount - refunded.get((rule, unit), 0)) * 1e6) for (rule, unit), amount in charged.items()}
+
+    def spend_and_compare(self):
+        for _ in range(20):
+            self.spend(*self.random.sample(self.nodes, 2))
+        for node in self.nodes:
+            wait_equal("the usage at " + node.name, lambda node=node: self.by_usage(node), self.paid)
+        wait_equal("the money of the metrics", self.by_metrics, self.paid)
+
+    def test_the_metrics_equal_the_usage_also_after_a_restart_and_a_crash(self):
+        wait_equal("targets that are up", lambda: self.prometheus.value("sum(up)"), 3.0)
+        self.spend_and_compare()
+        for node, end in ((self.nodes[0], self.nodes[0].terminate), (self.nodes[1], self.nodes[1].kill)):
+            end()
+            node.start().wait_ready()
+            charged = f'sum(starling_charged_total{{instance="{node.address}:{ADMIN_PORT}"}})'
+            wait_equal("a new life of " + node.name, lambda charged=charged: self.prometheus.value(charged), 0.0)
+            self.spend_and_compare()
+        # The dashboard uses increase(), which extrapolates beyond the last scrape.
+        panel = panel_named("Spent in this time range")["targets"][0]["expr"]
+        for rule, paid in self.paid.items():
+            wait_until(f"the dashboard to be within 2 % for {rule}",
+                       lambda rule=rule, paid=paid: abs(self.prometheus.value(written_out(panel, rule=rule)) * 1e6 / paid - 1) < 0.02)
 
 
 if __name__ == "__main__":
