@@ -8,7 +8,8 @@ const test = require("node:test");
 const vm = require("node:vm");
 
 const folder = path.join(__dirname, "../../src/api/admin/page");
-const wanted = ["perSecond", "bytes", "duration", "share", "percent", "shown", "addressWithPort", "commonStart", "Series", "niceCeiling"];
+const wanted = ["perSecond", "bytes", "duration", "share", "percent", "shown", "addressWithPort", "commonStart", "Series", "niceCeiling",
+  "usedAmount", "placeAmong", "denialsByRule"];
 const source = ["format.js", "series.js"].map((name) => fs.readFileSync(path.join(folder, name), "utf8")).join("\n");
 const page = vm.runInThisContext(`(() => { "use strict";\n${source}\nreturn { ${wanted.join(", ")} }; })()`);
 
@@ -79,4 +80,24 @@ test("what is older than the chart is forgotten", () => {
 
 test("the chart ends at a round number", () => {
   says(page.niceCeiling, [[0, 1], [0.3, 1], [1, 1], [1.2, 2], [2, 2], [3, 5], [7, 10], [10, 10], [1000, 1000], [1001, 2000], [NaN, 1]]);
+});
+
+test("used money has cents or three digits, and is never rounded up", () => {
+  says((hits) => page.usedAmount(hits, "usd"), [[0, "0.00"], [7, "0.000007"], [86_789, "0.0867"], [24_999_999, "24.99"], [2_500_500_000, "2,500.50"]]);
+  assert.equal(page.usedAmount(1_234_567, "tokens"), "1,234,567");
+});
+
+test("the line of a limit lies behind the last amount that passes", () => {
+  const bars = [{ from: 3, to: 5 }, { from: 6, to: 10 }, { from: 11, to: 20 }];
+  says((limit) => page.placeAmong(bars, limit), [[0, 0], [2, 0], [5, 1], [15, 2.5], [20, 3], [1e14, 3]]);
+});
+
+test("denials are read by rule and reason, without zeros and limits that requests send", () => {
+  const metrics = String.raw`starling_decisions_total{domain="d",rule="a",result="denied"} 9
+starling_decisions_total{domain="d",rule="a",result="learning_denied"} 4
+starling_denials_total{domain="d",rule="a",reason="limit"} 0
+starling_denials_total{domain="d",rule="a",reason="in_flight"} 9
+starling_denials_total{domain="request:a",rule="a",reason="limit"} 5
+starling_denials_total{domain="d\"",rule="b\"\n\\n",reason="limit"} 10`;
+  assert.deepEqual([...page.denialsByRule(metrics)], [["a", [["learning", 4], ["in_flight", 9]]], ['b"\n\\n', [["limit", 10]]]]);
 });

@@ -91,7 +91,7 @@ class Page(PageCase):
         second.hit(85, principal="alice")
         page.wait_text("#callers", "principal=alice")
         page.wait_text("#callers", "85 %")
-        page.wait_text("#callers", "n2 85")
+        page.wait_text("#callers", "n2: 85")
         page.wait_text("#rules", "85 %")
         self.assertEqual(page.find("#rules .meter").get_attribute("data-is"), "near")
         before = page.text("#rate-legend")
@@ -112,7 +112,7 @@ class Page(PageCase):
             'rules: [{name: money, match: {user: "*"}, limits: [{usd: 2500.25, per: 300d}]}]\n')).wait_ready()
         node.check(user="alice", hits=12_500_000)
         page = self.look(node)
-        page.wait_text("#callers", "n1 12.5")
+        page.wait_text("#callers", "n1: 12.50")
         for table in ("#rules", "#callers"):
             page.wait_text(table, "2,500.25 usd per 300d")
 
@@ -143,6 +143,49 @@ class Page(PageCase):
         learned = "return document.querySelectorAll('#rate-legend b')[2].innerText"
         page.wait("what only passed because of learning",
                   lambda: node.check(principal="bob").status == 200 and page.run(learned) not in ("–", "0"))
+
+    def test_learning_is_never_green(self):
+        node = self.node(1, config=self.rules('rules:\n  - {name: a, match: {user: "*"}, limits: [{requests: 0, per: 1h}]}\n'
+                                              '  - {name: b, match: {path: "*"}, limits: [{requests: 0, per: 1h}]}\n')).wait_ready()
+        self.assertEqual([node.check(user="alice").status for _ in range(3)], [429] * 3)
+        page = self.look(node)
+        page.wait_text("#verdict", "All well")
+        green = page.find("#verdict-mark").value_of_css_property("color")
+        for options, words in ((["--rule", "a"], "1 rule is learning"), ([], "learning is on")):
+            self.assertEqual(self.starling("learning", "on", "--server", node.address, *options).returncode, 0)
+            page.wait_text("#verdict", words)
+            self.assertNotEqual(page.find("#verdict-mark").value_of_css_property("color"), green)
+            node.hit(1, user="alice")
+        self.assertIn("starling learning status", page.texts("#advice code"))
+        page.wait_text("#rules", "2 (learning)")
+        page.wait_text("#rules", "3 (limit)")
+
+    def test_the_picture_of_a_rule_has_its_limit_as_a_line(self):
+        node = self.node(1, config=self.rules("""
+rules:
+  - {name: bucket, match: {a: "*"}, limits: [{requests: 5, per: 1s, burst: 9}]}
+  - {name: calls, match: {b: "*"}, at_once: 2}
+  - {name: long, match: {c: "*"}, limits: [{usd: 25, per: 300d}]}
+  - {name: tried, match: {user: "*"}, limits: [{requests: 10, per: 2s}], learning: true}
+""")).wait_ready()
+        for user, hits in (("alice", 2), ("bob", 2), ("carol", 10), (hostile[0], 40)):
+            node.check(user=user, hits=hits)
+        wait_equal("samples", lambda: node.get("/v1/suggest?rule=tried").json()["limits"][0]["samples"], 4)
+        page = self.look(node)
+        page.wait_text("#suggest .limit", "limit 10")
+        self.assertEqual(page.texts("#suggest-rule option"), ["long", "tried"])
+        callers_on_each_side = page.run("""
+            const middle = (node) => node.getBoundingClientRect().top + node.getBoundingClientRect().height / 2;
+            const sides = [0, 0];
+            for (const row of document.querySelectorAll("#suggest li"))
+              sides[Number(middle(row) > middle(document.querySelector("#suggest .limit")))] += Number(row.children[1].innerText);
+            return sides;""")
+        self.assertEqual(callers_on_each_side, [3, 1])
+        page.wait_text("#suggest", "now: 10\t1\t30")
+        page.wait_text("#suggest", hostile[0])
+        page.click("#suggest-rule [value=long]")
+        page.wait_text("#suggest", "25 usd per 300d")
+        page.wait_text("#suggest", "No window with a caller has ended yet")
 
     def test_thirty_peers_as_a_grid_that_keys_walk_and_a_table_that_clicks_sort(self):
         nodes = self.small(31, heartbeat_interval="500ms")
@@ -215,6 +258,8 @@ class Page(PageCase):
         page = self.look(node)
         page.click("#pause")
         page.wait_text("#pulse", "paused")
+        page.wait_text("#suggest", "No window")
+        page.wait("the denials", lambda: page.run("return performance.getEntriesByName(`${location.origin}/metrics`).length"))
         page.wait("no question on its way", lambda: page.run("return performance.getEntriesByType('resource').every((each) => each.responseEnd > 0)"))
         before = asked()
         # Time passes for the page: its own clock of one second ticks, and `asked` adds one each time it looks.
@@ -289,14 +334,15 @@ class Hostile(PageCase):
         page = self.look(node)
         page.run("""
             document.addEventListener("securitypolicyviolation", (event) => (window.refused ??= []).push(event.effectiveDirective));
+            const otherOrigin = `http://${location.hostname}:8080`;
             const place = document.createElement("div");
-            place.innerHTML = '<img src="http://192.0.2.1/x.png" onerror="window.ran = 1"><b style="color: red" onclick="window.ran = 1">x</b>';
+            place.innerHTML = `<img src="${otherOrigin}/x.png" onerror="window.ran = 1"><b style="color: red" onclick="window.ran = 1">x</b>`;
             document.body.append(place);
             place.querySelector("b").click();
             const script = document.createElement("script");
             script.textContent = "window.ran = 2";
             document.body.append(script);
-            fetch("http://192.0.2.1/").catch(() => {});""")
+            fetch(otherOrigin).catch(() => {});""")
         wanted = {"img-src", "script-src-attr", "script-src-elem", "style-src-attr", "connect-src"}
         page.wait("all of it to be refused", lambda: wanted <= set(page.run("return window.refused ?? []")))
         self.assertIsNone(page.run("return window.ran ?? null"))
@@ -353,6 +399,29 @@ class Screens(PageCase):
                 ratio, text = self.contrast()
                 self.assertGreaterEqual(ratio, 4.5, f"{text!r}, {name}")
                 self.keep(name)
+
+    def test_no_column_is_clipped(self):
+        nodes = self.cluster(3, config=self.rules("""
+rules:
+  - {name: model-tokens, match: {team: "*"}, limits: [{tokens: 200M, per: 2s}, {tokens: 900M, per: 300d}],
+     algorithm: sliding_window, learning: true}
+"""))
+        for node in nodes:
+            node.check(team="research-and-development", hits=123_456_789)
+        wait_until("a finished window", lambda: nodes[0].get("/v1/suggest?rule=model-tokens").json()["limits"][0]["samples"])
+        page = self.look(nodes[0])
+        page.wait_text("#callers", "370,370,367")
+        page.wait_text("#suggest", "limit 200,000,000")
+        for width, scheme in ((1400, "light"), (390, "dark")):
+            with self.subTest(width=width):
+                page.screen(width, scheme=scheme)
+                page.wait("the new width", lambda width=width: page.run("return innerWidth") == width)
+                self.assertEqual(page.run("""
+                    return [...document.querySelectorAll(".panel, .scroll, td, td *, .histogram span")]
+                      .filter((each) => each.checkVisibility() && each.scrollWidth > each.clientWidth + 1)
+                      .map((each) => each.innerText)"""), [])
+                ratio, text = self.contrast()
+                self.assertGreaterEqual(ratio, 4.5, text)
 
     def test_the_button_overrules_the_system_and_is_remembered(self):
         node = self.node(1, config=self.one_rule(10)).wait_ready()

@@ -3,8 +3,7 @@
 const callersFew = 15;
 const callersMany = 100;
 
-/** Money comes in millionths of its unit; rows from earlier versions have no unit. */
-const amount = (number, unit = "requests") => (["requests", "tokens", "bytes"].includes(unit) ? whole(number) : (number / 1e6).toLocaleString("en", { maximumFractionDigits: 6 }));
+const callerText = ({ principal, key }) => (principal === null ? `#${key}` : principal === "" ? "all callers together" : principal);
 
 const limitText = (row) => {
   if (row.window_s === 0) return `${whole(row.limit)} at once`;
@@ -78,21 +77,21 @@ class CallersTable {
   }
 
   makeRow() {
-    const row = el("tr", {}, el("td", { class: "caller" }, named("")), el("td", {}, named("")), el("td", { class: "number" }), el("td", { class: "number" }), el("td", {}, meter()), el("td", { class: "number" }), el("td", { class: "quiet line" }, el("bdi")));
-    for (const cell of row.cells) cell.dataset.title = byId("callers").tHead.rows[0].cells[cell.cellIndex].textContent;
-    return row;
+    const row = el("tr", {}, el("td", { class: "caller" }, named("")), el("td", {}, named("")), el("td", { class: "number" }), el("td", { class: "number" }), el("td", {}, meter()), el("td", { class: "number" }), el("td", { class: "quiet parts" }));
+    return withTitles(row, byId("callers"));
   }
 
   updateRow(node, row) {
     const [caller, rule, used, limit, usage, denied, shares] = node.cells;
-    setName(caller.firstElementChild, row.principal === null ? `#${row.key}` : row.principal === "" ? "all callers together" : row.principal, 80);
+    setName(caller.firstElementChild, callerText(row), 80);
     setName(rule.firstElementChild, row.rule === null ? "unknown" : row.rule === "" ? "limit from the request" : row.rule, 40);
-    setText(used, amount(row.used, row.unit));
+    setText(used, usedAmount(row.used, row.unit));
     setText(limit, row.limit === null ? "–" : limitText(row));
     usage.firstElementChild.put(row.limit === null ? 0 : share(row.used, row.limit), "");
     setText(denied, row.denied_here === 0 && row.learned_here > 0 ? `${whole(row.learned_here)} (learning)` : whole(row.denied_here));
-    const words = row.shares.map((each) => `${each.node === null ? `${each.origin.slice(0, 6)}…` : shown(each.node, 24)} ${amount(each.hits, row.unit)}`);
+    const words = row.shares.map((each) => `${each.node === null ? `${each.origin.slice(0, 6)}…` : shown(each.node, 24)}: ${usedAmount(each.hits, row.unit)}`);
     if (row.nodes > row.shares.length) words.push(`${whole(row.nodes - row.shares.length)} more`);
-    setName(shares.firstElementChild, words.join(", "), 400);
+    // For `at_once`, nodes count the calls that have begun, so their numbers do not add up to the running ones.
+    putParts(shares, row.window_s === 0 ? ["–"] : words);
   }
 }

@@ -78,6 +78,24 @@ function putPairs(list, pairs) {
   });
 }
 
+/** Fills a cell of the class "parts" with a list that wraps between its items. */
+function putParts(cell, texts) {
+  const parts = texts.map((text, at) => (at + 1 < texts.length ? `${text}, ` : text));
+  if (cell.textContent !== parts.join("")) cell.replaceChildren(...parts.map((text) => el("bdi", {}, text)));
+}
+
+/** Shows what stands between backticks as code. */
+function setProse(node, text) {
+  const parts = text.split(/`([^`]+)`/);
+  if (node.textContent !== parts.join("")) node.replaceChildren(...parts.map((part, at) => (at % 2 === 1 ? el("code", {}, part) : part)));
+}
+
+/** Gives each cell the title of its column, which a narrow screen shows above it. */
+function withTitles(row, table) {
+  for (const cell of row.cells) cell.dataset.title = table.tHead.rows[0].cells[cell.cellIndex].textContent;
+  return row;
+}
+
 /** A bar that shows the used share of a limit. */
 function meter() {
   const fillPart = el("div", { class: "fill" });
@@ -87,7 +105,7 @@ function meter() {
     fillPart.style.width = `${Math.min(100, 100 * part).toFixed(1)}%`;
     setAttribute(node, "data-is", part >= 1 ? "over" : part >= 0.8 ? "near" : "fine");
     setText(node.children[1], part > 0 ? percent(part) : "–");
-    setName(node.children[2], of, 200);
+    setName(node.children[2], of, 60);
   };
   return node;
 }

@@ -3,7 +3,10 @@
 function putVitals(page, traffic) {
   const { from_self: _ours, ...others } = page.datagrams.dropped; // a node that is in its own list of peers receives its own packets
   const dropped = Object.values(others).reduce((sum, count) => sum + count, 0);
+  const ofAll = (name) => `${whole((page.nodes ?? []).reduce((sum, node) => sum + (node[name] ?? 0), 0))}/s`;
   putPairs(byId("vitals"), [
+    ["Decided by all nodes", ofAll("decisions_per_s")],
+    ["Denied by all nodes", ofAll("denied_per_s")],
     ["Counters", `${whole(page.counters.used)} of ${whole(page.counters.max)}, ${percent(page.counters.fill)} full`],
     ["Gossip out", traffic === null ? "–" : `${perSecond(traffic.sent)}/s, ${bytes(traffic.sent_bytes)}/s`],
     ["Gossip in", traffic === null ? "–" : `${perSecond(traffic.received)}/s`],

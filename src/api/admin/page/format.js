@@ -6,6 +6,20 @@ function whole(number) {
   return wholeNumbers.format(number);
 }
 
+const isMoney = (unit) => !["requests", "tokens", "bytes"].includes(unit);
+
+/** Money comes in millionths of its unit; rows from earlier versions have no unit. */
+function amount(number, unit = "requests") {
+  return isMoney(unit) ? (number / 1e6).toLocaleString("en", { maximumFractionDigits: 6 }) : whole(number);
+}
+
+/** Money has cents, or three digits if it is less than 1. It is rounded down, so that a budget never looks spent too early. */
+function usedAmount(number, unit = "requests") {
+  if (!isMoney(unit)) return whole(number);
+  const step = 10 ** Math.max(0, Math.min(4, String(Math.abs(number)).length - 3));
+  return ((number - number % step) / 1e6).toLocaleString("en", { minimumFractionDigits: 2, maximumFractionDigits: 6 });
+}
+
 /** A rate with few digits: 0.4, 12, 1,234, 567k, 1.2M */
 function perSecond(number) {
   if (number === null) return "–";

@@ -7,6 +7,7 @@ let pageVersion = null;
 let adminPort = null;
 let status = null;
 let lastPage = null;
+let slowPollAt = 0; // by performance.now()
 
 function pick(key) {
   map.pick(key);
@@ -17,9 +18,16 @@ const map = new NeighborhoodMap(pick);
 const peersTable = new PeersTable(pick);
 const chart = new RateChart();
 const callers = new CallersTable(() => poller.askNow());
+const suggestions = new Suggestions(readSuggestion);
 const rules = new RulesTable((name) => readJson(`/v1/rules?${new URLSearchParams({ rule: name })}`), (name) => callers.pickRule(name));
 
 // --- the verdict
+
+function learningText(page) {
+  if (page.advice.some(({ code }) => code === "only_learning")) return "; learning is on, so limits are not enforced";
+  const count = status.rules.filter((rule) => rule.learning).length;
+  return count === 0 ? "" : `; ${counted(count, "rule is", "rules are")} learning and not enforced`;
+}
 
 function verdictOf(page) {
   const dead = page.peers.filter((peer) => peer.state === "dead").length;
@@ -28,8 +36,11 @@ function verdictOf(page) {
   if (page.isolated && page.cluster_size > 1) return ["bad", "✕", "Isolated: this region reaches no other one"];
   if (page.isolated) return ["bad", "✕", `Isolated: this node reaches none of the ${whole(page.cluster_known - 1)} others`];
   const toDo = page.advice.filter(({ kind }) => kind === "to_do").length;
-  if (toDo > 0) return ["warn", "▲", `Ready, ${nodes}; ${toDo === 1 ? "one problem needs" : `${toDo} problems need`} attention`];
-  if (dead > 0) return ["warn", "▲", `Ready, ${nodes}`];
+  const learning = learningText(page);
+  const ready = `Ready, ${nodes}${learning}`;
+  if (toDo > 0) return ["warn", "▲", `${ready}; ${toDo === 1 ? "one problem needs" : `${toDo} problems need`} attention`];
+  if (dead > 0) return ["warn", "▲", ready];
+  if (learning !== "") return ["learning", "◆", ready];
   return ["good", "●", `All well: ready, ${nodes}`];
 }
 
@@ -41,7 +52,7 @@ function putVerdict(page) {
   byId("advice").hidden = page.advice.length === 0;
   const notesOnly = page.advice.every(({ kind }) => kind === "note");
   setText(byId("advice-title"), notesOnly ? "Good to know" : "What to do next");
-  keyed(byId("advice-list"), page.advice, ({ code }) => code, () => el("li"), (item, { kind, text }) => setText(item, (kind === "note" && !notesOnly ? "Good to know: " : "") + shown(text, 600)));
+  keyed(byId("advice-list"), page.advice, ({ code }) => code, () => el("li"), (item, { kind, text }) => setProse(item, (kind === "note" && !notesOnly ? "Good to know: " : "") + shown(text, 600)));
 }
 
 // --- one poll
@@ -51,6 +62,15 @@ async function read() {
   return { page, newStatus: page.stamp === stamp ? null : await readJson("/v1/status") };
 }
 
+async function readSuggestion() {
+  const rule = suggestions.rule();
+  if (rule !== "") suggestions.put(rule, await readJson(`/v1/suggest?${new URLSearchParams({ rule })}`).catch(() => null));
+}
+
+async function readDenials() {
+  rules.putDenials(await readText("/metrics").then(denialsByRule, () => null));
+}
+
 function showAll({ page, newStatus }) {
   if (newStatus !== null) {
     status = newStatus;
@@ -58,9 +78,14 @@ function showAll({ page, newStatus }) {
     adminPort = portOf(status.listeners.admin);
     rules.putRules(status);
     callers.putRules(status.rules);
+    suggestions.putRules(status.rules);
     putSettings(status.settings);
   }
   show(page);
+  if (newStatus === null && performance.now() < slowPollAt) return;
+  slowPollAt = performance.now() + slowPollMs;
+  readSuggestion();
+  readDenials();
 }
 
 function portOf(listener) {

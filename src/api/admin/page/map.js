@@ -64,7 +64,7 @@ class NeighborhoodMap {
     const width = Math.max(280, Math.round(this.width));
     const height = peers.length === 0 ? 170 : peers.length <= 2 ? 210 : peers.length <= 6 ? 310 : 360;
     setAttribute(picture, "viewBox", `0 0 ${width} ${height}`);
-    const shortOf = this.shortNames();
+    const shortOf = this.shortNames(12);
     const items = [{ self, x: width / 2, y: height / 2 - 8, name: shortOf(null) }];
     peers.forEach((peer, at) => {
       const angle = (2 * Math.PI * at) / peers.length - Math.PI / 2 + (peers.length === 2 ? Math.PI / 2 : 0);
@@ -106,9 +106,10 @@ class NeighborhoodMap {
   }
 
   /** Returns a function that shortens names by their common start; null is this node. */
-  shortNames() {
+  shortNames(fittingLength = 0) {
     const nameOf = (peer) => (peer ? nameOfPeer(peer) : this.data.self.name);
-    const common = commonStart([null, ...this.data.peers].filter((peer) => !peer || peer.name !== "").map(nameOf));
+    const names = [null, ...this.data.peers].filter((peer) => !peer || peer.name !== "").map(nameOf);
+    const common = names.some((name) => name.length > fittingLength) ? commonStart(names) : 0;
     return (peer) => (common > 4 && (!peer || peer.name !== "") ? `…${nameOf(peer).slice(common)}` : nameOf(peer));
   }
 

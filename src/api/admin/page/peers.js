@@ -84,7 +84,7 @@ class PeersTable {
       }
       return el("td", { class: number ? "number" : null });
     });
-    return el("tr", {}, ...cells);
+    return withTitles(el("tr", {}, ...cells), byId("peers"));
   }
 
   updateRow(node, peer) {

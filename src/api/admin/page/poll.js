@@ -1,14 +1,18 @@
 // Polls the node: not while the page is hidden, and less often while the node does not answer.
 
 const pollMs = 2000;
+const slowPollMs = 10_000; // for what changes slowly, or costs the node as much as a scrape
 const patienceMs = 5000; // timeout of one request
 const backOffMs = [1000, 2000, 4000, 8000];
 
-async function readJson(path) {
+async function answerTo(path) {
   const answer = await fetch(path, { cache: "no-store", signal: AbortSignal.timeout(patienceMs) });
   if (!answer.ok) throw Object.assign(new Error(`${answer.status}`), { status: answer.status });
-  return answer.json();
+  return answer;
 }
+
+const readJson = async (path) => (await answerTo(path)).json();
+const readText = async (path) => (await answerTo(path)).text();
 
 class Poller {
   /** `read` sends the request and throws if it fails, `show` gets the result; `onChange` is called when the state below changes. */

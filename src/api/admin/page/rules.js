@@ -19,6 +19,7 @@ class RulesTable {
     this.onPick = onPick; // shows the callers of a rule
     this.rules = null;
     this.hottest = new Map();
+    this.denials = null;
     this.othersAtMost = 0;
     this.open = null; // name of the rule whose details are shown
     this.details = null;
@@ -40,6 +41,12 @@ class RulesTable {
     this.othersAtMost = othersAtMost;
     this.hottest = new Map(rows.map((row) => [row.rule, row]));
     if (this.rules !== null) this.draw();
+  }
+
+  /** `denials` is the result of denialsByRule, or null if the node did not answer. */
+  putDenials(denials) {
+    this.denials = denials;
+    this.draw();
   }
 
   usage(rule) {
@@ -73,20 +80,21 @@ class RulesTable {
   }
 
   makeRow({ rule, detail }) {
-    if (detail) return el("tr", { class: "inline" }, el("td", { colspan: "5" }, el("dl", { class: "pairs" }), el("p", {}, el("button", { type: "button", onclick: () => this.onPick(rule.name) }, "Show its callers"))));
+    if (detail) return el("tr", { class: "inline" }, el("td", { colspan: "6" }, el("dl", { class: "pairs" }), el("p", {}, el("button", { type: "button", onclick: () => this.onPick(rule.name) }, "Show its callers"))));
     const name = el("button", { type: "button", class: "name", onclick: () => this.toggle(rule.name) }, named(""));
     const bar = meter();
-    return el("tr", {}, el("td", {}, name, el("bdi", { class: "under quiet" })), el("td"), el("td", { class: "broad" }, bar), el("td"), el("td", { class: "quiet from" }));
+    return withTitles(el("tr", {}, el("td", {}, name, el("bdi", { class: "under quiet" })), el("td"), el("td", { class: "broad" }, bar), el("td", { class: "parts" }), el("td"), el("td", { class: "quiet from" })), byId("rules"));
   }
 
   updateRow(node, rule) {
-    const [name, limit, bar, marks, from] = node.cells;
+    const [name, limit, bar, denied, marks, from] = node.cells;
     setName(name.querySelector("bdi"), rule.name, 60);
     setAttribute(name.firstElementChild, "aria-expanded", String(this.open === rule.name));
     setName(name.lastElementChild, matchText(rule.match), 60);
     setText(limit, limitsText(rule.live_limits ?? (rule.unlimited ? "unlimited" : rule.limits), rule.at_once));
     const row = this.hottest.get(rule.name);
     bar.firstElementChild.put(this.usage(rule), row === undefined ? this.words() : row.principal === "" ? "all callers together" : row.principal);
+    putParts(denied, this.denials?.get(rule.name)?.map(([reason, count]) => `${whole(count)} (${reason.replace("_", " ")})`) ?? ["–"]);
     const tags = [];
     if (this.usage(rule) >= 1 && !rule.learning) tags.push(["over", "at its limit"]);
     if (rule.learning) tags.push(["learning", "learning"]);

@@ -1,4 +1,4 @@
-// Converts growing counters to rates. Uses no browser API, so that tests/interop can run this file in Node.js.
+// The numbers behind the charts and tables. Uses no browser API, so that tests/interop can run this file in Node.js.
 
 /** Keeps the rates between successive samples {at (ms), counters by name}; a gap is stored as null. */
 class Series {
@@ -67,4 +67,20 @@ function niceCeiling(value) {
   if (!(value > 1)) return 1;
   const power = 10 ** Math.floor(Math.log10(value));
   return [1, 2, 5, 10].map((step) => step * power).find((step) => step >= value * 0.9999999);
+}
+
+/** How many of the sorted `bars` {from, to} lie within `limit`. A bar that contains the limit counts in part. */
+function placeAmong(bars, limit) {
+  return bars.reduce((sum, { from, to }) => sum + Math.max(0, Math.min(1, (limit + 1 - from) / (to + 1 - from))), 0);
+}
+
+/** From the text of /metrics: rule -> [[reason, count], ...]. What a rule would have denied has the reason "learning". */
+function denialsByRule(metrics) {
+  const rules = new Map();
+  const sample = /^starling_(?:denials|decisions)_total\{domain="(?!request:)(?:[^"\\]|\\.)*",rule="((?:[^"\\]|\\.)*)",(?:reason="(\w+)"|result="learning_denied")\} ([1-9]\S*)$/gm;
+  for (const [, label, reason = "learning", count] of metrics.matchAll(sample)) {
+    const name = label.replace(/\\(.)/g, (_, escaped) => (escaped === "n" ? "\n" : escaped));
+    rules.set(name, [...rules.get(name) ?? [], [reason, Number(count)]]);
+  }
+  return rules;
 }
