@@ -39,14 +39,14 @@ refusals = [
 ]
 
 
-def is_lenient(failure, case):
+def is_lenient(failure, case, url):
     """Whether the node may take this request, although it does not fit the schemas."""
     if "`keys` in query" in failure.message:  # In a URL, every value is a string.
         return True
     if (case.method, case.path) == ("DELETE", "/v1/overrides"):  # Only setting refuses a long name.
         return "set_by" in failure.message and "maxLength" in failure.message
     if case.path == "/v1/report":
-        if any(case.query.get(name) in ("", "-") for name in re.findall(r"`(\w+)`", failure.message)):  # An unknown amount.
+        if any(f"`{name}`" in failure.message for name in re.findall(r"[?&](\w+)=-?(?=&|$)", url)):  # An amount may be empty or `-`.
             return True
         # These two can also be keys of a caller.
         return re.search(r"`(status|estimated)`", failure.message) and "starling-lease" not in case.query
@@ -59,6 +59,6 @@ def filter_failure(context, failure, case, response):
     if isinstance(failure, RejectedPositiveData) and response.status_code == 400:
         return not any(re.match(each, response.json()["message"]) for each in refusals)
     if isinstance(failure, AcceptedNegativeData):
-        return not is_lenient(failure, case)
+        return not is_lenient(failure, case, response.request.url)
     # A check takes any method.
     return not (isinstance(failure, UnsupportedMethodResponse) and case.path.startswith("/v1/check"))
