@@ -43,6 +43,10 @@ static bool read_header(StarlingText line, StarlingAnswer* answer, uint64_t* bod
     answer->content_type = value;
   } else if (EQUALS(name, "Starling-Lease")) {
     answer->lease = value;
+  } else if (EQUALS(name, "Starling-Rule")) {
+    answer->rule = value;
+  } else if (EQUALS(name, "Starling-Reason")) {
+    answer->reason = value;
   } else if (BEGINS_WITH(name, "RateLimit") || BEGINS_WITH(name, "X-RateLimit-") ||
              BEGINS_WITH(name, "Starling-") || BEGINS_WITH(name, "Retry-After") ||
              EQUALS(name, "X-Should-Retry")) {

@@ -30,6 +30,8 @@ typedef struct {
   bool learned;      ///< passed only because of learning mode
   uint64_t wait_ms;  ///< the request may pass only after this time
   StarlingText lease;
+  StarlingText rule;  ///< that denies the request, or would without learning mode
+  StarlingText reason;
   StarlingText content_type;
   StarlingText body;
   size_t headers_count;

@@ -32,6 +32,8 @@ typedef struct {
   size_t headers_count;
   StarlingText content_type;  ///< of a refusal
   StarlingText body;
+  StarlingText rule;  ///< of the last check that has named one
+  StarlingText reason;
   size_t leases_count;
   StarlingText leases[starling_limits_max];
 } State;
@@ -135,6 +137,10 @@ static void on_answer(StarlingWaiter* waiter, const StarlingAnswer* answer) {
     state->headers_count = answer->headers_count;
   }
   if (answer->lease.size > 0) state->leases[state->leases_count++] = keep(&room, answer->lease);
+  if (answer->rule.size > 0) {
+    state->rule = keep(&room, answer->rule);
+    state->reason = keep(&room, answer->reason);
+  }
   state->content_type = keep(&room, answer->content_type);
   state->body = keep(&room, answer->body);
   const ngx_msec_t wait_ms = (ngx_msec_t)answer->wait_ms;
@@ -331,15 +337,17 @@ static ngx_int_t add_headers(ngx_http_request_t* r) {
   return next_header_filter(r);
 }
 
-enum { status_variable, time_variable };
+enum { status_variable, time_variable, rule_variable, reason_variable };
 
 static ngx_int_t get_variable(ngx_http_request_t* r, ngx_http_variable_value_t* value, uintptr_t which) {
   const State* state = find_state(r->main);
-  if (state == NULL || state->outcome == undecided) {
+  if (state == NULL || state->outcome == undecided || (which >= rule_variable && state->rule.size == 0)) {
     value->not_found = 1;
     return NGX_OK;
   }
   ngx_str_t text = outcome_names[state->outcome];
+  if (which == rule_variable) text = string_of(state->rule);
+  if (which == reason_variable) text = string_of(state->reason);
   if (which == time_variable) {
     text.data = ngx_pnalloc(r->pool, NGX_INT_T_LEN + sizeof ".000");
     if (text.data == NULL) return NGX_ERROR;
@@ -353,7 +361,9 @@ static ngx_int_t get_variable(ngx_http_request_t* r, ngx_http_variable_value_t* 
 ngx_int_t starling_request_add_variables(ngx_conf_t* cf) {
   // Not $starling_status: the files for auth_request set that one, also while the module is loaded.
   static ngx_str_t names[] = {[status_variable] = ngx_string("starling_limit_status"),
-                              [time_variable] = ngx_string("starling_limit_time")};
+                              [time_variable] = ngx_string("starling_limit_time"),
+                              [rule_variable] = ngx_string("starling_limit_rule"),
+                              [reason_variable] = ngx_string("starling_limit_reason")};
   for (size_t i = 0; i < sizeof names / sizeof *names; ++i) {
     ngx_http_variable_t* variable = ngx_http_add_variable(cf, &names[i], NGX_HTTP_VAR_NOCACHEABLE);
     if (variable == NULL) return NGX_ERROR;
