@@ -1,7 +1,17 @@
 #!/usr/bin/env python3
 """Caddy, as scripts/gateways/caddy has it."""
 
-from gateways import BACKEND, NODE, Contract, GatewayCase, Process, copied, main, need
+from gateways import (
+    BACKEND,
+    NODE,
+    Contract,
+    GatewayCase,
+    Process,
+    copied,
+    main,
+    need,
+    wait_until,
+)
 
 caddy, = need("caddy", "caddy")
 
@@ -26,6 +36,12 @@ class Caddy(Contract, GatewayCase):
         bound = ["prlimit", "--nofile=100"] if variant == "cramped" else []
         return Process([*bound, caddy, "run", "--adapter", "caddyfile", "--config", config], self.directory / f"{scratch.name}.log",
                        environment)
+
+    def test_the_access_log_has_the_rule_and_the_reason_of_a_denial(self):
+        process = self.gateway(self.beside(1))
+        self.assertEqual([self._status("alice") for _ in range(2)], [200, 429])
+        wait_until("the access log", lambda: '"Starling-Reason":["limit"]' in process.log())
+        self.assertIn("Starling-Rule", process.log())
 
 
 if __name__ == "__main__":

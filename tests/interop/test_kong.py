@@ -133,6 +133,18 @@ class Rules:
         self.start(self.by_rules())
         self.assertIn("grpc-status: 8\n", self.head_by_grpc())
 
+    def test_log_plugins_and_spans_get_the_rule_and_the_reason_of_a_denial(self):
+        self.start_node('rules: [{name: few, match: {principal: "*"}, limits: [{requests: 4, per: year}]}]')
+        log = self.directory / "kong-0.log"
+        log.touch()
+        log.chmod(0o666)  # a worker opens it
+        self.start(self.by_rules(), {"name": "file-log", "config": {"path": str(log)}},
+                   {"name": "opentelemetry", "config": {"traces_endpoint": f"http://{self.subnet.host(backend_host)}:{backend_port}/spans"}})
+        self.assertEqual(self.passed(), 4)
+        wait_equal("the log", lambda: [self.kong.log().count(each) for each in ('"rule":"few"', '"reason":"limit"')], [1, 1])
+        if self.kind is RealKong:
+            wait_until("the span", lambda: all(each in self.backend().spans for each in (b"starling.rule", b"few")))
+
     def test_imported_rules_know_consumers_without_a_username(self):
         old = {"_format_version": "3.0", "plugins": [{"name": "rate-limiting", "config": {"year": 2}}],
                "consumers": [{"custom_id": "c-1", "plugins": [{"name": "rate-limiting", "config": {"year": 4}}]}]}

@@ -1,15 +1,27 @@
 #!/usr/bin/env python3
 """The sites of gateways/sites.py with and without Starling, for each way to add it (gateways/ways.py)."""
 
+import dataclasses
+import json
 import pathlib
 import re
 import unittest
 from types import MappingProxyType
 
 from envoy_proxy import envoy_binary, replaced
-from gateways import BACKEND, NODE, GatewayCase, Process, gateways, main, nginx_module
+from gateways import (
+    BACKEND,
+    NODE,
+    GatewayCase,
+    Process,
+    gateways,
+    main,
+    nginx_module,
+    wait_until,
+)
 from gateways.case import backend_host
 from gateways.process import program
+from gateways.sites import sites
 from gateways.ways import HaProxyWay, NginxWay, Way
 
 by_headers = MappingProxyType({"attributes": "principal=X-Api-Key|@client_ip", "trusted_hops": "1"})
@@ -32,6 +44,7 @@ def include(*names):
 @unittest.skipUnless(nginx_module.can_build(), nginx_module.missing)
 class NginxModule(NginxWay, GatewayCase):
     file = "nginx-module/site.conf"
+    logged_rule = "$starling_limit_rule"
 
     @property
     def modules(self):
@@ -93,7 +106,7 @@ class NginxLua(NginxWay, GatewayCase):
 
     def lines(self, site, node, scratch):
         location = between(shipped("nginx-lua/site.conf"), "location / {", "proxy_pass")
-        return {"http": f'lua_package_path "{gateways}/nginx-lua/?.lua;;";',
+        return {"http": f'lua_package_path "{gateways}/nginx-lua/?.lua;;";' + "".join(re.findall("(?m)^map .*", shipped(self.file))),
                 "server": re.search("log_by_lua_block .*", shipped(self.file))[0],
                 "location": replaced(location, '"unix:/run/starling/http.sock"', f'"{node.address}", port = 8080')}
 
@@ -109,6 +122,8 @@ class NginxLuaBeforeLogin(NginxLua):
 
 @unittest.skipUnless(program("haproxy"), "no HAProxy; scripts/interop --install brings one")
 class HaProxyLua(HaProxyWay, GatewayCase):
+    logged_rule = "%[var(txn.starling_rule)]"
+
     def lines(self, site, node, scratch):
         text = replaced(shipped("haproxy/haproxy.cfg"), "/etc/haproxy", f"{gateways}/haproxy")
         return {"global": between(text, "\nglobal", "\ndefaults"),
@@ -118,6 +133,7 @@ class HaProxyLua(HaProxyWay, GatewayCase):
 @unittest.skipUnless(program("haproxy"), "no HAProxy; scripts/interop --install brings one")
 class HaProxySpoe(HaProxyWay, GatewayCase):
     node_settings = MappingProxyType({"spoe_port": "8082"})
+    logged_rule = "%[var(txn.starling.rule)]"
 
     def lines(self, site, node, scratch):
         text = replaced(shipped("haproxy/spoe.cfg"), "/etc/haproxy", f"{gateways}/haproxy")
@@ -131,6 +147,7 @@ class Caddy(Way, GatewayCase):
     kind = "caddy"
     balancer_settings = (("trusted_hops", "2"),)
     node_settings = by_headers
+    test_the_access_log_has_the_rule_and_the_reason_and_the_client_does_not = None  # it can log only what the client gets
 
     def start_site(self, site, node, listen, scratch):
         if node:
@@ -150,25 +167,49 @@ class EnvoyRateLimit(Way, GatewayCase):
     file = "envoy/ratelimit.yaml"
     node_settings = MappingProxyType({"headers": "ietf", "address_keys": "remote_address"})
     address_key = "remote_address"
+    filter_name = "envoy.filters.http.ratelimit"
+    access_log = ""
+
+    @property
+    def logged_rule(self):
+        return f"%DYNAMIC_METADATA({self.filter_name}:starling-rule)%"
+
+    def logging_site(self, site, text):
+        self.access_log = "- " + json.dumps({"name": "why", "typed_config": {
+            "@type": "type.googleapis.com/envoy.extensions.access_loggers.stream.v3.StderrAccessLog",
+            "log_format": {"text_format_source": {"inline_string": text + "\n"}}}})
+        return site
+
+    def test_the_tag_of_the_manual_puts_the_rule_on_a_span(self):
+        tag = re.search("{tag: .*", shipped("../../docs/gateways.md"))[0].replace(EnvoyRateLimit.filter_name, self.filter_name)
+        provider = json.dumps({"name": "zipkin", "typed_config": {
+            "@type": "type.googleapis.com/envoy.config.trace.v3.ZipkinConfig", "collector_cluster": "app", "collector_endpoint": "/spans",
+            "collector_endpoint_version": "HTTP_JSON"}})
+        part = dataclasses.replace(sites[0].envoy, manager=f"tracing: {{provider: {provider}, custom_tags: [{tag}]}}")
+        node = self.node(1, config=self.one_rule(0), max_counters="10000", **self.node_settings).wait_ready()
+        listen, = self._start_sites(dataclasses.replace(sites[0], envoy=part), [node])
+        wait_until("a span with the rule", lambda: self._visit(listen, sites[0].visits[0]) and b'"starling.rule":"' in self.backend().spans)
 
     def start_site(self, site, node, listen, scratch):
         text, indent = shipped(self.file), "\n" + " " * 16
         if not node:
             text = replaced(text, between(text, "http_filters:", f"{indent}  - name: envoy.filters.http.router"), "")
             text = text[:text.index("    - name: starling\n")]
+        text = replaced(text, "access_log:", f"access_log:{indent}  {self.access_log}")
         text = text.replace("domain: gateway", "domain: default")
         text = replaced(text, "http_filters:", f"{site.manager}{indent}http_filters:" + (site.filter and f"{indent}  - {site.filter}"))
         text = replaced(text, "route_config:", f"route_config:{indent}  {site.routes}")
         hosts = {"8000": listen, "9901": listen, "9000": self.subnet.host(backend_host)}
         text = re.sub(r"127\.0\.0\.1(?=, port_value: (\d+))", lambda found: hosts.get(found[1]) or node.address, text)
         return Process([envoy_binary(), "-c", self.write(scratch / "envoy.yaml", text), "--concurrency", "1", "--disable-hot-restart",
-                        "--log-level", "warning"], scratch.with_suffix(".log"))
+                        "--log-level", "warning", "--file-flush-interval-msec", "100"], scratch.with_suffix(".log"))
 
 
 class EnvoyExtAuthz(EnvoyRateLimit):
     file = "envoy/ext_authz.yaml"
     node_settings = MappingProxyType({"attributes": "principal=X-Api-Key,client_ip=X-Client-Address", "address_keys": "client_ip"})
     address_key = "client_ip"
+    filter_name = "envoy.filters.http.ext_authz"
     grpc_code = "UNAVAILABLE"  # as its file says
 
 

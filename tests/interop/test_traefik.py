@@ -37,6 +37,8 @@ class Traefik(Contract, GatewayCase):
         if variant == "balancer":
             substitutes["trustForwardHeader: false"] = "trustForwardHeader: true"
             flags.append(f"--entrypoints.web.forwardedheaders.trustedips={self.client_address()}")
+        if variant == "logging":
+            flags += ["--accesslog.format=json", *(f"--accesslog.fields.headers.names.Starling-{name}=keep" for name in ("Rule", "Reason"))]
         config = copied("traefik/dynamic.yaml", scratch / "dynamic.yaml", substitutes)
         process = Process([traefik, *flags, f"--providers.file.filename={config}"], self.directory / f"{scratch.name}.log")
         self.addCleanup(process.close)
@@ -51,6 +53,12 @@ class Traefik(Contract, GatewayCase):
         with self.client(source=self.client_address()) as client:
             statuses = [client.get(X_Forwarded_For=f"203.0.113.{host}").status for host in (1, 2, 1)]
         self.assertEqual(statuses, [200, 200, 429])
+
+    def test_the_access_log_has_the_rule_and_the_reason_of_a_denial(self):
+        process = self.gateway(self.beside(1), variant="logging")
+        self.assertEqual([self._status("alice") for _ in range(2)], [200, 429])
+        wait_until("the access log", lambda: 'Starling-Reason":"limit"' in process.log())
+        self.assertIn("Starling-Rule", process.log())
 
 
 if __name__ == "__main__":

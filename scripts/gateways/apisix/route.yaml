@@ -6,6 +6,9 @@
 # The routes with Lua wait for rules with `delay`. Set this in conf/config.yaml, or a request is forwarded even if its client has left:
 #     nginx_config: {http_server_configuration_snippet: "lua_check_client_abort on;"}
 #
+# They also tell why a request is denied. Declare two variables, and add them to your access_log_format:
+#     nginx_config: {http_configuration_snippet: 'map "" $starling_rule { default "-"; } map "" $starling_reason { default "-"; }'}
+#
 # Behind a load balancer, set in conf/config.yaml, or clients without a key share one limit:
 #     nginx_config: {http: {real_ip_from: [10.0.0.0/8], real_ip_header: X-Forwarded-For}}
 #

@@ -78,6 +78,9 @@ static_resources:
                             # The client's address, written by Envoy. It replaces a header of this name that the client sent.
                             - {key: x-client-address, value: "%DOWNSTREAM_REMOTE_ADDRESS_WITHOUT_PORT%"}
                         authorization_response:
+                          # For your access log and spans: why a request is denied.
+                          dynamic_metadata_from_headers:
+                            patterns: [{exact: starling-rule}, {exact: starling-reason}]
                           # Headers that the client gets with a denial (without this list: all) ...
                           allowed_client_headers:
                             patterns:

@@ -12,6 +12,7 @@
 --         txn.starling_<name>      the headers for the client, in lower case and with _ instead of -
 --         txn.starling_body        JSON for the client, with `denied`
 --         txn.starling_lease       for the end of the call; calls.cfg uses it
+--         txn.starling_rule        with txn.starling_reason, for your log-format: why the request is denied
 -- The action does not answer the client; haproxy.cfg does.
 --
 -- The script keeps its own connections to the node. They do not count against `maxconn`, so clients cannot crowd them out.
@@ -32,7 +33,7 @@ local told = {
   "ratelimit-policy", "ratelimit", "x-ratelimit-limit", "x-ratelimit-remaining", "x-ratelimit-reset",
   "x-ratelimit-limit-requests", "x-ratelimit-remaining-requests", "x-ratelimit-reset-requests",
   "x-ratelimit-limit-tokens", "x-ratelimit-remaining-tokens", "x-ratelimit-reset-tokens",
-  "retry-after", "retry-after-ms", "x-should-retry", "starling-begins-anew", "starling-lease",
+  "retry-after", "retry-after-ms", "x-should-retry", "starling-begins-anew", "starling-lease", "starling-rule", "starling-reason",
 }
 
 -- Escapes all bytes with a meaning in a query, so that a client cannot add parameters to the check.

@@ -127,6 +127,10 @@ local function read_answer(socket)
       answer.content_type = value
     elseif lower == "starling-lease" then
       answer.lease = value
+    elseif lower == "starling-rule" then
+      answer.rule = value
+    elseif lower == "starling-reason" then
+      answer.reason = value
     elseif lower == "starling-wait" then
       answer.wait_ms = tonumber(value)
     elseif lower == "connection" and value:lower() == "close" then
@@ -280,6 +284,19 @@ function starling.key()
   return key
 end
 
+local function set_variable(name, value) ngx.var[name] = value end
+
+-- Tells the gateway's log and span why a request is denied, or would be without learning mode.
+local function note_denial(answer)
+  local kong = rawget(_G, "kong")
+  local span = kong and kong.tracing and kong.tracing.active_span()
+  for _, name in ipairs({ "rule", "reason" }) do
+    pcall(set_variable, "starling_" .. name, answer[name]) -- fails unless the site declares and uses the variable
+    if kong then kong.log.set_serialize_value("starling." .. name, answer[name]) end
+    if span then span:set_attribute("starling." .. name, answer[name]) end
+  end
+end
+
 local function refusal(answer)
   local headers = answer.headers
   local verdict = { allowed = false, denied = answer.status == 429, status = answer.status, headers = headers, body = answer.body }
@@ -307,6 +324,7 @@ local function decide(address, request, options)
     ngx.sleep(second_try_pause_s)
     answer = consult(node, request, options) or answer
   end
+  if answer and answer.rule then note_denial(answer) end
   if answer and answer.status == 200 then
     if answer.lease then remember_lease({ text = answer.lease, node = node, question = request, options = options }, options) end
     return { allowed = true, headers = answer.headers }, answer.wait_ms

@@ -1,7 +1,7 @@
 """What the proxies protect: answers every request with what it got, so that a test sees what came through.
 
 /socket, /stream and /crash are a WebSocket, a stream of events, and a request that gets no answer.
-A request with X-Hold is answered only after `end_stream`.
+A request with X-Hold is answered only after `end_stream`. What is posted to /spans is kept.
 """
 
 import http.server
@@ -30,6 +30,8 @@ class _Handler(http.server.BaseHTTPRequestHandler):
         with self.server.lock:
             self.server.requests_count += 1
             self.server.arrived.append(self.headers.items())
+            if self.path == "/spans":
+                self.server.spans += body
         if "X-Hold" in self.headers:
             self.server.stream_ends.acquire(timeout=self.timeout)
         {"/socket": self._socket, "/stream": self._stream, "/crash": self._crash}.get(self.path, lambda: self._tell(body))()
@@ -81,6 +83,7 @@ class Backend:
         self._server.lock = threading.Lock()
         self._server.requests_count = self._server.crashes_count = 0
         self.arrived = self._server.arrived = []  # the headers of each request
+        self.spans = self._server.spans = bytearray()
         self._server.stream_ends = threading.Semaphore(0)
         threading.Thread(target=self._server.serve_forever, kwargs={"poll_interval": 0.05}, daemon=True).start()
 

@@ -80,7 +80,8 @@ class RealKong:
         self._log = folder.with_suffix(".log")
         settings = {
             "prefix": folder / "prefix", "database": "off", "declarative_config": folder / "declared.json",
-            "plugins": "starling,rate-limiting,key-auth,ai-proxy,post-function", "lua_package_path": _install(folder),
+            "plugins": "starling,rate-limiting,key-auth,ai-proxy,post-function,file-log,opentelemetry",
+            "lua_package_path": _install(folder), "tracing_instrumentations": "request", "tracing_sampling_rate": 1,
             "untrusted_lua": "sandbox", "untrusted_lua_sandbox_requires": "starling", "starling_node": node,
             "proxy_listen": f"{address}:{gateway_port}, {address}:{http_2_port} http2", "admin_listen": f"{address}:{admin_port}",
             "status_listen": f"{address}:8007", "admin_gui_listen": "off", "anonymous_reports": "off", "dns_resolver": address,

@@ -49,7 +49,10 @@ local pdk = {
   router = { get_service = function() return ngx.ctx.service end, get_route = function() return ngx.ctx.route end },
   request = { get_header = function(name) return ngx.req.get_headers()[name] end, get_path = function() return ngx.var.uri end },
   response = { set_headers = set_headers, exit = exit, error = exit_with_error },
-  log = { err = function(...) ngx.log(ngx.ERR, ...) end },
+  log = {
+    err = function(...) ngx.log(ngx.ERR, ...) end,
+    set_serialize_value = function(name, value) ngx.log(ngx.NOTICE, ("for log plugins: %q:%q"):format(name:match("%.(.*)"), value)) end,
+  },
   ctx = setmetatable({}, { __index = function() return ngx.ctx.of_plugin end }),
 }
 

@@ -13,7 +13,7 @@ import re
 import socket
 import subprocess
 
-from harness import patience, wait_until
+from harness import patience, wait_equal, wait_until
 
 from . import spellings
 from .case import backend_host, backend_port, first_gateway_host, gateway_port
@@ -56,6 +56,7 @@ class Way:
     address_key = "principal"   # under which the node gets the client's address
     balancer_settings = ()      # of the nodes, as the gateway's file says
     is_behind_balancer = False
+    logged_rule = None          # the rule of a denial, in the format of an access log
 
     def __init_subclass__(cls):
         super().__init_subclass__()
@@ -123,6 +124,22 @@ class Way:
         self.assertAlmostEqual(int(denied.headers["Retry-After-Ms"]) / 1000, int(denied.headers["Retry-After"]), delta=1)
         self.assertEqual(denied.headers.get_all("Content-Type"), ["application/json"])
         self.assertEqual(denied.json()["message"], message if self.passes_message else "rate limit exceeded")
+
+    def logging_site(self, site, text):
+        """Returns this gateway's part of a site, with an access log of this format."""
+        raise NotImplementedError
+
+    def test_the_access_log_has_the_rule_and_the_reason_and_the_client_does_not(self):
+        rules = [{"name": name, "match": {"principal": name}, "limits": [{"requests": 1, "per": "year"}], "learning": name == "trial"}
+                 for name in ("real", "trial")]
+        node = self.node(1, config=self.rules(json.dumps({"rules": rules})), max_counters="10000", **self.node_settings).wait_ready()
+        part = self.logging_site(getattr(sites[0], self.kind), f"why={self.logged_rule},{self.logged_rule.replace('rule', 'reason')}")
+        listen, = self._start_sites(dataclasses.replace(sites[0], **{self.kind: part}), [node])
+        with Client(listen, gateway_port) as client:
+            answers = [client.get(key=name) for name in ("real", "real", "trial", "trial")]
+        self.assertEqual([(each.status, each.headers["Starling-Rule"]) for each in answers], [(status, None) for status in (200, 429, 200, 200)])
+        wait_equal("the access log", lambda: re.findall(r"(?m)^why=-?(\w*),-?(\w*)", (self.directory / "gateway-0.log").read_text()),
+                   [("", ""), ("real", "limit"), ("", ""), ("trial", "limit")])
 
     def test_a_denied_client_of_a_grpc_service_is_told_why(self):
         if subprocess.run(["/usr/bin/python3", "-c", "import grpc"], capture_output=True, check=False).returncode != 0:
@@ -213,6 +230,11 @@ class NginxWay(Way):
     modules = ()
     file = None  # that has the lines for a balancer
     http_2_port = 8002
+    logged_rule = "$starling_rule"
+
+    def logging_site(self, site, text):
+        """It has an internal redirect, which the variables must outlast."""
+        return dataclasses.replace(site, http=f"log_format why {text};", server="access_log SCRATCH.log why;", location="root WWW;")
 
     def start_site(self, site, node, listen, scratch):
         ours = self.lines(site, node, scratch) if node else {}
@@ -228,6 +250,9 @@ class HaProxyWay(Way):
     """`lines(site, node, scratch)` returns what to add to "global" and "frontend", and further "sections"."""
 
     kind = "haproxy"
+
+    def logging_site(self, site, text):
+        return dataclasses.replace(site, frontend=f"log stderr format raw local0\n option dontlognull\n log-format {text}")
 
     def start_site(self, site, node, listen, scratch):
         ours = self.lines(site, node, scratch) if node else {}
