@@ -32,6 +32,10 @@ def starling(scope=None, **config):
     return {"name": "starling", **(scope or {}), "config": {"timeout": 10000, **config}}
 
 
+def used(node, principal):
+    return sum(each["used"] for each in node.counters(principal=principal))
+
+
 class KongCase(GatewayCase):
     """The service `shop` has the routes of `paths`. With `vendor`, it answers as a language model."""
 
@@ -99,14 +103,14 @@ class Rules:
         for target, key in (("/chat", "alice"), ("/chat-stream", "bob")):
             for count, encoding in enumerate(("identity", "gzip", "identity"), start=1):
                 self.assertEqual(self.chat(target, key, Accept_Encoding=encoding).status, 200)
-                wait_equal(f"the tokens of {target}", lambda key=key: node.counters(principal=key)[0]["used"], count * 150)
+                wait_equal(f"the tokens of {target}", lambda key=key: used(node, key), count * 150)
             self.assertEqual(self.chat(target, key).status, 429)
 
     def test_x_tokens_of_a_buffered_answer_counts(self):
         node, proxy = self.start_node(tokens_rule), self.ai_proxy("chat")
         self.start(login, self.by_rules(), proxy, vendor=True)
         self.assertEqual(self.chat("/chat?told", "alice").status, 200)
-        wait_equal("the tokens", lambda: node.counters(principal="alice")[0]["used"], 1500)
+        wait_equal("the tokens", lambda: used(node, "alice"), 1500)
 
     def test_calls_that_run_during_a_reload_end_with_their_cost(self):
         node = self.start_node(tokens_rule)
@@ -120,7 +124,7 @@ class Rules:
                 self.backend().end_stream()
         self.assertEqual([call.result().status for call in calls], [200] * 4)
         wait_equal("the running calls", lambda: node.metrics().sum("starling_calls_open"), 0)
-        self.assertEqual(node.counters(principal="alice")[0]["used"], 4 * 18)  # the estimate for such a request
+        self.assertEqual(used(node, "alice"), 4 * 18)  # the estimate for such a request
         self.assertEqual(self.get(apikey="bob").headers["X-RateLimit-Limit"], "450")
 
     def test_a_header_that_the_service_sends_too_arrives_once(self):
@@ -240,6 +244,7 @@ class Plugin(Rules):
 
     def test_its_own_limit_denies_a_grpc_client_with_resource_exhausted(self):
         self.start_node(http_listen=f"unix:{self.socket_path()}")
+        self.node_address = self.subnet.host(9)  # so that only the field leads to the node
         self.start(starling(year=1, node=f"unix:{self.socket_path()}"))
         self.assertEqual(self.passed(), 1)
         self.assertIn("grpc-status: 8\n", self.head_by_grpc())
