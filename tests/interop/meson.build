@@ -2,11 +2,13 @@
 # installed is skipped and prints what to install.
 foreach theme : [
   'apisix',
+  'applications',
   'caddy',
   'azure',
   'calls',
   'compose',
   'delays',
+  'descriptions',
   'envoy_ext_authz',
   'envoy_ratelimit',
   'envoy_tokens',
@@ -42,7 +44,7 @@ foreach theme : [
     env: integration_env,
     depends: starling_exe,
     suite: 'interop',
-    timeout: theme in ['sites', 'models', 'llama', 'litellm', 'kong', 'kong_drawn'] ? 600 : 240,
+    timeout: theme in ['applications', 'descriptions', 'sites', 'models', 'llama', 'litellm', 'kong', 'kong_drawn'] ? 600 : 240,
     is_parallel: true)
 endforeach
 

@@ -101,6 +101,13 @@ class Package(ClusterCase):
                               check=False)
         self.assertIn("syntax is ok", said.stderr)
 
+    def test_the_service_and_the_tarball_have_the_descriptions(self):
+        root = self.unpacked(self.service)
+        with tarfile.open(self.tarball) as tar:
+            top = self.tarball.name.removesuffix(".tar.gz")
+            for name in ("openapi.json", "rules.schema.json"):
+                self.assertEqual(tar.extractfile(f"{top}/share/starling/{name}").read(), (root / "usr/share/starling" / name).read_bytes())
+
     def test_all_packages_have_the_same_binary(self):
         with tarfile.open(self.tarball) as tar:
             top = self.tarball.name.removesuffix(".tar.gz")
