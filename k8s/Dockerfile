@@ -13,8 +13,12 @@ RUN meson setup build -Dtests=false -Doptimization=2 -Ddebug=false -Dwerror=fals
     && scripts/image-root /image
 
 FROM scratch
+# The build does not see the history. To name the commit, add --build-arg REVISION=$(git rev-parse HEAD).
+ARG REVISION
 LABEL org.opencontainers.image.title="starling" \
       org.opencontainers.image.description="A peer-to-peer rate limiter for API gateways" \
+      org.opencontainers.image.version="0.3.0" \
+      org.opencontainers.image.revision="$REVISION" \
       org.opencontainers.image.licenses="Apache-2.0"
 COPY --from=build /image /
 # So that `kubectl exec` finds the binary.

@@ -54,7 +54,7 @@ class Files(ImageCase):
 
     def test_what_is_in_the_binary_comes_with_its_licence_and_for_scanners(self):
         described = sorted(path.name for path in (self.root / "var/lib/dpkg/status.d").iterdir())
-        self.assertLessEqual({"libc6-dev", "libfmt-dev", "libuv1-dev", "nlohmann-json3-dev"}, set(described))
+        self.assertLessEqual({"libc6-dev", "libfmt-dev", "libuv1-dev", "nlohmann-json3-dev", "tzdata"}, set(described))
         self.assertTrue({"node-llhttp", "libllhttp-dev"} & set(described), described)
         self.assertNotIn("doctest-dev", described)  # only tests use it
         for name in described:
@@ -63,11 +63,12 @@ class Files(ImageCase):
                 self.assertTrue((self.root / text.lstrip("/")).is_file(), (name, text))
         self.assertIn("Apache License", (self.root / "usr/share/doc/starling/copyright").read_text(encoding="utf-8"))
 
-    def test_nothing_in_it_can_be_written_by_its_user_or_gives_more_rights(self):
+    def test_its_user_can_write_only_state_and_nothing_gives_more_rights(self):
         for path in self.root.rglob("*"):
             if not path.is_symlink():
                 self.assertEqual(path.stat().st_mode & 0o6022, 0, path)
-                self.assertEqual(path.stat().st_uid, os.geteuid(), path)
+                self.assertEqual(path.stat().st_uid, node_uid if path == self.root / "state" else os.geteuid(), path)
+        self.assertEqual(os.listdir(self.root / "state"), [])
 
     def test_a_folder_with_something_in_it_is_left_alone(self):
         self.directory.joinpath("precious").touch()
@@ -110,6 +111,15 @@ class Recipe(ImageCase):
         self.assertEqual([rest for first, rest in self.steps if first == "FROM"], ["debian:bookworm AS build", "scratch"])
         self.assertIn("scripts/image-root /image", self.last("RUN"))
         self.assertEqual([rest for first, rest in self.steps if first == "COPY"][-1], "--from=build /image /")
+
+    def test_its_label_has_the_version_of_the_binary(self):
+        self.assertIn(f'org.opencontainers.image.version="{self.starling("--version").stdout.split()[1]}"', self.last("LABEL"))
+
+    def test_all_examples_use_one_version_of_nginx(self):
+        places = {"chart/values.yaml": r"image: nginx:(\S+)", "compose/compose.yaml": r"image: nginx:(\S+)",
+                  "overlays/sidecar-nginx/kustomization.yaml": r'name: nginx\s+newTag: "(.*)"'}
+        tags = [tag for name, pattern in places.items() for tag in re.findall(pattern, (tree / "k8s" / name).read_text(encoding="utf-8"))]
+        self.assertEqual(tags, tags[:1] * 4)
 
     def test_it_names_the_ports_that_a_node_listens_on(self):
         node = self.node(1).wait_ready()

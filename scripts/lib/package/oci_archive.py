@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
 """Writes a folder as a container image, without a container engine: `oci_archive.py ROOT DOCKERFILE NAME:TAG ARCHITECTURE FILE`.
 
-The image has one layer, the files below ROOT, owned by root. What it runs, its user, ports and labels are those of the last stage
-of DOCKERFILE, so that both ways to an image lead to the same one. Times come from $SOURCE_DATE_EPOCH, and the same ROOT gives the
-same bytes.
+The image has one layer, the files below ROOT. What it runs, its user, ports and labels are those of the last stage of DOCKERFILE,
+so that both ways to an image lead to the same one. Variables in labels come from the environment. Times come from
+$SOURCE_DATE_EPOCH, and the same ROOT gives the same bytes.
 
 FILE is an archive of an OCI image layout (https://github.com/opencontainers/image-spec/blob/main/image-layout.md). It also has the
 manifest.json of `docker save`, because `docker load` reads nothing else unless Docker keeps its images in containerd.
@@ -23,6 +23,8 @@ from typing import Any
 
 # Debian's names of architectures that have others in Go, whose names images use.
 architectures = {"armhf": ("arm", "v7"), "armel": ("arm", "v5"), "i386": ("386", ""), "ppc64el": ("ppc64le", "")}
+owners = {"state": 65532}  # as in scripts/image-root; all other files are root's
+index_type = "application/vnd.oci.image.index.v1+json"
 
 
 def entry(name: str, size: int, when: int, mode: int = 0o644) -> tarfile.TarInfo:
@@ -31,13 +33,21 @@ def entry(name: str, size: int, when: int, mode: int = 0o644) -> tarfile.TarInfo
     return info
 
 
+def text(value: Any) -> bytes:
+    return json.dumps(value, indent=1).encode()
+
+
+def index(manifests: list[dict[str, Any]]) -> bytes:
+    return text({"schemaVersion": 2, "mediaType": index_type, "manifests": manifests})
+
+
 def layer(root: pathlib.Path, when: int) -> bytes:
-    """All files below `root` as a tar archive: sorted, owned by root, with one time."""
+    """All files below `root` as a tar archive: sorted, and with one time."""
     made = io.BytesIO()
     with tarfile.open(fileobj=made, mode="w", format=tarfile.USTAR_FORMAT) as tar:
         for path in sorted(root.rglob("*")):
             info = tar.gettarinfo(str(path), str(path.relative_to(root)))
-            info.uid = info.gid = 0
+            info.uid = info.gid = owners.get(info.name, 0)
             info.uname = info.gname = ""
             info.mtime = when
             if info.isreg():
@@ -57,7 +67,8 @@ def settings(dockerfile: str) -> dict[str, Any]:
     for word, rest in steps[last_from + 1:]:
         match word:
             case "LABEL":
-                config.setdefault("Labels", {}).update(re.findall(r'(\S+?)="([^"]*)"', rest))
+                labels = re.sub(r"\$(\w+)", lambda found: os.environ.get(found[1], ""), rest)
+                config.setdefault("Labels", {}).update(re.findall(r'(\S+?)="([^"]*)"', labels))
             case "ENV":
                 config.setdefault("Env", []).append(rest)
             case "USER":
@@ -68,8 +79,8 @@ def settings(dockerfile: str) -> dict[str, Any]:
                 config["Entrypoint"] = json.loads(rest)
             case "CMD":
                 config["Cmd"] = json.loads(rest)
-            case "COPY":
-                pass  # ROOT
+            case "COPY" | "ARG":
+                pass  # ROOT, and the environment
             case _:
                 sys.exit(f"oci_archive.py: expected an instruction that it knows in the last stage of the Dockerfile, found {word}")
     return config
@@ -83,9 +94,6 @@ def write(root: pathlib.Path, config: dict[str, Any], name: str, architecture: s
         digest = hashlib.sha256(content).hexdigest()
         blobs[f"blobs/sha256/{digest}"] = content
         return {"mediaType": f"application/vnd.oci.image.{media_type}", "digest": f"sha256:{digest}", "size": len(content)}
-
-    def text(value: Any) -> bytes:
-        return json.dumps(value, indent=1).encode()
 
     files = layer(root, when)
     packed = blob(gzip.compress(files, compresslevel=6, mtime=0), "layer.v1.tar+gzip")
@@ -107,10 +115,37 @@ def write(root: pathlib.Path, config: dict[str, Any], name: str, architecture: s
 
     parts = {
         "oci-layout": text({"imageLayoutVersion": "1.0.0"}),
-        "index.json": text({"schemaVersion": 2, "mediaType": "application/vnd.oci.image.index.v1+json", "manifests": [manifest]}),
+        "index.json": index([manifest]),
         "manifest.json": text([{"Config": path(description), "RepoTags": [name], "Layers": [path(packed)]}]),
         **blobs,
     }
+    pack(parts, file, when)
+
+
+def join(archives: list[pathlib.Path], file: pathlib.Path) -> None:
+    """Writes one image with the platforms of all `archives`, for a registry."""
+    parts: dict[str, bytes] = {}
+    manifests = []
+    for archive in archives:
+        parts |= unpack(archive.read_bytes())
+        manifest, = json.loads(parts["index.json"])["manifests"]
+        names = manifest.pop("annotations")
+        manifests.append(manifest)
+    del parts["manifest.json"]  # it cannot tell platforms apart
+    # Tools take each entry of index.json for an image of its own, so the platforms are in a second index.
+    platforms = index(manifests)
+    digest = hashlib.sha256(platforms).hexdigest()
+    parts[f"blobs/sha256/{digest}"] = platforms
+    parts["index.json"] = index([{"mediaType": index_type, "digest": f"sha256:{digest}", "size": len(platforms), "annotations": names}])
+    pack(parts, file, 0)
+
+
+def unpack(archive: bytes) -> dict[str, bytes]:
+    with tarfile.open(fileobj=io.BytesIO(archive)) as tar:
+        return {info.name: file.read() for info in tar if info.isreg() and (file := tar.extractfile(info))}
+
+
+def pack(parts: dict[str, bytes], file: pathlib.Path, when: int) -> None:
     with tarfile.open(file, "w", format=tarfile.USTAR_FORMAT) as tar:
         for part, content in sorted(parts.items()):
             tar.addfile(entry(part, len(content), when), io.BytesIO(content))
