@@ -142,6 +142,14 @@ class Package(ClusterCase):
         wait_until("the node to be ready", lambda: request(address, 9090, "/readyz").status == 200)
         self.assertEqual(request(address, 8080, "/v1/check?principal=alice").status, 200)
 
+    def test_the_image_gives_its_user_a_folder_for_counts_and_names_its_build(self):
+        config, files = self.layer()
+        with tarfile.open(fileobj=io.BytesIO(files)) as tar:
+            self.assertEqual({each.name: f"{each.uid}:{each.gid}" for each in tar if each.uid or each.gid}, {"state": config["config"]["User"]})
+        version, revision = (config["config"]["Labels"][f"org.opencontainers.image.{name}"] for name in ("version", "revision"))
+        self.assertEqual(version, self.field(self.service, "Version"))
+        self.assertIn(f'described = "{revision}";', (build / "src/base/build.cpp").read_text(encoding="utf-8"))
+
     def test_skopeo_reads_it_as_both_kinds_of_archive(self):
         if not shutil.which("skopeo"):
             self.skipTest("skopeo is not installed")
