@@ -57,12 +57,20 @@ Hits UseProfile::denied_by(Hits limit) const {
   return denied;
 }
 
-std::vector<Suggestion::Bar> UseProfile::bars(std::span<const Hits> steps) const {
+std::vector<Suggestion::Bar> UseProfile::bars(std::span<const Hits> steps, Hits limit) const {
+  const auto bar_at = [&](Hits amount) {
+    Suggestion::Bar bar = bar_of(amount, steps);
+    if (amount <= limit)
+      bar.to = std::min(bar.to, limit);
+    else
+      bar.from = std::max(bar.from, limit + 1);
+    return bar;
+  };
   std::map<Hits, std::uint64_t> counts;
-  for (const auto& [amount, bin] : bins_) counts[bar_of(amount, steps).to] += bin.count;
+  for (const auto& [amount, bin] : bins_) counts[bar_at(bin.sum / bin.count).to] += bin.count;
   std::vector<Suggestion::Bar> all;
   for (Hits next = counts.begin()->first; next <= counts.rbegin()->first; next = all.back().to + 1) {
-    all.push_back(bar_of(next, steps));
+    all.push_back(bar_at(next));
     all.back().count = counts[all.back().to];
   }
   return all;
@@ -86,9 +94,9 @@ void UseProfile::describe(std::span<const Hits> candidates, Suggestion& out) con
   out.median = per_mille(500);
   out.p99 = per_mille(990);
   out.p999 = per_mille(999);
-  out.histogram = bars(fine_steps);
-  if (out.histogram.size() > bars_max) out.histogram = bars(coarse_steps);
-  if (out.histogram.size() > bars_max) out.histogram = bars(std::span(coarse_steps).first(1));
+  out.histogram = bars(fine_steps, out.limit);
+  if (out.histogram.size() > bars_max) out.histogram = bars(coarse_steps, out.limit);
+  if (out.histogram.size() > bars_max) out.histogram = bars(std::span(coarse_steps).first(1), out.limit);
   std::set<Hits> limits(candidates.begin(), candidates.end());
   if (limits.empty())
     limits = {out.limit, bar_of(out.p99, fine_steps).to, bar_of(out.p999, fine_steps).to,

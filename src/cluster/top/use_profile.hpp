@@ -36,7 +36,8 @@ class UseProfile {
   };
 
   Hits denied_by(Hits limit) const;
-  std::vector<Suggestion::Bar> bars(std::span<const Hits> steps) const;
+  /// None reaches across `limit`.
+  std::vector<Suggestion::Bar> bars(std::span<const Hits> steps, Hits limit) const;
 
   absl::flat_hash_map<Hits, Bin> bins_;  // by their largest amount
   PeakSketch peaks_;

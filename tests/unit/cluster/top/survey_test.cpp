@@ -59,7 +59,7 @@ TEST_SUITE("top.survey") {
     UseProfile profile;
     for (Hits caller = 1; caller <= 1000; ++caller)
       profile.add({.caller = caller, .key = {}, .used = caller * 1001}, 10'000);
-    Suggestion out;
+    Suggestion out{.limit = 330'000};
     profile.describe(std::array<Hits, 1>{990'000}, out);
     CHECK(out.median == 510'000);
     CHECK(out.most == 1'001'000);
@@ -68,6 +68,7 @@ TEST_SUITE("top.survey") {
     std::uint64_t shown = 0;
     for (const Suggestion::Bar& bar : out.histogram) shown += bar.count;
     CHECK(shown == 1000);
+    CHECK(std::ranges::count(out.histogram, out.limit, &Suggestion::Bar::to) == 1);
     CHECK(out.histogram.size() <= 12);
   }
 
