@@ -7,6 +7,20 @@
 #include <iterator>
 
 namespace starling::metrics {
+namespace {
+
+void append_label_value(std::string& out, std::string_view text) {
+  std::size_t copied = 0;
+  for (std::size_t i = 0; i < text.size(); ++i) {
+    if (text[i] != '\n' && text[i] != '\\' && text[i] != '"') continue;
+    out += text.substr(copied, i - copied);
+    out += {'\\', text[i] == '\n' ? 'n' : text[i]};
+    copied = i + 1;
+  }
+  out += text.substr(copied);
+}
+
+}  // namespace
 
 void FamilyList::begin(std::string_view name, std::string_view help, std::string_view type) {
   family_ = name;
@@ -15,7 +29,10 @@ void FamilyList::begin(std::string_view name, std::string_view help, std::string
 
 /// 16 digits: an integer that a double holds exactly stands there exactly.
 void FamilyList::write(double value) {
-  if (std::isinf(value))
+  // Most values are whole, and these take a tenth of the time.
+  if (value >= 0 && value < 1e15 && value == std::floor(value))
+    text_ += fmt::format_int(static_cast<std::uint64_t>(value)).c_str();
+  else if (std::isinf(value))
     text_ += value > 0 ? "+Inf" : "-Inf";
   else
     fmt::format_to(std::back_inserter(text_), "{:.16g}", value);
@@ -30,14 +47,7 @@ void FamilyList::add_part(std::string_view suffix, Labels labels, double value) 
     text_ += before;
     text_ += name;
     text_ += "=\"";
-    for (const char c : content) {
-      if (c == '\n') {
-        text_ += "\\n";
-        continue;
-      }
-      if (c == '\\' || c == '"') text_ += '\\';
-      text_ += c;
-    }
+    append_label_value(text_, content);
     text_ += '"';
     before = ',';
   }
