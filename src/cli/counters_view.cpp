@@ -61,7 +61,8 @@ std::string render_counters(const Json& document, const Paint& paint) {
     const std::string rate =
         counter.contains("rate") ? fmt::format("bucket, {} per ", amount_of(counter, "rate")) : "";
     rows.push_back({text_of(counter, "rule"), rate + text_of(counter, "per"),
-                    fmt::format("{} of {}", amount_in(counter, used), amount_of(counter, "limit")),
+                    fmt::format("{} of {}", amount_in(counter, used),
+                                flag_of(counter, "limit_unknown") ? "?" : amount_of(counter, "limit")),
                     text_of(counter, "unit"), reset_of(counter), nodes_of(counter), parts_of(counter)});
     has_parts = has_parts || !rows.back().back().empty();
   }

@@ -20,6 +20,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t byte
     kept_bytes += part.size + 1;
   };
   keep(answer.lease);
+  keep(answer.rule);
+  keep(answer.reason);
   keep(answer.content_type);
   for (std::size_t i = 0; i < answer.headers_count; ++i) {
     keep(answer.headers[i].name);

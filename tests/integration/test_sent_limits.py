@@ -53,6 +53,29 @@ class SentLimits(ClusterCase):
         wait_equal("learning mode", lambda: ask(one, alice).status, 200)
         self.assertEqual([ask(one, alice).headers[name] for name in ("Starling-Rule", "Starling-Reason")], ["plan", "limit"])
 
+    def test_one_name_may_have_several_keys_windows_and_amounts(self):
+        one, other = self.cluster(2)
+        queries = {"user=big": sent("100/year", user="big", hits=60), "team=a": sent("1/1year", team="a"), "user=small": sent("1/year", user="small")}
+        self.assertEqual([passed(one, query, 2) for query in queries.values()], [1, 1, 1])
+        wait_equal("used budgets", lambda: one.metrics().sum("starling_budget_callers", used="1"), 1)
+        self.wait_shown(other, "60 of ?", "counters", "show", "user=big")
+        self.assertEqual(other.metrics().sum("starling_budget_callers"), 0)
+        for caller, query in queries.items():
+            self.wait_shown(other, "plan", "counters", "show", caller)
+            self.command(other, "counters", "reset", "--rule", "plan", caller)
+            wait_equal("a new count", lambda query=query: ask(one, query).status, 200)
+        warned = self.starling("override", "set", "--rule", "plan", "--match", "org=a", "--unlimited", "--server", one.address)
+        self.assertIn("with the keys [team, user]", warned.stderr)
+
+    def test_the_model_of_a_report_names_no_other_caller(self):
+        node, = self.cluster(1, headers="none")
+        for user, cost in enumerate(("tokens=100", "input_tokens=60&output_tokens=40", "hits=100")):
+            query = sent("100tokens/year", user=user)
+            self.assertEqual(ask(node, f"/v1/report?{query}&{cost}&model=m", "POST").text, "")
+            denial = ask(node, query)
+            self.assertEqual((denial.status, denial.headers["Starling-Rule"]), (429, None))
+        self.assertIn("rename it", ask(node, query + "&model=m").text)
+
     def test_names_reach_a_late_node_and_survive_a_reload_and_a_restart(self):
         settings = {"config": self.one_rule(1), "neighborhood_host": self.neighborhood(2)}
         state = str(self.directory / "state")
@@ -65,7 +88,7 @@ class SentLimits(ClusterCase):
         self.wait_shown(one, "77", "rules")
         self.assertEqual([rule["name"] for rule in one.status()["rules"]], ["each", "plan"])
         one.terminate()
-        self.assertIn("1 of 2", self.command(self.node(1, state_dir=state, **settings).wait_ready(), "counters", "show", "user=alice"))
+        self.assertIn("1 of ?", self.command(self.node(1, state_dir=state, **settings).wait_ready(), "counters", "show", "user=alice"))
 
     def test_a_strict_one_is_exact_from_its_first_request(self):
         nodes = self.cluster(4, strict_wait="5s")

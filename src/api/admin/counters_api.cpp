@@ -33,7 +33,7 @@ std::vector<std::string_view> domains_to_show(const http::CheckQuery& query, con
   };
   for (const Rule& rule : rules.rules) {
     if (!rule.is_sent || !rule.by || !query.domain.empty()) continue;
-    if (only.empty() ? !rule.by->empty() && std::ranges::all_of(*rule.by, is_given) : rule.name == only)
+    if (only.empty() ? std::ranges::any_of(*rule.by, is_given) : rule.name == only)
       domains.push_back(rule.domain);
   }
   return domains;

@@ -1,11 +1,13 @@
 #include "admin/override_reach.hpp"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 
 #include "base/secret_keys.hpp"
 #include "base/shown_text.hpp"
+#include "rules/matching.hpp"
 
 namespace starling::admin {
 namespace {
@@ -30,7 +32,7 @@ bool names_caller(const RuntimeOverride& what) {
 }
 
 bool has_open_key(const Rule& rule) {
-  return std::any_of(rule.match.begin(), rule.match.end(), is_open);
+  return rule.is_sent || std::any_of(rule.match.begin(), rule.match.end(), is_open);
 }
 
 /// The value of a rule for a message about an override that does not fit it. It may be a secret.
@@ -49,6 +51,9 @@ std::string misfit(const std::vector<Matcher>& match, const Rule& rule) {
     if (rule.ignores_case(matcher.key) && !matcher.network && matcher != matcher.in_lower_case())
       return fmt::format("rule {} compares {} in lower case; write the value so", in_quotes(rule.name),
                          in_quotes(matcher.key));
+    if (rule.is_sent && rule.by && !std::ranges::binary_search(*rule.by, matcher.key))
+      return fmt::format("requests send the limit {} with the keys [{}], and without {}",
+                         in_quotes(rule.name), fmt::join(*rule.by, ", "), in_quotes(matcher.key));
     if (own == rule.match.end() && rule.exact)
       return fmt::format("rule {} is exact and has no key {}, so no request that it matches has this key",
                          in_quotes(rule.name), in_quotes(matcher.key));
@@ -75,9 +80,11 @@ OverrideReach::OverrideReach(const RuleSet& rules, const std::vector<OverrideVie
 const std::set<std::string_view>& OverrideReach::open_keys() const {
   if (!open_keys_) {
     open_keys_.emplace();
-    for (const Rule& rule : rules_.rules)
+    for (const Rule& rule : rules_.rules) {
       for (const Matcher& matcher : rule.match)
         if (is_open(matcher)) open_keys_->insert(matcher.key);
+      if (rule.is_sent) for_each_caller_key(rule, [&](std::string_view key) { open_keys_->insert(key); });
+    }
   }
   return *open_keys_;
 }

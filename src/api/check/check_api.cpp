@@ -150,8 +150,9 @@ CallReport CheckApi::take_amounts(http::CheckQuery& query, bool has_hits) {
   for (const Entry& entry : query.entries) {
     const auto unit = parse_unit(entry.key);
     const auto field = parse_usage_field(entry.key);
-    const bool is_taken =
-        unit ? !service_.is_key(*unit) : field && has_usage && !service_.is_usage_key(*field);
+    const bool is_taken = query.sent_texts != nullptr ? unit || field
+                          : unit                      ? !service_.is_key(*unit)
+                                                      : field && has_usage && !service_.is_usage_key(*field);
     // As keys, these two still select the price and tell of an estimate.
     if (is_taken || field == UsageField::model || (field == UsageField::estimated && entry.value == "1"))
       read_call_report(entry.key, entry.value, amounts);
@@ -340,7 +341,9 @@ void CheckApi::write(const http::CheckQuery& query, const Decision& decision, De
   response.set_status(decision.allowed ? 200 : query.deny_status);
   RateLimitHeaders& headers = headers_for(query);
   headers.add(decision, ranked, names_, service_.decided_at(), response);
-  if (const LimitStatus* limit = objecting_limit(decision, ranked)) {
+  // Some gateways show all headers of a denial to the client, and `--headers none` must still hide the rules.
+  if (const LimitStatus* limit = objecting_limit(decision, ranked);
+      limit != nullptr && (headers.families() != HeaderFamilies() || query.families)) {
     const std::string_view lines = headers.objection_lines(*limit);
     if (lines.empty())
       headers.add_objection(*limit, names_, response);

@@ -33,14 +33,15 @@ CounterView with_window(CounterView view, const CounterId& id, const CounterSour
 
 }  // namespace
 
-void add_counter_views(const LimitStatus& status, const Account& account, const CounterSources& from,
-                       std::vector<CounterView>& views) {
+void add_counter_views(const LimitStatus& status, std::optional<Hits> limit, const Account& account,
+                       const CounterSources& from, std::vector<CounterView>& views) {
   if (account.kind == LimitKind::unlimited) return;
   const CounterView blank{.rule = std::string(status.rule),
-                          .limit = status.limit,
+                          .limit = limit.value_or(status.limit),
                           .unit = status.unit,
                           .period = status.period,
-                          .kind = account.kind};
+                          .kind = account.kind,
+                          .is_limit_known = limit.has_value()};
   const Balance balance = from.usage.balance(account, from.around, from.counters);
   CounterView view = has_window(account.kind) ? with_window(blank, account.counter, from) : blank;
   if (account.has_second()) view = with_window(std::move(view), account.second(), from);

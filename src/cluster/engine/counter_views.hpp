@@ -16,7 +16,7 @@ struct CounterSources {
 };
 
 /// Appends the current and the previous window, if anything counts in them.
-void add_counter_views(const LimitStatus& status, const Account& account, const CounterSources& from,
-                       std::vector<CounterView>& views);
+void add_counter_views(const LimitStatus& status, std::optional<Hits> limit, const Account& account,
+                       const CounterSources& from, std::vector<CounterView>& views);
 
 }  // namespace starling

@@ -606,9 +606,9 @@ std::vector<CounterView> Engine::counters(const Request& request, WallTime wall)
   const CountedDecision decision = limiter_.look(request, around, counters_);
   std::vector<CounterView> views;
   for (std::size_t i = 0; i < decision.limits.size(); ++i)
-    add_counter_views(top_.as_last_sent(decision.limits[i], decision.counters[i].key), limiter_.account(i),
-                      {.usage = limiter_.usage(), .around = around, .counters = counters_, .gossip = gossip_},
-                      views);
+    add_counter_views(
+        decision.limits[i], top_.limit_of(decision.limits[i], decision.counters[i].key), limiter_.account(i),
+        {.usage = limiter_.usage(), .around = around, .counters = counters_, .gossip = gossip_}, views);
   return views;
 }
 

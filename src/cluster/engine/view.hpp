@@ -102,6 +102,7 @@ struct CounterView {
   Hits running = 0;                   ///< calls
   LimitKind kind = LimitKind::fixed;  ///< `at_once`: only `rule`, `limit` and `running` have a meaning
   Bucket bucket = {};  ///< if it is one, `used` is its level, and `reset_ms` the time until it is full
+  bool is_limit_known = true;  ///< false: requests send it, and this node has heard of none for the caller
 };
 
 /// A runtime override, and how it was set: by which client, on which node and when.

@@ -148,7 +148,7 @@ std::optional<CounterReader::Reading> CounterReader::read_listed(const CounterId
                                                                  const Roster::Entry& entry) const {
   if (ms_since_epoch(around_.wall) / 1000 >= entry.term->ends_s && !is_prolonged(id)) return std::nullopt;
   const auto index = limiter_.find_rule(entry.term->rule);
-  if (!index || !entry.principal) return read_unnamed(id);
+  if (!index || !entry.principal || limiter_.rules().rules[*index].is_sent) return read_unnamed(id);
   // The roster has no limits.
   const std::optional<Terms> terms = terms_of(*index, *entry.principal);
   const auto is_its_limit = [&](const Limit& limit) { return limit.window_s == id.window.length_s; };
@@ -199,7 +199,7 @@ void CounterReader::apply_rule(std::uint32_t index, CounterName& name, Account& 
     if (rule.lease_s > 0) account.counter.window = call_window_at(around_.wall, rule.lease_s);
     return;
   }
-  const bool has_own_amount = rule.is_sent && name.limit != 0 && terms && terms->source != LimitSource::live;
+  const bool has_own_amount = rule.is_sent && terms && terms->source != LimitSource::live;
   if (terms && !has_own_amount) {
     name.group = limiter_.finder().group_of(index, terms->limits);
     for (const Limit& limit : terms->limits)

@@ -41,6 +41,11 @@ class CounterReader {
   std::optional<Reading> read_ban(const CounterId& id) const;
   /// Null if the counter has no label, or one of a rule that this node does not have.
   const Rule* rule_of(const CounterId& id) const;
+  /// The amount that this node has last heard of for the caller.
+  std::optional<Hits> last_limit(CounterKey key) const {
+    const auto name = names_.peek(key);
+    return name ? std::optional(name->limit) : std::nullopt;
+  }
   /// False if the label of the counter names another rule. Then its name need not be asked for.
   bool may_be_of(const CounterId& id, std::string_view rule) const;
   bool has_calls() const { return !call_lengths_.empty() || limiter_.usage().calls().has_former_leases(); }

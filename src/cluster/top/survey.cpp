@@ -37,6 +37,7 @@ void Survey::follow_rules() {
         Watched& watched = watched_[key];
         watched.tag = terms.rule;
         watched.limit = limit;
+        watched.is_sent = rules[index].is_sent;
         watched.is_learning = terms.learning;
         watched.nearness.rule = index;
         watched.nearness.window_s = limit.window_s;
@@ -80,9 +81,10 @@ void Survey::add(Watched& watched, const CounterId& id, UseProfile::Sample sampl
     counters_.for_each_share(counters_.find(id),
                              [&](OriginIndex origin, Hits) { sample.counted_by = origin; });
   watched.profile.add(sample, capacity_);
-  if (!watched.is_learning && sample.used >= watched.limit.requests) ++watched.cut_off;
-  const double part =
-      static_cast<double>(sample.used) / static_cast<double>(std::max<Hits>(watched.limit.requests, 1));
+  const auto limit = watched.is_sent ? reader_.last_limit(id.key) : watched.limit.requests;
+  if (!limit) return;
+  if (!watched.is_learning && sample.used >= *limit) ++watched.cut_off;
+  const double part = static_cast<double>(sample.used) / static_cast<double>(std::max<Hits>(*limit, 1));
   std::size_t index = 0;
   while (index < Nearness::bounds.size() && part > Nearness::bounds[index]) ++index;
   ++watched.nearness.samples[index];
@@ -100,7 +102,7 @@ void Survey::read_period(Watched& watched, const CounterId& id) const {
     return add(watched, id, {.caller = caller, .key = id.key, .used = used}, entry->term->begins_s);
   }
   const auto reading = reader_.read(id, true);
-  if (!reading || used == 0) return;
+  if (!reading || used == 0 || (watched.is_sent && !reading->name)) return;
   const Hits limit = reading->name ? reading->name->limit : watched.limit.requests;
   if (used >= limit - limit / 5) ++watched.budgets.nearly_used;
   if (used >= limit) ++watched.budgets.used_up;

@@ -38,6 +38,7 @@ class Survey {
     RuleTag tag;
     Limit limit;
     bool is_learning = false;
+    bool is_sent = false;  // then `limit` has the amount of only one caller
     UseProfile profile;
     Nearness nearness;
     std::uint64_t cut_off = 0;

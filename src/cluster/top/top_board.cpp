@@ -31,6 +31,8 @@ void TopBoard::note(const Request& request, const CountedDecision& decision, std
   const CounterId& id = decision.counters[index];
   if (status.period != Period::none) [[unlikely]]
     roster_.note(request, decision, index);
+  // An operator's correction does not know the amount that is sent for this caller.
+  if (status.source == LimitSource::rule && limiter_.applied().claims[index].rule->is_sent) return;
   const bool gives_leases = limiter_.applied().claims[index].rule->lease_s != 0;
   const Holder holder = gives_leases || status.rate > 0 ? limiter_.account(index).holder : Holder{};
   const bool is_known = names_.touch(id.key, status.limit);
@@ -94,10 +96,10 @@ void TopBoard::record(const Request& request, const CountedDecision& decision) {
   }
 }
 
-LimitStatus TopBoard::as_last_sent(LimitStatus status, CounterKey key) const {
-  if (status.source == LimitSource::rule && limiter_.rules().rules[status.rule_index].is_sent)
-    if (const auto name = names_.peek(key)) status.limit = name->limit;
-  return status;
+std::optional<Hits> TopBoard::limit_of(const LimitStatus& status, CounterKey key) const {
+  const bool is_sent =
+      status.source == LimitSource::rule && limiter_.rules().rules[status.rule_index].is_sent;
+  return is_sent ? reader_.last_limit(key) : status.limit;
 }
 
 TopScan& TopBoard::scan_for(const TopQuery& query, Instant now) {

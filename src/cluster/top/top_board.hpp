@@ -67,8 +67,8 @@ class TopBoard {
   /// Records the names of the banned callers of the last decision.
   void note_bans(const Request& request, const CountedDecision& decision, WallTime wall);
 
-  /// If requests send this limit, the result has the amount that this node last got for the caller.
-  LimitStatus as_last_sent(LimitStatus status, CounterKey key) const;
+  /// If requests send this limit, the amount that this node last got for the caller, if any.
+  std::optional<Hits> limit_of(const LimitStatus& status, CounterKey key) const;
 
   TopView top(const TopQuery& query, const ClusterState& around, Effects& effects);
 

@@ -75,7 +75,8 @@ std::vector<std::string> never_matched(std::span<const RuleTally> tallies) {
   for (const RuleTally& tally : tallies) {
     const std::uint64_t own = std::accumulate(tally.requests.begin(), tally.requests.end(), std::uint64_t{0});
     matches += own;
-    if (own == 0 && !tally.domain.starts_with(sent_domain_prefix)) names.push_back(shown(tally.rule));
+    if (own == 0 && tally.rule != RuleTallies::others_name && !tally.domain.starts_with(sent_domain_prefix))
+      names.push_back(shown(tally.rule));
   }
   if (matches < matches_certain) names.clear();
   return names;

@@ -178,6 +178,8 @@ NodeStatus Monitor::status(const SavedCounts& saved) const {
   status.listeners.sync = sync_socket_.local_endpoint();
   status.listeners.heartbeat = heartbeat_socket_.local_endpoint();
   status.rules = engine_->shared_rules();
+  if (!status.rules->rules.empty() && status.rules->rules.back().is_sent)
+    status.rules_from += " and requests";
   if (last_reload_) status.reloads.last_ms_ago = ms_since(*last_reload_);
   status.keys = keys_.status(settings_.key_file, now);
   status.counts = engine_->counts();

@@ -4,6 +4,9 @@
 
 #include <algorithm>
 #include <chrono>
+#include <map>
+#include <set>
+#include <tuple>
 #include <utility>
 
 #include "base/shown_text.hpp"
@@ -23,6 +26,29 @@ std::shared_ptr<const SentLimit> shared_limit(Rule rule, std::string_view defini
   limit->rule = std::move(rule);
   limit->definition = definition;
   return limit;
+}
+
+/// A name has one entry in the table for each set of keys and windows, so that operators find all its
+/// callers.
+RuntimeOverride subject_of_sent(const Rule& rule, const KeyedHash& hash) {
+  PrincipalHasher keys(hash, {}, {});
+  if (rule.by) keys.add_keys(*rule.by);
+  std::uint64_t shape = 0;
+  for (const Limit& limit : rule.limits) shape += keys.key(limit.window_s).value;
+  return {.rule = rule.name, .match = {Matcher{.key = "shape", .text = fmt::format("{:016x}", shape)}}};
+}
+
+/// Adds the keys and windows of an earlier entry with the same name, as far as a rule has room for them.
+void widen(Rule& rule, const Rule& earlier) {
+  std::set<std::string> keys;
+  for (const Rule* each : {&std::as_const(rule), &earlier})
+    for_each_caller_key(*each, [&](std::string_view key) { keys.emplace(key); });
+  if (keys.size() <= match_keys_max) rule.by.emplace(keys.begin(), keys.end());
+  if (earlier.unit != rule.unit || earlier.algorithm != rule.algorithm) return;
+  for (const Limit& limit : earlier.limits)
+    if (rule.limits.size() < limits_per_rule_max &&
+        std::ranges::count(rule.limits, limit.window_s, &Limit::window_s) == 0)
+      rule.limits.push_back(limit);
 }
 
 /// `starling usage` needs the rule during the whole next period.
@@ -77,7 +103,8 @@ void SentRules::record(const SentLimit& limit, Instant now) {
   const WallTime wall = Loop::wall();
   const std::string& name = limit.rule.name;
   const OverrideTable& table = engine_.sent_limits();
-  const OverrideEntry* held = table.find(table.place({.rule = name}));
+  const RuntimeOverride subject = subject_of_sent(limit.rule, hash_);
+  const OverrideEntry* held = table.find(table.place(subject));
   const bool is_fresh = held != nullptr && held->holds_at(wall) &&
                         held->stamp.wall_ms >= ms_since_epoch(wall - name_renewed_after);
   if (is_fresh && (held->definition == limit.definition || !may_redefine(name, now))) {
@@ -86,26 +113,27 @@ void SentRules::record(const SentLimit& limit, Instant now) {
   }
   // To look for room takes time, and a flood of names would do so for each request.
   if (held == nullptr && now < full_until_) return;
-  if (engine_.record_sent_limit({.what = {.rule = name},
-                                 .expires_at = name_expiry(limit.rule, wall),
-                                 .definition = limit.definition},
-                                wall - 2 * name_renewed_after, now, wall, effects_))
+  if (engine_.record_sent_limit(
+          {.what = subject, .expires_at = name_expiry(limit.rule, wall), .definition = limit.definition},
+          wall - 2 * name_renewed_after, now, wall, effects_))
     return tend();
   full_until_ = now + std::chrono::seconds(1);
   monitor_.report(Incident::sent_names_full, 1, name);
 }
 
 std::vector<SentRules::Shared> SentRules::listed() {
+  std::map<std::pair<std::string_view, std::string_view>, Shared> former;
+  for (const Shared& limit : enforced_) former[{limit->rule.name, limit->definition}] = limit;
+  auto entries = engine_.sent_limits().holding(Loop::wall()).entries;
+  std::sort(entries.begin(), entries.end(), [](const OverrideEntry* a, const OverrideEntry* b) {
+    return std::tie(a->what.rule, b->stamp) < std::tie(b->what.rule, a->stamp);
+  });
   std::vector<Shared> limits;
-  for (const OverrideEntry* entry : engine_.sent_limits().holding(Loop::wall()).entries) {
+  for (const OverrideEntry* entry : entries) {
     const std::string& name = entry->what.rule;
-    const Rule* taken = engine_.rule_named(name);
-    if ((taken != nullptr && !taken->is_sent) || (!limits.empty() && limits.back()->rule.name == name))
-      continue;
-    const auto same = std::ranges::lower_bound(
-        enforced_, name, {}, [](const Shared& each) -> const std::string& { return each->rule.name; });
-    if (same != enforced_.end() && (*same)->rule.name == name && (*same)->definition == entry->definition) {
-      limits.push_back(*same);
+    if (const Rule* taken = engine_.rule_named(name); taken != nullptr && !taken->is_sent) continue;
+    if (const auto same = former.find({name, entry->definition}); same != former.end()) {
+      limits.push_back(same->second);
     } else if (auto rule = read_sent_rule(name, entry->definition)) {
       limits.push_back(shared_limit(std::move(*rule), entry->definition));
     }
@@ -117,7 +145,12 @@ void SentRules::enforce(std::vector<Shared> limits) {
   enforced_ = std::move(limits);
   RuleSet set = engine_.rules();
   std::erase_if(set.rules, [](const Rule& rule) { return rule.is_sent; });
-  for (const Shared& limit : enforced_) set.rules.push_back(limit->rule);
+  for (const Shared& limit : enforced_) {
+    if (!set.rules.empty() && set.rules.back().name == limit->rule.name)
+      widen(set.rules.back(), limit->rule);
+    else
+      set.rules.push_back(limit->rule);
+  }
   PreparedRules prepared(std::move(set), hash_);
   prepared.digest = engine_.rules_digest();  // peers compare their files by it
   engine_.replace_rules(std::move(prepared));

@@ -56,7 +56,7 @@ class SentRules {
   Effects& effects_;
   absl::flat_hash_map<std::string, Known> known_;
   std::string key_;                                            // scratch
-  std::vector<Shared> enforced_;                               // sorted by name
+  std::vector<Shared> enforced_;                               // by name, then the latest first
   absl::flat_hash_map<std::string, Instant> redefined_until_;  // by name, as in the GCRA
   Instant busy_until_{};  // likewise, for the time that indexing has taken
   Instant full_until_{};

@@ -6,6 +6,7 @@
 #include "rules/folded_descriptor.hpp"
 #include "rules/matching.hpp"
 #include "rules/principal_hash.hpp"
+#include "rules/sent_limit.hpp"
 
 namespace starling {
 
@@ -14,12 +15,15 @@ std::uint64_t CallerStates::question_of(std::uint32_t rule, const Descriptor& de
   std::uint64_t question = rules_.index.key_state(rule);
   for_each_caller_key(rules_.rules->rules[rule], [&](std::string_view key) {
     const Entry* entry = find_entry(descriptor, key);
+    if (entry == nullptr && rules_.rules->rules[rule].is_sent) return;
     question = hash_(question, Fingerprint::of_caller(entry == nullptr ? Entry{} : *entry).value);
   });
   return question;
 }
 
 std::uint64_t CallerStates::answer_of(std::uint32_t rule, const Descriptor& descriptor) const {
+  if (const Rule& own = rules_.rules->rules[rule]; own.is_sent)
+    return sent_caller_state(hash_, own, descriptor);
   PrincipalHasher hasher(hash_, rules_.index.key_state(rule));
   FoldedDescriptor folded;
   const Descriptor seen = folded.of(rules_.rules->rules[rule], descriptor);

@@ -352,14 +352,10 @@ bool LimitFinder::add_request_limit(const RuleIndex::Domain& domain, const Asked
     terms.limits = rule.limits;
     terms.source = LimitSource::request;
   }
-  PrincipalHasher hasher(hash_, rule.domain, rule.name);
-  if (rule.by) hasher.add_keys(*rule.by);
-  for_each_caller_key(rule, [&](std::string_view key) {
-    hasher.add_value(counted_value(find_entry(asked.descriptor, key)));
-  });
+  std::uint64_t caller = sent_caller_state(hash_, rule, asked.descriptor);
   if (index != no_rule && std::ranges::any_of(asked.descriptor.entries, &Entry::is_stand_in))
-    hasher.set_state(callers_.caller_state(index, asked.descriptor).value_or(hasher.state()));
-  return add_budget(rule, index, asked, terms, hasher.state());
+    caller = callers_.caller_state(index, asked.descriptor).value_or(caller);
+  return add_budget(rule, index, asked, terms, caller);
 }
 
 void LimitFinder::mark_replaced(RuleIndex::Domain& domain, std::span<const Descriptor> descriptors) {
@@ -386,7 +382,7 @@ inline bool LimitFinder::match_rules(RuleIndex::Domain& domain, const Asked& ask
     if (replacing && replaced_in_[rule] == replacing_requests_) return true;
     const Rule& own = rules_.rules->rules[rule];
     if (!fits(own, asked.descriptor, principal_)) return true;
-    return own.ignore_case.empty() ? add_rule(rule, asked) : add_folded(rule, asked);
+    return own.ignore_case.empty() && !own.is_sent ? add_rule(rule, asked) : add_folded(rule, asked);
   });
 }
 

@@ -45,11 +45,8 @@ void RuleIndex::build(const RuleSet& set, const KeyedHash& hash) {
     rule_by_name_.emplace(rule.name, i);
     if (!rule.renamed_from.empty()) rule_by_name_.emplace(rule.renamed_from, i);
     PrincipalHasher hasher(hash, domain, rule.counted_name());
-    const std::uint64_t name_state = hasher.state();
-    if (rule.by) hasher.add_keys(*rule.by);
+    if (rule.by && !rule.is_sent) hasher.add_keys(*rule.by);
     rules_[i].key_state = hasher.state();
-    // Requests may send other keys under the same name.
-    rules_[i].tag = rule_tag_of(rule.is_sent ? name_state : hasher.state());
     if (has_path_of_its_own(rule))
       rules_[i].path_state = PrincipalHasher(hash, domain, rule.counted_path).state();
     if (has_overrides(rule)) overrides_of(rule, rules_[i]);

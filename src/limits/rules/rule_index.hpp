@@ -65,7 +65,7 @@ class RuleIndex {
   std::span<const std::uint32_t> replaced_by(std::uint32_t rule) const { return rules_[rule].replaces; }
   /// `PrincipalHasher::state` after domain, rule name and the keys of `by`.
   std::uint64_t key_state(std::uint32_t rule) const { return rules_[rule].key_state; }
-  RuleTag tag(std::uint32_t rule) const { return rules_[rule].tag; }
+  RuleTag tag(std::uint32_t rule) const { return rule_tag_of(rules_[rule].key_state); }
   /// `key_state` after domain and `Rule::counted_path`; 0 if there is none, or if it leads to the same
   /// counters.
   std::uint64_t path_state(std::uint32_t rule) const { return rules_[rule].path_state; }
@@ -100,7 +100,6 @@ class RuleIndex {
   struct Indexed {
     std::uint64_t key_state = 0;
     std::uint64_t path_state = 0;
-    RuleTag tag;
     Terms terms;                                // for callers without an exception
     std::unique_ptr<RuleOverrides> exceptions;  // null if there are none, the usual case
     std::vector<std::uint32_t> replaces;

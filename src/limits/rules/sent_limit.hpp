@@ -10,6 +10,8 @@
 #include <string>
 #include <string_view>
 
+#include "rules/matching.hpp"
+#include "rules/principal_hash.hpp"
 #include "rules/rules.hpp"
 
 namespace starling {
@@ -25,6 +27,20 @@ struct SentLimit : std::enable_shared_from_this<SentLimit> {
   Rule rule;
   std::string definition;  ///< the text that `rule` was read from
 };
+
+/// `PrincipalHasher::state` of a caller. Requests may send different keys under one name, so only those count
+/// that the descriptor has.
+inline std::uint64_t sent_caller_state(const KeyedHash& hash, const Rule& rule,
+                                       const Descriptor& descriptor) {
+  PrincipalHasher hasher(hash, rule.domain, rule.name);
+  for_each_caller_key(rule, [&](std::string_view key) {
+    const Entry* entry = find_entry(descriptor, key);
+    if (entry == nullptr) return;
+    hasher.add_value(key);
+    hasher.add_value(counted_value(entry));
+  });
+  return hasher.state();
+}
 
 /// The rule whose keys name the caller of this limit; null for a limit of a descriptor.
 inline const Rule* rule_behind(const LimitStatus& status, const Request& request, const RuleSet& rules) {

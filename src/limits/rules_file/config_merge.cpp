@@ -157,7 +157,7 @@ void Merge::warn_of_currencies() {
         complain(
             document.warnings, document, placed.place,
             fmt::format("prices: {0}: has no effect, because no rule counts {0}; add a rule with a limit "
-                        "such as {{{0}: 25, per: month}}",
+                        "such as {{{0}: 25, per: month}}, unless requests send such limits",
                         name(placed.currency)));
 }
 

@@ -8,6 +8,7 @@
 #include "base/json_text.hpp"
 #include "base/plain_text.hpp"
 #include "base/shown_text.hpp"
+#include "base/token_usage.hpp"
 #include "base/trimmed.hpp"
 #include "rules_file/combinations.hpp"
 #include "rules_file/limits_reader.hpp"
@@ -111,6 +112,11 @@ tl::expected<void, std::string> append_definition(const SentTexts& texts, std::s
   out.append(texts.admission).append(";").append(texts.algorithm).append(";");
   for (const std::string_view key : keys) {
     if (!is_sent_name(key)) return refuse_name("a key beside starling-limit", key);
+    // A report would name another caller than its check.
+    if (parse_unit(key) || parse_usage_field(key))
+      return SentRefusal(fmt::format(
+          "a key beside starling-limit: expected none that reports use for costs, found {}; rename it",
+          in_quotes(key)));
     // A misspelt `starling-admission` would otherwise give a limit that is silently not strict.
     if (key.starts_with("starling-"))
       return SentRefusal(
