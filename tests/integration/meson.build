@@ -37,6 +37,7 @@ foreach theme : [
   'http_hostile',
   'second_tries',
   'settings',
+  'first_start',
   'manual',
   'reload',
   'edits',
@@ -141,6 +142,8 @@ foreach name, part : {
   'help': 'Explains',
   'install-deps': 'InstallDeps',
   'bench': 'Bench',
+  'release': 'Release',
+  'unsigned char': 'UnsignedChar',
 }
   test(name,
     python,

@@ -10,6 +10,7 @@ import pathlib
 import shutil
 import subprocess
 import sys
+import tarfile
 import tempfile
 import unittest
 
@@ -53,7 +54,7 @@ class Shellcheck(unittest.TestCase):
 class Explains(unittest.TestCase):
     def test_every_script_answers_help(self):
         expected = {"bench", "build", "chaos", "check", "cluster", "demo", "fuzz", "image-root", "install-deps", "interop",
-                    "loadtest", "package",
+                    "loadtest", "package", "release",
                     "simulate-calls", "simulate-distance", "simulate-nightly", "simulate-report", "simulate-scale", "test"}
         self.assertGreaterEqual({path.name for path in scripts()}, expected)
         for path in scripts():
@@ -84,6 +85,8 @@ class Explains(unittest.TestCase):
                 ("fuzz", "nothing"), ("fuzz", "query", "0"), ("fuzz", "query", "1", "2"), ("fuzz", "query", "1", "--seconds", "1"),
                 ("fuzz", "../main"), ("fuzz", "query", "--seconds", "0"), ("fuzz", "--bogus"),
                 ("package", "--bogus"), ("package", "a", "b"), ("package", "--dir"),
+                ("package", "--arch", "vax"), ("package", "--arch", "arm64", "--dir", "a"),
+                ("release",), ("release", "a", "b"), ("release", "a", "--tag", "v0.0.0"), ("release", "a", "--image", "starling:1"),
                 ("image-root",), ("image-root", "--bogus"), ("image-root", "a", "b"), ("image-root", "a", "--dir"),
                 ("simulate-scale", "0"), ("simulate-scale", "1001"), ("simulate-scale", "--bogus")):
             with self.subTest(script=name, arguments=arguments):
@@ -107,6 +110,63 @@ class Explains(unittest.TestCase):
             self.assertEqual((result.returncode, result.stdout), (1, ""), result)
             self.assertIn("--suite fun", result.stderr)
             self.assertEqual(run(copy / "test", "--list", environment=environment).returncode, 0)
+
+
+@unittest.skipUnless(shutil.which("clang-tidy") and shutil.which("clang++"), "clang is not installed")
+class UnsignedChar(ClusterCase):
+    def test_the_linter_finds_what_only_a_signed_char_can_do(self):
+        shutil.copytree(tree / "scripts/lib/check", self.directory / "scripts/lib/check")
+        shutil.copy(tree / ".clang-tidy", self.directory)
+        for name in ("src", "build"):
+            (self.directory / name).mkdir()
+        build = self.directory / "build"
+        (build / "compile_commands.json").write_text(json.dumps(
+            [{"file": "../src/a.cpp", "directory": str(build), "command": "clang++ -c ../src/a.cpp"}]), encoding="utf-8")
+        for condition, findings in (("c >= 0 && c < ' '", 1), ("c == -1", 1), ("static_cast<unsigned char>(c) < ' '", 0)):
+            (self.directory / "src/a.cpp").write_text(f"bool f(char c) {{ return {condition}; }}\n", encoding="ascii")
+            result = run(self.directory / "scripts/lib/check/tidy.py", build, 1, "clang-tidy", "clang++", "src")
+            self.assertEqual((result.returncode, result.stdout.count("src/a.cpp:1:")), (findings, findings), result)
+
+
+class Release(ClusterCase):
+    """In a copy of the tree whose scripts/package makes only a tiny image, and whose helm only copies the chart's values."""
+
+    def release(self, source):
+        copy = self.directory
+        run("cp", "-r", "--parents", "scripts/release", "scripts/lib.sh", "scripts/lib/package", "k8s/chart", "k8s/Dockerfile", copy,
+            directory=tree).check_returncode()
+        (copy / "meson.build").write_text("  version: '7.8.9',\n", encoding="ascii")
+        programs = {"helm": 'cp "$2/values.yaml" values', "package": f"""
+            mkdir -p "$1" root/var/lib/dpkg/status.d
+            printf 'Package: libssl-dev\\nSource: {source} (3)\\nVersion: 3+%s\\n' "$3" >root/var/lib/dpkg/status.d/libssl-dev
+            SOURCE_DATE_EPOCH=1 python3 scripts/lib/package/oci_archive.py root k8s/Dockerfile s:7 "$3" "$1/starling-7.8.9-oci-$3.tar"
+            """}
+        for name, text in programs.items():
+            (copy / "scripts" / name).write_text(f"#!/bin/sh -e\n{text}\n", encoding="ascii")
+            (copy / "scripts" / name).chmod(0o755)
+        return run("scripts/release", "out", "--tag", "v7.8.9", "--image", "registry.example/a/b", directory=copy,
+                   environment={**os.environ, "PATH": f"{copy}/scripts:{os.environ['PATH']}"})
+
+    def test_it_has_both_platforms_their_libraries_and_a_sum_of_every_file(self):
+        result, out = self.release("openssl"), self.directory / "out"
+        self.assertEqual(result.returncode, 0, result.stderr)
+        self.assertEqual(set(run("sha256sum", "--check", "SHA256SUMS", directory=out).stdout.splitlines()),
+                         {f"{name}: OK" for name in os.listdir(out) if name != "SHA256SUMS"})
+        self.assertIn("\n  repository: registry.example/a/b\n", (out / "values").read_text(encoding="utf-8"))
+        self.assertEqual((out / "starling-7.8.9-libraries.tsv").read_text(encoding="utf-8").splitlines()[1:],
+                         [f"{arch}\tlibssl-dev\t3+{arch}\topenssl\tApache-2.0" for arch in ("amd64", "arm64")])
+        with tarfile.open(out / "starling-7.8.9-oci.tar") as tar:
+            def blob(of):
+                return json.load(tar.extractfile("blobs/" + of["digest"].replace(":", "/")))
+            image, = json.load(tar.extractfile("index.json"))["manifests"]
+            found = {each["platform"]["architecture"]: blob(blob(each)["config"])["architecture"] for each in blob(image)["manifests"]}
+        self.assertEqual(found, {"amd64": "amd64", "arm64": "arm64"})
+
+    def test_a_library_without_a_known_licence_stops_it(self):
+        result = self.release("novelty")
+        self.assertEqual(result.returncode, 1)
+        self.assertIn("expected a licence for novelty", result.stderr)
+        self.assertFalse((self.directory / "out").exists())
 
 
 class InstallDeps(ClusterCase):
