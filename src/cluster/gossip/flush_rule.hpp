@@ -51,6 +51,10 @@ constexpr Urgency urgency(Hits unpublished, Hits remaining, std::uint32_t nodes_
   return kept * late_divisor > remaining ? Urgency::soon : Urgency::late;
 }
 
+/// Holding saves three flushes for each node, and lets about half a hit more pass. With a limit of so many
+/// hits for each node, the saving does not matter.
+inline constexpr Hits held_limit_per_node_max = 64;
+
 /// True if the limit is not reached even if each node holds a single hit, as this one does.
 constexpr bool is_single_and_safe(Hits unpublished, Hits remaining, std::uint32_t nodes_count) {
   return unpublished == 1 && remaining > nodes_count;

@@ -45,7 +45,8 @@ inline Urgency Gossip::urgency_of(CounterRow counter, const Held& held, Instant 
   if (!membership_.is_large()) return found;
   queue_.set_may_hold(counter, held.may_hold);
   if (found != Urgency::now || !held.may_hold) return found;
-  const bool waits = is_single_and_safe(unpublished, remaining, nodes_count) ||
+  const bool waits = (held.limit < held_limit_per_node_max * nodes_count &&
+                      is_single_and_safe(unpublished, remaining, nodes_count)) ||
                      watchers_.takes(counter, held.own, held.limit, now);
   return waits ? Urgency::soon : Urgency::now;
 }
