@@ -234,8 +234,13 @@ class Plugin(Rules):
         self.start(starling(year=2, limit_by="header", header_name="X-Api-Key"))
         for key in ("sk-1", "m&starling-limit=9/1s&hits=0", "", "\xff\t%00", "&" * 7000, "&" * 7001, self.client_address(), None):
             self.assertEqual(self.passed("/?starling-limit=9/1s", key=key, source=self.client_address()), 2, repr(key)[:40])
-        wait_until("the caller's fingerprint", lambda: self.fingerprint("header:sk-1").encode() in node.get("/v1/top").body)
+        wait_until("the caller's fingerprint", lambda: self.fingerprint("sk-1").encode() in node.get("/v1/top").body)
         self.assertNotIn(b"sk-1", node.get("/v1/top").body)
+
+    def test_a_header_cannot_spend_what_the_rules_give_an_address(self):
+        self.start_node('rules: [{name: few, match: {principal: "*"}, limits: [{requests: 2, per: year}]}]')
+        self.start(starling(rules=True, limit_by="header", header_name="X-Api-Key"))
+        self.assertEqual([self.passed(key=key, source=self.client_address()) for key in (self.client_address(), None)], [2, 2])
 
     def test_its_own_limit_and_the_rules_both_apply(self):
         self.start_node('rules: [{name: team, match: {header.x-team: "*", route: chat}, limits: [{requests: 1, per: year}]}]')

@@ -74,8 +74,8 @@ class Story:
         return draw.choice(self.routes)["paths"][0] + draw.choice(["", "", "/more"]), headers
 
     def callers(self):
-        return [*self.addresses, f"consumer:{self.tag}", f"custom_id:{self.tag}", f"header:{self.tag}", f"header:{self.tag}&b",
-                f"path:/{self.tag}/a", *(f"service:{service['name']}" for service in self.services),
+        return [*self.addresses, f"consumer:{self.tag}", f"custom_id:{self.tag}", f"path:/{self.tag}/a",
+                *(f"service:{service['name']}" for service in self.services),
                 *(f"credential:{key['id']}" for each in self.consumers for key in each["keyauth_credentials"])]
 
 
@@ -106,8 +106,8 @@ class Drawn(GatewayCase):
 
     def nodes_agree(self, story):
         def counts(node):
-            return [sorted((each["rule"], each["used"]) for each in node.counters(caller=caller) if each["used"])
-                    for caller in story.callers()]
+            return [sorted((each["rule"], each["used"]) for each in node.counters(**keys) if each["used"])
+                    for keys in [{"header": story.tag}, {"header": f"{story.tag}&b"}, *({"caller": each} for each in story.callers())]]
 
         return counts(self.nodes[0]) == counts(self.nodes[1]) == counts(self.nodes[2])
 

@@ -78,6 +78,9 @@ local function caller_of(conf)
   return bounded(caller), kind
 end
 
+-- Otherwise a header could name a consumer or an address, and use up its limit.
+local function with_kind(caller, kind) return kind == "ip" and caller or kind .. ":" .. caller end
+
 local function ask(conf, entries, options)
   local node = conf.node or default_node
   local host, port = node:match("^([^/]+):(%d+)$")
@@ -111,13 +114,14 @@ local function fail() return kong.response.error(500, "An unexpected error occur
 local function check_limit(conf, limit, caller, kind)
   local name = conf.limit_name or limit_name(conf)
   local verdict = ask(conf, {
-    caller = kind == "ip" and caller or kind .. ":" .. caller, -- or a header could name a consumer, and use up its limit
+    caller = kind ~= "header" and with_kind(caller, kind) or nil,
+    header = kind == "header" and caller or nil, -- a key of its own, because nodes hide all values of a secret key
     ["starling-name"] = name,
     ["starling-limit"] = limit,
     ["starling-admission"] = conf.admission,
     ["starling-algorithm"] = conf.algorithm,
     ["starling-headers"] = "kong",
-  }, { secret = { kind == "header" and "caller" or nil }, wait_ms = 0 })
+  }, { secret = { kind == "header" and "header" or nil }, wait_ms = 0 })
   if verdict.status == 400 then -- no client can cause this, because its value is escaped and bounded
     kong.log.err("the node refuses the limit ", name, conf.fault_tolerant and "; the request passes uncounted: " or ": ", verdict.body)
     return conf.fault_tolerant or fail()
@@ -136,7 +140,7 @@ end
 local function check_rules(conf, caller, kind)
   local entries = {
     domain = conf.domain,
-    principal = caller,
+    principal = kind == "consumer" and caller or with_kind(caller, kind),
     client_ip = callers.ip(),
     consumer = bounded((callers.consumer())),
     credential = callers.credential(),
