@@ -19,6 +19,7 @@ from harness import ClusterCase, binary, free_of_settings, main, wait_until
 
 runtime = {
     "bin/starling", "lib/systemd/system/starling.service", "share/starling/rules.yaml", "share/starling/settings",
+    "share/starling/openapi.json", "share/starling/rules.schema.json",
     "share/bash-completion/completions/starling", "share/zsh/site-functions/_starling",
     "share/fish/vendor_completions.d/starling.fish",
 }
