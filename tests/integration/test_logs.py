@@ -158,8 +158,8 @@ class Denials(ClusterCase):
         self.assertEqual(node.terminate(), 0)
         told = [re.sub(r"^\S+Z info +", "", line) for line in self.denials(node)]
         rest = f"per={self.shown_per} reason=limit learning=false"
-        self.assertEqual(told, [f'denied rule=per-user principal="principal=alice" limit=2 {rest}',
-                                f'denied rule=per-user principal="principal=b o b" limit=0 {rest}'])
+        self.assertEqual(told, [f'denied rule=per-user principal="principal=alice" limit=2 {rest} amount=2 unit=requests',
+                                f'denied rule=per-user principal="principal=b o b" limit=0 {rest} amount=0 unit=requests'])
 
     def test_off_unless_asked_for(self):
         node = self.node(1, config=self.config()).wait_ready()

@@ -52,9 +52,9 @@ class ModelClients(ClusterCase):
                 reply = client.call(RATE_LIMIT, rate_limit_request("ai", **{key: "a"}))
                 self.assertNotIn(b"error", client.call(RATE_LIMIT, rate_limit_request("ai", other="a")))
             begin = reply.index(b'{"error"')
-            size = len(reply) - begin
+            size = reply.rindex(b"}") + 1 - begin
             self.assertTrue(reply[:begin].endswith(b"\x2a" + bytes([size] if size < 128 else [size & 127 | 128, size >> 7])))  # field 5
-            self.assertEqual(json.loads(reply[begin:])["error"]["code"], code)
+            self.assertEqual(json.loads(reply[begin:begin + size])["error"]["code"], code)
         self.assertIsNone(node.check(principal="b").headers["X-Should-Retry"])
 
 
