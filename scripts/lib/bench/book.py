@@ -22,6 +22,7 @@ _cells = r" \|[^|]*\| ([^|]*) \| (?!with headers)([^|]*) \|"
 extracted = (
     ("rivals", "gRPC checks, 50 connections", "gRPC, 50 x 1" + _cells),
     ("rivals", "gRPC checks, 10 connections with 10 streams each", "gRPC, 10 x 10" + _cells),
+    ("rivals", "the same under a token bucket", "token bucket, 10 x 10" + _cells),
     ("rivals", "p99 of a gRPC check at 5,000/s", "p99 at 5,000/s" + _cells),
     ("frontends", "HTTP checks a second, beside Redis with `INCR` in Lua", r"HTTP .* the same client \| (.*?) \| (.*?) \|"),
     ("tls", "CPU for a gRPC check", "without TLS, 50 x 1: CPU a request" + _cells),
