@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <array>
-#include <cstring>
 
 #include "base/check.hpp"
 #include "grpc/percent_encoding.hpp"
@@ -186,7 +185,7 @@ ssize_t Session::on_read_output(Call& call, std::uint8_t* out, std::size_t bytes
     return NGHTTP2_ERR_DEFERRED;
   }
   // Between two types of bytes, `std::copy_n` is a loop.
-  std::memcpy(out, call.output.data() + call.output_sent, count);
+  call.output.copy(reinterpret_cast<char*>(out), count, call.output_sent);
   call.output_sent += count;
   if (call.output_sent < call.output.size()) return static_cast<ssize_t>(count);
   call.output.clear();
