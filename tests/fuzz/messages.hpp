@@ -163,10 +163,12 @@ inline wire::Overrides make_overrides(Input& input, const Scene& scene) {
   overrides.from = input.number();
   overrides.to = input.flag() ? ~std::uint64_t{0} : input.number();
   overrides.last = input.flag();
+  if (overrides.from % 8 == 7) overrides.topic = wire::Topic::sent_limits;
   std::size_t bytes = wire::overrides_fixed_bytes;
   for (std::size_t left = input.below(wire::overrides_per_packet_max + 2); left > 0 && !input.done();
        --left) {
     wire::OverrideEntry entry = make_override(input, scene);
+    if (overrides.topic == wire::Topic::sent_limits) entry.definition = entry.rule;
     bytes += wire::override_bytes(entry);
     if (bytes > wire::datagram_bytes_max) break;
     overrides.entries.push_back(std::move(entry));

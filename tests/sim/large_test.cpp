@@ -177,12 +177,12 @@ TEST_SUITE("sim.large") {
 
   TEST_CASE("the last hits of a sliding window are known when the next begins") {
     LargeCluster cluster(20);
-    cluster.set_limit({.requests = 22, .window_s = 10}, Algorithm::sliding_window);
+    cluster.set_limit({.requests = 30, .window_s = 10}, Algorithm::sliding_window);
     const WallTime wall = cluster.simulation.wall(0);
     cluster.rest(milliseconds(Window::at(wall, 10).remaining_ms(wall) - 10));
     for (NodeIndex node = 0; node < 20; ++node) CHECK(cluster.simulation.request(node, "alice") == true);
     cluster.rest(milliseconds(20));
-    CHECK(cluster.simulation.request(0, "alice", 4) == false);
+    CHECK(cluster.simulation.request(0, "alice", 12) == false);
   }
 
   TEST_CASE("under overload packets get fuller, not more") {
