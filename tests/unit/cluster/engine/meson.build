@@ -16,6 +16,7 @@ unit_sources = files(
   'rules_digest_test.cpp',
   'rules_exchange_test.cpp',
   'second_addresses_test.cpp',
+  'sent_limits_test.cpp',
   'sync_mode_test.cpp',
   'vitals_exchange_test.cpp',
 ) + [other_schemas]
