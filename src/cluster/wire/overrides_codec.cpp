@@ -168,7 +168,7 @@ Result<const Overrides*> Decoder::overrides() {
   out.to = table->to();
   out.last = table->last();
   out.topic = static_cast<Topic>(table->topic());
-  if (out.topic > Topic::sent_limits) return fail(ErrorCode::unknown_kind);
+  if (out.topic > Topic::sent_limits) return fail(ErrorCode::malformed);
   out.entries.clear();
   out.unknown_count = 0;
   if (!may_speak_for(out.sender)) return tl::unexpected(bad(Field::sender));
@@ -197,7 +197,7 @@ Result<const OverridesQuery*> Decoder::overrides_query() {
   out.question = table->question();
   out.after = table->after();
   out.topic = static_cast<Topic>(table->topic());
-  if (out.topic > Topic::sent_limits) return fail(ErrorCode::unknown_kind);
+  if (out.topic > Topic::sent_limits) return fail(ErrorCode::malformed);
   if (!may_speak_for(out.sender)) return tl::unexpected(bad(Field::sender));
   if (table->buckets() == nullptr || table->buckets()->size() != override_buckets_count)
     return tl::unexpected(bad(Field::override_buckets));
