@@ -319,10 +319,10 @@ void CheckApi::defer(const http::RequestView& request, const http::CheckQuery& q
                            families = query.families, form = choose_denial_form(request.headers)](
                               const Request& kept, const Decision& decision) -> http::Response& {
     const http::CheckQuery asked{.domain = kept.domain,
-                                 .deny_status = deny_status,
-                                 .explain = explains,
                                  .entries = kept.descriptors.front().entries,
-                                 .families = families};
+                                 .deny_status = deny_status,
+                                 .families = families,
+                                 .explain = explains};
     late_.clear();
     write(asked, decision, form, late_);
     if (explains) explain(asked, {}, decision, false, late_);

@@ -29,18 +29,19 @@ inline constexpr std::uint64_t query_hits_max = hits_per_request_max;
 /// The value of `hits`: a whole amount such as "12", "12.0" or "1e6", at most `query_hits_max`.
 std::optional<Hits> parse_hits(std::string_view text);
 
-/// The views point into the scratch or the raw query.
+/// The views point into the scratch or the raw query. Large members come first, which leaves no padding to
+/// clear and copy for each check.
 struct CheckQuery {
   std::string_view domain;  ///< empty: the domain of the rules file
   std::uint64_t hits = 1;   ///< 0: check without counting
-  bool is_refund = false;   ///< `hits` had a minus: they are given back
-  int deny_status = 429;    ///< or 403, for nginx's auth_request
-  bool explain = false;
   std::span<const Entry> entries;  ///< in the order of the query; attributes may be appended to them
-  std::uint32_t delay_ms_max = 0;  ///< `starling-wait`: how long the asker will sleep
-  std::optional<HeaderFamilies> families = {};  ///< `starling-headers`
   const SentTexts* sent_texts = nullptr;        ///< null: the query sends no limit
   const SentLimit* sent = nullptr;              ///< what the node has made of them
+  int deny_status = 429;                        ///< or 403, for nginx's auth_request
+  std::uint32_t delay_ms_max = 0;               ///< `starling-wait`: how long the asker will sleep
+  std::optional<HeaderFamilies> families = std::nullopt;  ///< `starling-headers`
+  bool is_refund = false;                                 ///< `hits` had a minus: they are given back
+  bool explain = false;
 };
 
 /// All entries, and each of the ten reserved names once.
