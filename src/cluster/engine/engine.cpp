@@ -6,7 +6,6 @@
 #include "base/check.hpp"
 #include "engine/counter_views.hpp"
 #include "engine/peer_views.hpp"
-#include "membership/introductions.hpp"
 #include "rules/rules_digest.hpp"
 
 namespace starling {
@@ -28,13 +27,6 @@ constexpr int goodbyes_count = 2;
 /// Between heartbeats to a peer that has answered no claim. Only the last few clocks prove an answer, so one
 /// heartbeat for each claim would make this node ignore the peer, even its LEAVE message.
 constexpr Duration greeting_interval_min = milliseconds(25);
-
-/// Two nodes that do not list each other would both admit all of a strict limit until they meet.
-bool lacks_voter(const Membership& membership, const RuleSet& rules) {
-  return is_meeting_introduced(membership) && std::ranges::any_of(rules.rules, [](const Rule& rule) {
-           return rule.admission == Admission::strict;
-         });
-}
 
 /// `std::min` of a list is a loop over an array, and each turn of the event loop pays for that.
 template <class... Others>
@@ -102,15 +94,20 @@ Engine::Engine(EngineOptions options, RuleSet rules, Instant now)
       lifecycle_({.has_neighborhood = options_.has_neighborhood,
                   .join_timeout = options_.join_timeout,
                   .unlisted_timeout = options_.unlisted_timeout,
-                  .is_join_timeout_hard = options_.is_join_timeout_hard}) {
-  begin_join(now);
+                  .is_join_timeout_hard = options_.is_join_timeout_hard},
+                 {.membership = membership_,
+                  .limiter = limiter_,
+                  .roster = roster_,
+                  .gossip = gossip_,
+                  .overrides = overrides_,
+                  .clue_exchange = clue_exchange_,
+                  .roster_exchange = roster_exchange_,
+                  .strict = strict_},
+                 now) {
   on_rules();
   STARLING_CHECK(options_.origin != OriginId{});
   show(options_.keys);
   options_.keys = {};  // the sealer and the unsealer have copies; this one is wiped
-  if (options_.has_neighborhood) return;
-  lifecycle_.on_ready();
-  strict_.on_ready();
 }
 
 Result<void> Engine::on_datagram(const Endpoint& from, Port port, std::span<const std::byte> bytes,
@@ -456,51 +453,12 @@ void Engine::on_resolved(std::span<const Endpoint> candidates, Instant now, Effe
 }
 
 void Engine::update_state(Instant now, WallTime wall, Effects& effects) {
-  if (state() == EngineState::joining)
-    follow_join(now, wall, effects);
-  else if (state() == EngineState::leaving && lifecycle_.deadline() != never)
-    follow_leave(now, wall, effects);
-}
-
-void Engine::follow_join(Instant now, WallTime wall, Effects& effects) {
-  if (waits_for_dns() && (membership_.nodes_count() > 1 || membership_.lists_self()))
-    lifecycle_.on_found(now);
-  const CatchUp& catch_up = gossip_.catch_up();
-  const bool has_counts = catch_up.is_complete();
-  const bool has_roster = has_counts && roster_exchange_.joined();
-  lifecycle_.follow_counts(!has_roster, catch_up.steps_count() + roster_exchange_.steps_count(), now);
-  const bool complete =
-      has_roster && membership_.everybody_listed_is_here() && overrides_.overrides().sync.joined();
-  const bool may_begin = complete && !lacks_voter(membership_, limiter_.rules());
-  if (!may_begin && now < lifecycle_.deadline()) return;
-  lifecycle_.on_ready();
-  strict_.on_ready();
-  gossip_.finish_join();
-  overrides_.apply_if_changed(now, wall);  // overrides received while joining apply to the first request
-  effects.notify(Notice{.kind = complete ? Notice::Kind::became_ready : Notice::Kind::join_timed_out});
-}
-
-void Engine::follow_leave(Instant now, WallTime wall, Effects& effects) {
-  // Acks cover only this node's own counts.
-  const bool is_needed = (gossip_.holds_others() || roster_.end() > 0) && membership_.has_only_joiners();
-  const bool has_acks = gossip_.everything_acked();
-  const bool told = has_acks && !strict_.has_waiting() && roster_exchange_.has_pushed_all() &&
-                    clue_exchange_.has_pushed_all() && overrides_.overrides().sync.everything_told() &&
-                    overrides_.corrections().sync.everything_told();
-  if ((is_needed || !told) && now < lifecycle_.deadline()) return;
-  if (is_needed || (!has_acks && membership_.has_only_joiners()))
-    effects.notify(Notice{.kind = Notice::Kind::left_during_join});
-  say_goodbye(now, wall, effects);
-}
-
-void Engine::begin_leave(Instant now, Effects& effects) {
-  if (lifecycle_.begin_leave()) gossip_.begin_leave(now, effects);
+  if (state() == EngineState::left) return;
+  lifecycle_.update(now, wall, effects);
+  if (state() == EngineState::left) say_goodbye(now, wall, effects);
 }
 
 void Engine::say_goodbye(Instant now, WallTime wall, Effects& effects) {
-  clue_exchange_.push(now, effects);
-  roster_exchange_.push(now, effects);
-  lifecycle_.on_left();
   for (int i = 0; i < goodbyes_count; ++i)
     for (const auto& [origin, peer] : membership_.peers())
       if (peer.live()) send_heartbeat(peer.heartbeat, wire::datagram_bytes_max, now, wall, effects);

@@ -11,7 +11,7 @@
 /// The parts and their tasks:
 /// - `Limiter` decides about requests, and `CounterTable` has the merged counts of all nodes.
 /// - `Gossip` sends this node's counts to its peers, and merges theirs.
-/// - `Membership` knows which nodes are live.
+/// - `Membership` knows which nodes are live, and `Lifecycle` when this one has joined or may leave.
 /// - `RuntimeOverrides` keeps and exchanges what operators change.
 /// - `StrictAdmission` asks the peers before a request passes a strict limit.
 /// - `TopBoard` finds the callers with the most hits.
@@ -242,7 +242,7 @@ class Engine {
 
   /// Starts the shutdown: this node is no longer ready, and publishes all counts at once. Requests are still
   /// answered.
-  void begin_leave(Instant now, Effects& effects);
+  void begin_leave(Instant now, Effects& effects) { lifecycle_.begin_leave(now, effects); }
   /// Call it when no more requests will come. Sends LEAVE messages when every live peer has all counts and
   /// overrides of this node and none needs it for its join, or at `deadline`.
   void finish_leave(Instant deadline) { lifecycle_.finish_leave(deadline); }
@@ -307,8 +307,6 @@ class Engine {
   void send_composed(const Endpoint& to, std::size_t bytes_max, Instant now, Effects& effects);
   void on_rules();
   void update_state(Instant now, WallTime wall, Effects& effects);
-  void follow_join(Instant now, WallTime wall, Effects& effects);
-  void follow_leave(Instant now, WallTime wall, Effects& effects);
   void say_goodbye(Instant now, WallTime wall, Effects& effects);
   void expire(WallTime ended_by, Instant now);
   /// Call before counters may be added, while no row of an ended window is held.

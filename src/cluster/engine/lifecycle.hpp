@@ -1,13 +1,19 @@
-/// The state of a node from joining to having left, and how long each step may take. The engine says when a
-/// step is complete.
+/// The state of a node from joining to having left: when each step is complete, and how long it may take.
 #pragma once
 
 #include <algorithm>
 #include <cstdint>
-#include <utility>
 
+#include "base/effects.hpp"
 #include "base/time.hpp"
+#include "callers/log_exchange.hpp"
+#include "callers/roster.hpp"
+#include "engine/runtime_overrides.hpp"
 #include "engine/view.hpp"
+#include "gossip/gossip.hpp"
+#include "limiter/limiter.hpp"
+#include "membership/membership.hpp"
+#include "strict/strict_admission.hpp"
 
 namespace starling {
 
@@ -20,10 +26,20 @@ class Lifecycle {
     Duration unlisted_timeout{};
     bool is_join_timeout_hard = false;
   };
-  /// Longer than the longest pause of a transfer that loses packets.
-  static constexpr Duration counts_awaited_for = std::chrono::seconds(5);
+  /// What a join or a leave waits for. All of them outlive this object.
+  struct Parts {
+    const Membership& membership;
+    const Limiter& limiter;
+    const Roster& roster;
+    Gossip& gossip;
+    RuntimeOverrides& overrides;
+    LogExchange<CluePages>& clue_exchange;
+    LogExchange<RosterPages>& roster_exchange;
+    StrictAdmission& strict;
+  };
 
-  explicit Lifecycle(Options options) : options_(options) {}
+  /// A node without a neighborhood is ready at once.
+  Lifecycle(Options options, Parts parts, Instant now);
 
   EngineState state() const { return state_; }
   bool waits_for_dns() const { return waits_for_dns_ && state_ == EngineState::joining; }
@@ -33,35 +49,27 @@ class Lifecycle {
     return state_ == EngineState::leaving ? leave_deadline_ : never;
   }
 
-  void begin_join(Instant now) {
-    waits_for_dns_ = options_.has_neighborhood && options_.unlisted_timeout > options_.join_timeout;
-    join_deadline_ = now + (waits_for_dns_ ? options_.unlisted_timeout : options_.join_timeout);
-  }
-  /// A peer is live, or DNS lists this node. The usual `join_timeout` begins.
-  void on_found(Instant now) {
-    waits_for_dns_ = false;
-    join_deadline_ = now + options_.join_timeout;
-  }
-  /// The join goes on while counts are missing and keep arriving. `steps_count` grows when some do.
-  void follow_counts(bool are_missing, std::uint64_t steps_count, Instant now) {
-    const bool have_come = std::exchange(steps_count_, steps_count) != steps_count;
-    if (!are_missing || options_.is_join_timeout_hard)
-      counts_deadline_ = {};
-    else if (have_come)
-      counts_deadline_ = now + counts_awaited_for;
-  }
-  void on_ready() { state_ = EngineState::ready; }
-  /// False if it has begun before.
-  bool begin_leave() {
-    if (state_ == EngineState::leaving || state_ == EngineState::left) return false;
-    state_ = EngineState::leaving;
-    return true;
-  }
+  void begin_join(Instant now);
+  /// Does nothing if the leave has begun before.
+  void begin_leave(Instant now, Effects& effects);
   void finish_leave(Instant deadline) { leave_deadline_ = deadline; }
-  void on_left() { state_ = EngineState::left; }
+  /// Ends the present step if it is complete or its time is up.
+  void update(Instant now, WallTime wall, Effects& effects) {
+    if (state_ == EngineState::joining)
+      follow_join(now, wall, effects);
+    else if (state_ == EngineState::leaving && leave_deadline_ != never)
+      follow_leave(now, effects);
+  }
 
  private:
+  void follow_join(Instant now, WallTime wall, Effects& effects);
+  /// The join goes on while counts are missing and keep arriving. `steps_count` grows when some do.
+  void follow_counts(bool are_missing, std::uint64_t steps_count, Instant now);
+  void become_ready();
+  void follow_leave(Instant now, Effects& effects);
+
   Options options_;
+  Parts parts_;
   EngineState state_ = EngineState::joining;
   bool waits_for_dns_ = false;
   Instant join_deadline_{};

@@ -3,6 +3,7 @@ engine_lib = static_library('starling_engine', overrides_sources, callers_source
   'engine.cpp',
   'engine_corrections.cpp',
   'engine_saving.cpp',
+  'lifecycle.cpp',
   'live_origins.cpp',
   'peer_views.cpp',
   'rules_exchange.cpp',
