@@ -59,15 +59,17 @@ def parse_arguments() -> argparse.Namespace:
     add("--kubeconfig", type=path, metavar="FILE", help="with --context: use this cluster, which must have the images")
     add("--context", metavar="NAME")
     add("--image", default=versions.current_image(), metavar="NAME:TAG", help="default: %(default)s")
-    add("--released-image", default=versions.released_image, metavar="NAME:TAG", help="default: %(default)s")
+    add("--release", choices=versions.releases, default=versions.releases[-1], help="the commit to upgrade from (default: %(default)s)")
+    add("--released-image", metavar="NAME:TAG", help="default: starling:COMMIT")
     add("--write-images", type=path, metavar="DIR", help="only write these two images, for `kind load image-archive`")
     add("--binary", type=path, metavar="FILE", help="a static binary (default: scripts/build makes it)")
-    add("--released-binary", type=path, metavar="FILE", help=f"default: {versions.release} is built")
+    add("--released-binary", type=path, metavar="FILE", help="default: the release is built")
     add("--as-released", action="store_true", help="check the release and its manifests instead of this tree, to see scenarios fail")
     add("--command", metavar="TEXT", help="instead of scenarios, run this shell command where kubectl and helm reach the own cluster")
     add("--dir", type=path, default=versions.tree / "build-kubernetes", help="for programs and logs (default: build-kubernetes)")
     add("--inside", nargs=2, help=argparse.SUPPRESS)  # the cluster, and the folder of the run
     options = parser.parse_args()
+    options.released_image = options.released_image or f"starling:{options.release}"
     if (options.kubeconfig is None) != (not options.context):
         parser.error("expected both --kubeconfig and --context, found one; the current context is never used")
     if options.kubeconfig and options.command:
@@ -117,7 +119,7 @@ def inside(label: str, run: pathlib.Path, options: argparse.Namespace) -> int:
 
 
 def make_images(store: pathlib.Path, options: argparse.Namespace) -> list[images.Image]:
-    released = options.released_binary or versions.build_release(options.dir)
+    released = options.released_binary or versions.build_release(options.release, options.dir)
     current = released if options.as_released else options.binary or versions.build_current()
     return [images.starling(store, options.image, current), images.starling(store, options.released_image, released)]
 
@@ -167,7 +169,7 @@ def main() -> int:
                 image.write_archive(options.write_images / f"{name}.tar")
             return 0
         print(f"logs: {run}", flush=True)
-        versions.copy_manifests(run / "manifests", options.as_released)
+        versions.copy_manifests(options.release, run / "manifests", options.as_released)
         if options.kubeconfig:
             programs.provide(programs.clients, options.dir)
             has_run = play("named", run, options.kubeconfig, options.context, options) == 0

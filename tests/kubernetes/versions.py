@@ -8,8 +8,7 @@ import subprocess
 from rig import images, programs
 
 tree = pathlib.Path(__file__).resolve().parents[2]
-release = "9b64ce2"
-released_image = f"starling:{release}"
+releases = ("9b64ce2", "bc24cb8")  # 0.2.0 and 0.3.0
 patient_timeout = "10s"
 envoy_timeout = r"(?m)(^ +timeout: |max_interval: )[\d.]+s"  # not connect_timeout, which the retries must fit into
 timeout_patterns = {"check.conf": r"(proxy_(?:connect|send|read)_timeout )\w+", "envoy.yaml": envoy_timeout, "gateway.yaml": envoy_timeout}
@@ -20,7 +19,7 @@ def current_image() -> str:
     return "starling:" + re.findall(r"newTag: (\S+)", (tree / "k8s/base/kustomization.yaml").read_text(encoding="utf-8"))[0]
 
 
-def extract_release(to: pathlib.Path, *paths: str) -> None:
+def extract_release(release: str, to: pathlib.Path, *paths: str) -> None:
     to.mkdir(parents=True)
     archive = subprocess.run(["git", "-C", tree, "archive", release, *paths], capture_output=True, check=False)
     if archive.returncode != 0:
@@ -34,17 +33,17 @@ def build_current() -> pathlib.Path:
     return tree / "build/src/app/starling"
 
 
-def build_release(folder: pathlib.Path) -> pathlib.Path:
+def build_release(release: str, folder: pathlib.Path) -> pathlib.Path:
     source = folder / release
     if not source.exists():
-        extract_release(source)
+        extract_release(release, source)
     programs.run(source / "scripts/build", "--only-binary")
     return source / "build/src/app/starling"
 
 
-def copy_manifests(to: pathlib.Path, as_released: bool) -> None:
+def copy_manifests(release: str, to: pathlib.Path, as_released: bool) -> None:
     """Copies, so that an edit does not change a run that is under way."""
-    extract_release(to / "released", "k8s")
+    extract_release(release, to / "released", "k8s")
     shutil.copytree(to / "released/k8s" if as_released else tree / "k8s", to / "current/k8s")
 
 
