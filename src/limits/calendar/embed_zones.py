@@ -100,6 +100,9 @@ def main() -> None:
     pathlib.Path(sys.argv[1]).write_text(f"""// Made by embed_zones.py from the tz database.
 #include "calendar/zone_data.hpp"
 
+// The standard asks only for strings of 64 KiB. GCC and Clang have no such limit.
+#pragma GCC diagnostic ignored "-Woverlength-strings"
+
 namespace starling {{
 namespace {{
 
