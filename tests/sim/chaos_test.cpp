@@ -58,6 +58,13 @@ TEST_SUITE("sim.chaos") {
     run(Scene::sealed);
   }
 
+  TEST_CASE("nodes that refused different counts of a dead origin soon stop asking each other") {
+    for (const std::uint64_t seed : {5'700'332U, 5'700'704U}) {
+      const ChaosReport report = run_chaos({.seed = seed});
+      CHECK_MESSAGE(report.failure.empty(), report.failure);
+    }
+  }
+
   TEST_CASE("a run is repeated bit for bit by its seed") {
     for (std::uint64_t seed = 41; seed < 41 + scenes_count; ++seed) {
       const ChaosReport once = run_chaos({.seed = seed});

@@ -104,7 +104,8 @@ void Gossip::after_pulled(Origin& origin, const wire::Delta& delta, Instant now,
   const OriginId sender = delta.sender;
   if (origin.pulled_from != sender || origin.pull_packets_left == 0) return;
   const std::uint64_t theirs = origin.pull_theirs;
-  if (theirs != 0) origin.differences.on_answer(theirs, origin.pull_ours, delta.from, delta.to);
+  if (theirs != 0)
+    origin.differences.on_answer(theirs, origin.pull_ours, origin.pull_reached, delta.from, delta.to);
   origin.pull_reached = std::max(origin.pull_reached, delta.to);
   if (--origin.pull_packets_left != 0) return;
   origin.pull_window.on_arrived(origin.pull_packets);

@@ -35,7 +35,7 @@ const Differences::Asked* Differences::find(std::uint64_t theirs, std::uint64_t 
 
 bool Differences::worth_asking(std::uint64_t theirs, std::uint64_t ours) const {
   const Asked* asked = find(theirs, ours);
-  return asked == nullptr || asked->answers < answers_max;
+  return asked == nullptr || (asked->answers < answers_max && asked->whole_answers < whole_answers_max);
 }
 
 Version Differences::reached(std::uint64_t theirs, std::uint64_t ours) const {
@@ -43,7 +43,8 @@ Version Differences::reached(std::uint64_t theirs, std::uint64_t ours) const {
   return asked == nullptr ? Version{} : asked->reached;
 }
 
-void Differences::on_answer(std::uint64_t theirs, std::uint64_t ours, Version from, Version to) {
+void Differences::on_answer(std::uint64_t theirs, std::uint64_t ours, Version expected, Version from,
+                            Version to) {
   auto asked = std::find_if(asked_.begin(), asked_.end(),
                             [&](const Asked& known) { return known.theirs == theirs && known.ours == ours; });
   if (asked == asked_.end()) {
@@ -55,10 +56,13 @@ void Differences::on_answer(std::uint64_t theirs, std::uint64_t ours, Version fr
     }
     *asked = Asked{.theirs = theirs, .ours = ours};
   }
+  if (from != expected) asked->has_gap = true;
   if (to > from) {
     asked->reached = std::max(asked->reached, to);
   } else {
     ++asked->answers;
+    if (!asked->has_gap) ++asked->whole_answers;
+    asked->has_gap = false;
     asked->reached = Version{};
   }
 }

@@ -54,6 +54,9 @@ class Differences {
  public:
   static constexpr std::size_t remembered_max = 16;
   static constexpr std::uint32_t answers_max = 6;  ///< more than 1, because a part of an answer may be lost
+  /// So many answers without a lost packet are enough. More than 1, because a late packet of another answer
+  /// can look like the end of this one.
+  static constexpr std::uint32_t whole_answers_max = 2;
 
   /// True if asking may still help.
   bool worth_asking(std::uint64_t theirs, std::uint64_t ours) const;
@@ -61,7 +64,8 @@ class Differences {
   /// packets at a time would otherwise repeat the first ones, and never come to those that differ.
   Version reached(std::uint64_t theirs, std::uint64_t ours) const;
   /// Call for each packet of an answer. One that leads no further ends the answer: the peer holds no more.
-  void on_answer(std::uint64_t theirs, std::uint64_t ours, Version from, Version to);
+  /// `expected`: where the packet begins if none before it was lost.
+  void on_answer(std::uint64_t theirs, std::uint64_t ours, Version expected, Version from, Version to);
   bool empty() const { return asked_.empty(); }
 
  private:
@@ -69,6 +73,8 @@ class Differences {
     std::uint64_t theirs = 0;
     std::uint64_t ours = 0;
     std::uint32_t answers = 0;  ///< those that were followed to their end
+    std::uint32_t whole_answers = 0;
+    bool has_gap = false;  ///< in the present answer
     Version reached;
   };
   const Asked* find(std::uint64_t theirs, std::uint64_t ours) const;

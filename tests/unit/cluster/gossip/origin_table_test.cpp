@@ -58,10 +58,11 @@ TEST_SUITE("gossip.origin_table claims") {
 
 namespace {
 
+/// The first packet of each answer is lost.
 void answer(Differences& differences, std::uint64_t theirs, std::uint64_t ours) {
   for (std::uint32_t i = 0; i < Differences::answers_max; ++i) {
     CHECK(differences.worth_asking(theirs, ours));
-    differences.on_answer(theirs, ours, Version{7}, Version{7});
+    differences.on_answer(theirs, ours, Version{3}, Version{7}, Version{7});
   }
 }
 
@@ -143,14 +144,24 @@ TEST_SUITE("gossip.origin_table differences") {
     CHECK_FALSE(differences.worth_asking(1, 2));
   }
 
+  TEST_CASE("two answers without a lost packet end the questions") {
+    Differences differences;
+    for (const std::uint64_t first : {3U, 5U, 3U}) {
+      CHECK(differences.worth_asking(1, 2));
+      differences.on_answer(1, 2, Version{3}, Version{first}, Version{7});
+      differences.on_answer(1, 2, Version{7}, Version{7}, Version{7});
+    }
+    CHECK(!differences.worth_asking(1, 2));
+  }
+
   TEST_CASE("a peer that sends little at a time is asked until its answer ends") {
     Differences differences;
     for (std::uint64_t version = 0; version < 60; ++version) {
-      differences.on_answer(1, 2, Version{version}, Version{version + 1});
+      differences.on_answer(1, 2, Version{version}, Version{version}, Version{version + 1});
       CHECK(differences.reached(1, 2) == Version{version + 1});
     }
     CHECK(differences.worth_asking(1, 2));
-    differences.on_answer(1, 2, Version{60}, Version{60});
+    differences.on_answer(1, 2, Version{60}, Version{60}, Version{60});
     CHECK(differences.reached(1, 2) == Version{});  // the next one begins anew: a packet may be lost
     CHECK(differences.reached(1, 3) == Version{});
   }
