@@ -51,9 +51,9 @@ def released_package():
     return next(folder.glob("starling_*.deb"))
 
 
-def printed(words):
-    """The one example of docs/securing.md that has these words."""
-    blocks = re.findall(r"(?m)(?:^    .*\n)+", (tree / "docs/securing.md").read_text(encoding="utf-8"))
+def printed(words, page="securing.md"):
+    """The one example of the page that has these words."""
+    blocks = re.findall(r"(?m)(?:^    .*\n)+", (tree / "docs" / page).read_text(encoding="utf-8"))
     block, = (each for each in blocks if words in each)
     return textwrap.dedent(block).replace("sudo ", "")
 
@@ -181,7 +181,7 @@ class Scenarios(OnMachine):
                        stdout=subprocess.DEVNULL)
         return folder / "newer.deb"
 
-    def test_7_a_port_in_use_is_no_error_of_apt_and_the_status_names_it(self):
+    def test_7_a_port_in_use_is_no_error_of_apt_and_the_journal_names_it(self):
         self.run_on("dpkg", "--purge", "starling")
         self.machine.shell("""systemd-run --quiet --unit=squatter perl -MIO::Socket::INET -e '
             my $socket = IO::Socket::INET->new(LocalAddr => "127.0.0.1", LocalPort => 8080, Listen => 1, ReuseAddr => 1) or die;
@@ -189,9 +189,9 @@ class Scenarios(OnMachine):
             sleep'""")
         wait_until("the other program to listen", lambda: self.run_on("test", "-e", "/root/listens", check=False).returncode == 0)
         said = self.install()
-        self.assertIn("To see why: systemctl status starling", said.stdout + said.stderr)
+        self.assertIn("To see why: journalctl -u starling", said.stdout + said.stderr)
         wait_until("the reason", lambda: "127.0.0.1:8080: address already in use" in
-                   self.run_on("systemctl", "status", "starling", check=False).stdout)
+                   self.run_on("journalctl", "-u", "starling").stdout)
         self.machine.shell("systemctl stop squatter")
         wait_until("the node to run", lambda: self.run_on("systemctl", "is-active", "starling", check=False).stdout == "active\n")
 
@@ -286,6 +286,25 @@ class Service(OnMachine):
             starling check principal=alice --hits 37""")
         self.assert_an_upgrade_restarts_it()
         self.assertEqual(json.loads(self.machine.shell("starling check principal=alice --hits 0 -o json"))["limits"][0]["used"], 37)
+
+    def test_a_backup_is_restored(self):
+        self.unpack(self.package)
+        self.machine.shell(f"""
+            sed -i 's/per: 10s/per: 366d/' /etc/starling/rules.yaml
+            echo STARLING_STATE_DIR=/var/lib/starling >>/etc/default/starling
+            systemctl restart starling
+            starling check principal=alice --hits 37
+            systemctl stop starling
+            cd /root; cp -r /var/lib/starling/ backup; rm /var/lib/starling/*
+            systemctl start starling
+            {printed("chown", "saved-counts.md")}""")
+        self.assertEqual(json.loads(self.machine.shell("starling check principal=alice --hits 0 -o json"))["limits"][0]["used"], 37)
+
+    def test_a_state_directory_that_systemd_deletes_is_reported(self):
+        self.unpack(self.package)
+        for directory, is_deleted in (("/var/tmp/counts", True), ("/run/starling", True), ("/var/lib/starling", False)):
+            self.machine.shell(f"echo STARLING_STATE_DIR={directory} >>/etc/default/starling; systemctl restart starling")
+            self.assertEqual("systemd deletes" in json.dumps(self.status()), is_deleted, directory)
 
     def test_an_upgrade_leaves_the_node_running_if_a_new_one_would_refuse_the_rules(self):
         self.unpack(self.machine.copy(released_package(), "released.deb"))

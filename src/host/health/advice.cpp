@@ -236,11 +236,15 @@ void Adviser::on_saving() {
         "now, limits per day or month go on with what was saved {}.",
         saved.directory, saved.error,
         saved.saved_ms_ago ? fmt::format("{} s ago", *saved.saved_ms_ago / 1000) : "before this start");
+  if (saved.error.empty() && saved.is_temporary)
+    out_.add("counts_not_saved",
+             "systemd deletes --state-dir {} when the service stops. Use /var/lib/starling instead.",
+             saved.directory);
   if (saved.error.empty() && !saved.problems.empty())
     out_.note(
         "saved_counts_incomplete",
-        "At its start this node could not read everything in --state-dir: {}. What its peers had counted is "
-        "there all the same.",
+        "At its start this node could not read everything in --state-dir: {}. Counts that no peer has are "
+        "missing. If you can fix the cause, restart the node afterwards.",
         some_of(saved.problems));
 }
 

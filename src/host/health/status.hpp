@@ -39,6 +39,7 @@ struct SavedCounts {
   std::optional<std::int64_t> saved_ms_ago;  ///< everything that was counted before is in the file
   std::uint64_t failures = 0;                ///< failed writes since the start
   std::uint64_t file_bytes = 0;
+  bool is_temporary = false;  ///< systemd deletes the directory when the service stops
 };
 
 struct NodeStatus {

@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <cstdlib>
 #include <filesystem>
 #include <system_error>
 #include <thread>
@@ -43,6 +44,15 @@ std::string file_name_of(std::string_view node, OriginId origin) {
   return fmt::format("{}.{:016x}{}", name, origin.value, saved_file_ending);
 }
 
+/// The unit has `PrivateTmp` and `RuntimeDirectory`. Writes to these succeed, so nothing else shows the
+/// mistake.
+bool is_deleted_by_systemd(const std::string& directory) {
+  const char* runtime = secure_getenv("RUNTIME_DIRECTORY");
+  if (runtime == nullptr || std::string_view(runtime) != "/run/starling") return false;
+  const std::string path = directory + '/';
+  return path.starts_with("/tmp/") || path.starts_with("/var/tmp/") || path.starts_with("/run/starling/");
+}
+
 }  // namespace
 
 StateKeeper::StateKeeper(Loop& loop, Engine& engine, Options options, Log log)
@@ -51,6 +61,7 @@ StateKeeper::StateKeeper(Loop& loop, Engine& engine, Options options, Log log)
   path_ = fmt::format("{}/{}", options_.directory, file_name_of(options_.node_name, options_.origin));
   folder_ = SavedFolder(path_);
   counts_.directory = options_.directory;
+  counts_.is_temporary = is_deleted_by_systemd(options_.directory);
 }
 
 void StateKeeper::read() {
@@ -62,6 +73,9 @@ void StateKeeper::read() {
     counts_.problems.push_back(fmt::format("{}: {}", in_quotes(options_.directory), error.message()));
     log_->warn("--state-dir: {}", counts_.problems.back());
   }
+  if (counts_.is_temporary)
+    log_->warn("--state-dir: systemd deletes {} when the service stops; use /var/lib/starling",
+               in_quotes(options_.directory));
   for (const std::string& path : paths) read_file(path);
   counts_.counters_read = engine_.sizes().counters;
   for (const std::string& line : replaceable_by_all(path_)) log_->warn("{}", line);
