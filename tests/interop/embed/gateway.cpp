@@ -131,7 +131,11 @@ class Gateway {
         uv_listen(reinterpret_cast<uv_stream_t*>(&server_), 128, [](uv_stream_t* server, int status) {
           if (status == 0) new Client(*static_cast<Gateway*>(server->data), server);
         });
-    if (error != 0) return std::fprintf(stderr, "gateway: %s\n", uv_strerror(error)), false;
+    if (error != 0) {
+      uv_close(reinterpret_cast<uv_handle_t*>(&server_), nullptr);
+      successor_.stop([] {});
+      return std::fprintf(stderr, "gateway: %s\n", uv_strerror(error)), false;
+    }
     uv_signal_init(loop_, &signal_);
     signal_.data = this;
     uv_signal_start(
@@ -261,12 +265,9 @@ int main(int argc, char** argv) {
     };
     Gateway gateway(&loop, std::move(options));
     std::fprintf(stderr, "gateway with Starling %s\n", starling::version);
-    if (gateway.start(given["bind"], std::stoi(given["http"]))) {
-      uv_run(&loop, UV_RUN_DEFAULT);
-      code = 0;
-    }
+    if (gateway.start(given["bind"], std::stoi(given["http"]))) code = 0;
+    uv_run(&loop, UV_RUN_DEFAULT);  // after a failed start, it only frees the handles
   }
-  if (code == 0 && uv_loop_close(&loop) != 0)
-    return std::fputs("gateway: the loop is still in use\n", stderr), 3;
+  if (uv_loop_close(&loop) != 0) return std::fputs("gateway: the loop is still in use\n", stderr), 3;
   return code;
 }
