@@ -232,6 +232,7 @@ Result<const Heartbeat*> Decoder::heartbeat() {
   out.welcome = table->welcome() > fb::Welcome::MAX ? Welcome::none : static_cast<Welcome>(table->welcome());
   read_vacancies(*table, out.vacancies);
   out.peers.resize(std::min(out.peers.size(), out.peers_max()));
+  out.holdings.resize(std::min(out.holdings.size(), out.holdings_max()));
   return &out;
 }
 
