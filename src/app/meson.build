@@ -1,4 +1,7 @@
 starling_deps = [cli_dep, xds_dep, grpc_dep, http_dep, check_dep, spoe_dep, admin_dep, metrics_dep, node_dep, sodium_dep]
+# Meson's `pie: true` would also pass -pie, which clang warns of beside -static-pie.
+static_pie_dep = not is_static ? [] : declare_dependency(
+  compile_args: '-fPIE', link_args: static_args + cpp.get_supported_link_arguments('-Wl,--no-warnings'))
 starling_exe = executable('starling',
   'main.cpp',
   'call_reports.cpp',
@@ -14,5 +17,4 @@ starling_exe = executable('starling',
   'service_reports.cpp',
   'tls_ports.cpp',
   'xds_rules.cpp',
-  dependencies: starling_deps, override_options: whole_folder,
-  cpp_args: is_static ? '-fPIE' : [], link_args: is_static ? static_args + cpp.get_supported_link_arguments('-Wl,--no-warnings') : [], install: true)
+  dependencies: [static_pie_dep, starling_deps], override_options: whole_folder, install: true)
