@@ -66,7 +66,7 @@ foreach theme : [
     depends: [starling_exe, starling_load],
     suite: 'integration',
     timeout: 120,
-    is_parallel: true)
+    is_parallel: theme != 'regions')  # waiting for a CPU adds to the 40 ms that its bound is meant for
 endforeach
 
 # libfaketime cannot set the clock of a static binary.
