@@ -12,13 +12,13 @@ if grpcpp_dep.found()
 endif
 
 # By hand: what a seal costs.
-executable('seal_cost', 'seal_cost.cpp', dependencies: [wire_dep, sodium_dep], build_by_default: false)
+by_hand = [executable('seal_cost', 'seal_cost.cpp', dependencies: [wire_dep, sodium_dep], build_by_default: false)]
 
 # What core and gossip cost, by google-benchmark: `ninja -C build-release tests/bench/core_bench`.
 benchmark_dep = dependency('benchmark', required: false)
 one_by_one = ['unity=off']  # the files use the same names for their own numbers
 if benchmark_dep.found()
-  executable('core_bench',
+  by_hand += executable('core_bench',
     'core_decide.cpp',
     'core_main.cpp',
     'core_memory.cpp',
@@ -26,7 +26,7 @@ if benchmark_dep.found()
     'core_world.cpp',
     dependencies: [engine_dep, rules_file_dep, wire_dep, benchmark_dep], override_options: one_by_one,
     build_by_default: false)
-  executable('gossip_bench',
+  by_hand += executable('gossip_bench',
     'cluster_bench.cpp',
     'crowd.cpp',
     'gossip_bench.cpp',
@@ -36,3 +36,4 @@ if benchmark_dep.found()
     dependencies: [engine_dep, rules_file_dep, flatbuffers_dep, sodium_dep, benchmark_dep], override_options: one_by_one,
     build_by_default: false)
 endif
+alias_target('microbenchmarks', by_hand)

@@ -200,10 +200,7 @@ void decode(benchmark::State& state) {
 struct Teller {
   Random random{5};
   CounterTable counters;
-  Guard guard;
-  Refunds refunds;
-  KeyedHash hash{"starling"};
-  OpenCalls calls{hash, OriginId{1}};
+  Limiter limiter;
   CounterStore store;
   PublishLog log;
   DeltaPager pager{store};
@@ -213,8 +210,8 @@ struct Teller {
       : counters(CounterTable::Options{.counters_max = static_cast<std::uint32_t>(components),
                                        .components_max = static_cast<std::uint32_t>(components),
                                        .retention = {}}),
-        guard(components),
-        store(counters, guard, refunds, calls),
+        limiter(RuleSet{}, KeyedHash("starling"), components),
+        store(counters, limiter),
         count(components) {
     const Window window = Window::at(Crowd::wall_start, window_s);
     std::vector<CounterRow> published;
