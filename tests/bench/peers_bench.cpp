@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "crowd.hpp"
+#include "gossip/flush_pace.hpp"
 
 namespace starling::bench {
 namespace {
@@ -45,8 +46,7 @@ void idle(benchmark::State& state, bool counted) {
   state.counters["sent_per_s"] = static_cast<double>(crowd.datagrams_sent() - sent_before) / virtual_s;
 }
 
-/// So much that nothing waits for it: 1,000 peers told every millisecond are more than the 32 MiB/s that a
-/// node sends by default, and what waits is sent when nobody measures.
+/// So much that nothing waits for it. What waits is sent when nobody measures.
 constexpr std::uint64_t egress_bytes_per_s_ample = 1ULL << 40;
 
 std::uint64_t deferred(const Crowd& crowd) {
@@ -64,6 +64,8 @@ void urgent(benchmark::State& state, bool measure_acks) {
   std::uint64_t told = 0;
   std::uint64_t acks = 0;
   std::size_t caller = 0;
+  // With a shorter pause, the node would put several hits into one packet.
+  const milliseconds pause(1 + (1000 * state.range(0) / FlushPace::packets_per_s));
   for (auto _ : state) {
     Stopwatch ticking, acking, others;
     crowd.decide(fmt::format("caller-{}", caller++));
@@ -72,7 +74,7 @@ void urgent(benchmark::State& state, bool measure_acks) {
     told += crowd.datagrams_sent() - before;
     acks += crowd.ack_all(acking);
     state.SetIterationTime(measure_acks ? acking.total_s() : ticking.total_s());
-    crowd.pass(milliseconds(1), others);
+    crowd.pass(pause, others);
   }
   STARLING_CHECK(deferred(crowd) == 0);
   STARLING_CHECK(told >= static_cast<std::uint64_t>(state.iterations() * state.range(0)));
