@@ -106,6 +106,9 @@ void StreamListener::on_connection(int status) {
   if (const int error = uv_accept(&listener_->stream, &accepted->stream); error != 0)
     return acceptor_->on_accept_failed(error);
   welcome(std::move(accepted));
+  // Since 1.45, libuv accepts one connection in each loop iteration. A busy node has long iterations, so new
+  // clients would wait for seconds.
+  accept_queued();
 }
 
 Handle<ClientStream> StreamListener::make_stream() {

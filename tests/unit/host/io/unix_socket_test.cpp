@@ -80,6 +80,18 @@ struct Acceptor final : StreamListener::Acceptor {
 }  // namespace
 
 TEST_SUITE("io.unix_socket") {
+  TEST_CASE("one loop iteration accepts all connections that wait") {
+    const ScratchDirectory scratch;
+    const std::string path = scratch / "s";
+    Loop loop;
+    Acceptor acceptor;
+    StreamListener listener(loop, acceptor);
+    REQUIRE(listener.listen_unix({path}, queue_max).has_value());
+    for (int i = 0; i < queue_max; ++i) REQUIRE(answers(path));
+    uv_run(loop.get(), UV_RUN_NOWAIT);
+    CHECK(acceptor.streams.size() == queue_max);
+  }
+
   TEST_CASE("the mode is as asked for, whatever the umask, which stays what it was") {
     const ScratchDirectory scratch;
     const std::string path = scratch / "s";
