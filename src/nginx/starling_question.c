@@ -127,12 +127,23 @@ static void append_keys(Draft* draft, const char* before, const ngx_array_t* par
   }
 }
 
+/// Empty if there is none. Not `headers_in.accept`, which only some builds of nginx have.
+static ngx_str_t accept_of(const ngx_http_request_t* r) {
+  static const char name[] = "accept";
+  for (const ngx_list_part_t* part = &r->headers_in.headers.part; part != NULL; part = part->next) {
+    const ngx_table_elt_t* headers = part->elts;
+    for (ngx_uint_t i = 0; i < part->nelts; ++i)
+      if (headers[i].key.len == sizeof name - 1 &&
+          ngx_strncasecmp(headers[i].key.data, (u_char*)name, sizeof name - 1) == 0)
+        return headers[i].value;
+  }
+  return (ngx_str_t)ngx_string("");
+}
+
 /// Only if it can change the body of a denial: the node is faster if all checks have the same headers.
 static void append_accept(Draft* draft, ngx_http_request_t* r) {
-#if (NGX_HTTP_HEADERS)
   enum { accept_bytes_max = 256 };
-  if (r->headers_in.accept == NULL) return;
-  const ngx_str_t accept = r->headers_in.accept->value;
+  const ngx_str_t accept = accept_of(r);
   if (accept.len > accept_bytes_max ||
       !(starling_contains(accept, "problem+json") || starling_contains(accept, "text/plain")))
     return;
@@ -140,7 +151,6 @@ static void append_accept(Draft* draft, ngx_http_request_t* r) {
     if (accept.data[i] < ' ' || accept.data[i] >= 0x7F) return;
   append_text(draft, "\r\nAccept: ");
   append(draft, accept.data, accept.len);
-#endif
 }
 
 static StarlingQuestion* make(StarlingQuestionKind kind, const void* bytes, size_t size, size_t spare_bytes) {
