@@ -6,7 +6,6 @@ project('starling', 'c', 'cpp',
     'cpp_std=c++20',
     'c_std=c11',
     'warning_level=3',
-    'werror=true',
     'optimization=2',
     'debug=false',
     'b_ndebug=false',  # STARLING_CHECK does not depend on it

@@ -8,7 +8,7 @@ WORKDIR /src
 COPY scripts/install-deps scripts/lib.sh scripts/
 RUN scripts/install-deps --for build
 COPY . .
-RUN meson setup build -Dtests=false -Doptimization=2 -Ddebug=false -Dwerror=false \
+RUN meson setup build -Dtests=false -Doptimization=2 -Ddebug=false \
     && scripts/build --only-binary \
     && scripts/image-root /image
 

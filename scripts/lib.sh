@@ -42,6 +42,35 @@ absolute_path() {
   esac
 }
 
+# available_kib [ROOT]: the memory that this process can still get. /proc/meminfo shows the host's in a container, so the limits of
+# the control group and its parents count too, in version 2 and 1. Tests name a ROOT with /proc and /sys of their own.
+available_kib() {
+  local root=${1:-} least controllers group file bytes
+  least="$(awk '$1 == "MemAvailable:" { print $2 }' "$root/proc/meminfo")"
+  while IFS=: read -r _ controllers group; do
+    [[ -z $controllers || $controllers == memory ]] || continue
+    group+=/
+    while [[ $group == */* ]]; do
+      group=${group%/*}
+      for file in "$group/memory.max" "/memory$group/memory.limit_in_bytes"; do
+        bytes="$(cat -- "$root/sys/fs/cgroup$file" || true)"
+        if [[ $bytes =~ ^[0-9]+$ ]] && ((bytes / 1024 < least)); then least=$((bytes / 1024)); fi
+      done
+    done
+  done <"$root/proc/self/cgroup"
+  printf '%s\n' "${least:-0}"
+} 2>/dev/null
+
+# compile_jobs [ROOT]: how many compilers may run at once. The largest takes 1.2 GiB.
+# shellcheck disable=SC2120  # only tests name a ROOT
+compile_jobs() {
+  local fitting=$(($(available_kib "${1:-}") / 1250000)) cores
+  cores="$(nproc)"
+  printf '%s\n' $((fitting < 1 ? 1 : fitting < cores ? fitting : cores))
+}
+
+has_apt() { command -v dpkg-query >/dev/null && command -v apt-get >/dev/null; }
+
 # Prints those of its arguments that dpkg does not list as installed.
 missing_of() {
   local installed package

@@ -4,7 +4,7 @@
 # file scope are unique within a library. -Dunity=off compiles each file alone; the linter does, which finds missing includes.
 whole_folder = ['unity_size=10000']
 if meson.is_subproject()
-  whole_folder += ['unity=on', 'werror=false']  # the default of the first does not reach that far, that of the second does
+  whole_folder += ['unity=on', 'werror=false']  # our default of the first does not reach that far, the parent's second does
 endif
 
 # What a program can embed, and then the rest of the binary.

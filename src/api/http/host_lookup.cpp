@@ -79,8 +79,8 @@ std::optional<sockaddr_storage> numeric(const std::string& host, std::uint16_t p
 /// `search .`, of which c-ares before 1.20 makes a malformed name that ends the search.
 std::optional<std::vector<std::string>> domains_without_root() {
   ares_channel channel = nullptr;
-  if (ares_init(&channel) != ARES_SUCCESS) return std::nullopt;
   ares_options saved{};
+  if (ares_init_options(&channel, &saved, 0) != ARES_SUCCESS) return std::nullopt;
   int mask = 0;
   std::vector<std::string> domains;
   if (ares_save_options(channel, &saved, &mask) == ARES_SUCCESS && saved.ndomains > 0)

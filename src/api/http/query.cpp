@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/amount_text.hpp"
+#include "base/format.hpp"
 #include "base/percent_encoding.hpp"
 #include "base/shown_text.hpp"
 
@@ -24,7 +25,7 @@ constexpr std::size_t quoted_bytes_max = 64;
 /// Cold, to keep the formatting code out of the path of valid queries.
 template <class... Found>
 [[gnu::cold]] tl::unexpected<std::string> fail(fmt::format_string<Found...> message, const Found&... found) {
-  return tl::unexpected<std::string>(fmt::vformat(message, fmt::make_format_args(found...)));
+  return tl::unexpected<std::string>(fmt::vformat(format_text(message), fmt::make_format_args(found...)));
 }
 
 /// Appends the decoded `text` to `arena`. The arena has capacity for the whole query, so it never reallocates

@@ -138,7 +138,7 @@ void Simulation::deliver(std::uint32_t slot) {
       return;
     }
   } else if (is_up(datagram.to)) {
-    take_in(datagram);
+    (void)take_in(datagram);  // UDP tells the sender of no refusal
     if (options_.on_delta && datagram.port == Port::sync)
       if (const auto from = node_at(datagram.from)) options_.on_delta(*from, datagram.to);
   }

@@ -7,6 +7,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/format.hpp"
 #include "base/time.hpp"
 #include "health/advice.hpp"
 
@@ -21,12 +22,13 @@ class AdviceList {
 
   template <class... Args>
   void add(std::string_view code, fmt::format_string<Args...> text, const Args&... args) {
-    items_.push_back({.code = code, .text = fmt::vformat(text, fmt::make_format_args(args...))});
+    items_.push_back({.code = code, .text = fmt::vformat(format_text(text), fmt::make_format_args(args...))});
   }
   template <class... Args>
   void note(std::string_view code, fmt::format_string<Args...> text, const Args&... args) {
-    items_.push_back(
-        {.code = code, .text = fmt::vformat(text, fmt::make_format_args(args...)), .is_note = true});
+    items_.push_back({.code = code,
+                      .text = fmt::vformat(format_text(text), fmt::make_format_args(args...)),
+                      .is_note = true});
   }
 
   /// Something that has happened. It is to do while it goes on; after that it is a note without the remedy.

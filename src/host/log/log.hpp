@@ -15,6 +15,7 @@
 #include <memory>
 #include <utility>
 
+#include "base/format.hpp"
 #include "log/log_record.hpp"
 #include "log/log_stats.hpp"
 
@@ -40,11 +41,11 @@ class Logger {
 
   template <class... Args>
   void log(LogLevel level, LogFields fields, fmt::format_string<Args...> text, Args&&... args) {
-    if (should_log(level)) write(level, fields, text, fmt::make_format_args(args...));
+    if (should_log(level)) write(level, fields, format_text(text), fmt::make_format_args(args...));
   }
   template <class... Args>
   void log(LogLevel level, fmt::format_string<Args...> text, Args&&... args) {
-    if (should_log(level)) write(level, {}, text, fmt::make_format_args(args...));
+    if (should_log(level)) write(level, {}, format_text(text), fmt::make_format_args(args...));
   }
 
   template <class... Args>
