@@ -10,9 +10,9 @@
 #include "usage/bill.hpp"
 #include "usage/lease.hpp"
 
-using namespace starling;
+namespace starling::fuzz::call_report_target {
 
-extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t bytes_count) {
+int try_input(const std::uint8_t* data, std::size_t bytes_count) {
   const std::string_view text = fuzz::text_of(data, bytes_count);
   const CallReport report = find_call_report(text);
   REQUIRE_THAT(report.costs_count <= report.costs.size());
@@ -45,3 +45,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t byte
   if (lease.write(hash, written) == 0) REQUIRE_THAT(again.read(written, hash) && again == lease);
   return 0;
 }
+
+const Target registered("call_report", try_input);
+
+}  // namespace starling::fuzz::call_report_target

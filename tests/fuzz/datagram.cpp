@@ -9,7 +9,7 @@
 #include "target.hpp"
 #include "wire/codec.hpp"
 
-using namespace starling;
+namespace starling::fuzz::datagram_target {
 
 namespace {
 
@@ -66,7 +66,7 @@ struct Node {
 
 }  // namespace
 
-extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t bytes_count) {
+int try_input(const std::uint8_t* data, std::size_t bytes_count) {
   static std::unique_ptr<Node> node;
   static std::size_t inputs = 0;
   if (node == nullptr || ++inputs % inputs_per_engine_max == 0) node = std::make_unique<Node>();
@@ -86,3 +86,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t byte
   node->engine.on_tick(node->now, node->wall, node->network);
   return 0;
 }
+
+const Target registered("datagram", try_input);
+
+}  // namespace starling::fuzz::datagram_target

@@ -3,11 +3,15 @@
 
 #include "packet_target.hpp"
 
-using namespace starling;
+namespace starling::fuzz::delta_target {
 
-extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t bytes_count) {
+int try_input(const std::uint8_t* data, std::size_t bytes_count) {
   using enum wire::Kind;
   static constexpr std::array kinds{delta,  pull,       overrides, overrides_query, names_query, names,
                                     vitals, rules_page, claim};
   return fuzz::try_packet(Port::sync, kinds, data, bytes_count);
 }
+
+const Target registered("delta", try_input);
+
+}  // namespace starling::fuzz::delta_target

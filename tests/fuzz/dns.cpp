@@ -20,8 +20,7 @@
 #include "io/sigpipe.hpp"
 #include "target.hpp"
 
-using namespace starling;
-using namespace starling::fuzz;
+namespace starling::fuzz::dns_target {
 
 namespace {
 
@@ -57,7 +56,7 @@ struct Listener final : Resolver::Listener {
 
 }  // namespace
 
-extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t bytes_count) {
+int try_input(const std::uint8_t* data, std::size_t bytes_count) {
   static const bool ignored = (ignore_sigpipe(), true);
   static_cast<void>(ignored);
   if (bytes_count == 0 || bytes_count > input_bytes_max) return 0;
@@ -91,3 +90,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t byte
   }
   return 0;
 }
+
+const Target registered("dns", try_input);
+
+}  // namespace starling::fuzz::dns_target

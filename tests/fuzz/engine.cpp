@@ -6,8 +6,7 @@
 #include "engine_world.hpp"
 #include "rules_file/config_file.hpp"
 
-using namespace starling;
-using namespace starling::fuzz;
+namespace starling::fuzz::engine_target {
 
 namespace {
 
@@ -396,7 +395,11 @@ class Program {
 
 }  // namespace
 
-extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t bytes_count) {
+int try_input(const std::uint8_t* data, std::size_t bytes_count) {
   Program(data, bytes_count).run();
   return 0;
 }
+
+const Target registered("engine", try_input);
+
+}  // namespace starling::fuzz::engine_target

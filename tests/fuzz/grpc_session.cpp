@@ -10,7 +10,8 @@
 #include "grpc/session.hpp"
 #include "target.hpp"
 
-using namespace starling;
+namespace starling::fuzz::grpc_session_target {
+
 using namespace starling::grpc;
 using namespace std::string_view_literals;
 
@@ -54,7 +55,7 @@ bool take_output(Session& session) {
 
 }  // namespace
 
-extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t bytes_count) {
+int try_input(const std::uint8_t* data, std::size_t bytes_count) {
   static fuzz::EngineService service;
   static RateLimitService method(service);
   static Repeating repeating;
@@ -103,3 +104,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t byte
   REQUIRE_THAT(repeating.open_count() == 0);
   return 0;
 }
+
+const Target registered("grpc_session", try_input);
+
+}  // namespace starling::fuzz::grpc_session_target

@@ -3,10 +3,14 @@
 
 #include "packet_target.hpp"
 
-using namespace starling;
+namespace starling::fuzz::heartbeat_target {
 
-extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t bytes_count) {
+int try_input(const std::uint8_t* data, std::size_t bytes_count) {
   using enum wire::Kind;
   static constexpr std::array kinds{heartbeat, inquiry, witness};
   return fuzz::try_packet(Port::heartbeat, kinds, data, bytes_count);
 }
+
+const Target registered("heartbeat", try_input);
+
+}  // namespace starling::fuzz::heartbeat_target

@@ -17,7 +17,8 @@
 #include "io/sigpipe.hpp"
 #include "target.hpp"
 
-using namespace starling;
+namespace starling::fuzz::http_connection_target {
+
 using namespace starling::http;
 
 namespace {
@@ -146,7 +147,7 @@ bool same_answers(std::string_view whole, std::string_view cut) {
 
 }  // namespace
 
-extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t bytes_count) {
+int try_input(const std::uint8_t* data, std::size_t bytes_count) {
   static const bool ignored = (ignore_sigpipe(), true);
   static Loop& loop = *new Loop;
   static Handling handler;
@@ -174,3 +175,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t byte
   REQUIRE_THAT(answers_are_the_same_when_cut);
   return 0;
 }
+
+const Target registered("http_connection", try_input);
+
+}  // namespace starling::fuzz::http_connection_target

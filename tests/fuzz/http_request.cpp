@@ -15,7 +15,8 @@
 #include "http/response.hpp"
 #include "target.hpp"
 
-using namespace starling;
+namespace starling::fuzz::http_request_target {
+
 using namespace starling::check;
 using namespace starling::http;
 
@@ -77,7 +78,7 @@ void read_again(std::string_view bytes, std::string_view head, const RequestView
 
 }  // namespace
 
-extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t bytes_count) {
+int try_input(const std::uint8_t* data, std::size_t bytes_count) {
   static fuzz::EngineService service;
   static const auto attributes =
       AttributeMap::parse("client_ip,method,host,path,scheme=@scheme,principal=x-api-key|x-user");
@@ -122,3 +123,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t byte
   REQUIRE_THAT(request.method == "HEAD" || out.size() == answer_head + 4 + response.body().size());
   return 0;
 }
+
+const Target registered("http_request", try_input);
+
+}  // namespace starling::fuzz::http_request_target

@@ -6,9 +6,9 @@
 #include "rules_file/config_file.hpp"
 #include "target.hpp"
 
-using namespace starling;
+namespace starling::fuzz::import_target {
 
-extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t bytes_count) {
+int try_input(const std::uint8_t* data, std::size_t bytes_count) {
   if (bytes_count == 0) return 0;
   const auto from = static_cast<ImportFrom>(data[0] % import_from_names.size());
   const std::string text(fuzz::text_of(data + 1, bytes_count - 1));
@@ -27,3 +27,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t byte
   REQUIRE_THAT(file->rules.rules.size() == imported->rules.rules.size());
   return 0;
 }
+
+const Target registered("import", try_input);
+
+}  // namespace starling::fuzz::import_target

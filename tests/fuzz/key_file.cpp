@@ -10,7 +10,7 @@
 
 #include "target.hpp"
 
-using namespace starling;
+namespace starling::fuzz::key_file_target {
 
 namespace {
 
@@ -44,7 +44,7 @@ std::string written(const wire::KeyRing& ring) {
 
 }  // namespace
 
-extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t bytes_count) {
+int try_input(const std::uint8_t* data, std::size_t bytes_count) {
   const auto ring = parse_keys(fuzz::text_of(data, bytes_count), "keys");
   if (!ring) {
     REQUIRE_THAT(ring.error().starts_with("keys:"));
@@ -59,3 +59,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t byte
   REQUIRE_THAT(again.has_value() && *again == *ring);
   return 0;
 }
+
+const Target registered("key_file", try_input);
+
+}  // namespace starling::fuzz::key_file_target

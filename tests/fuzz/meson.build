@@ -24,15 +24,24 @@ fuzz_targets = {
   'nginx_answer': declare_dependency(sources: files('../../src/nginx/starling_answer.c')),
 }
 
+fuzz_sources = []
+fuzz_deps = [frontend_dep, engine_dep, rules_file_dep]
 foreach target, target_dep : fuzz_targets
   if get_option('fuzz')
-    executable('fuzz_' + target, target + '.cpp', dependencies: [target_dep, frontend_dep, engine_dep, rules_file_dep],
+    executable('fuzz_' + target, target + '.cpp', 'libfuzzer.cpp', dependencies: [target_dep, fuzz_deps],
       link_args: '-fsanitize=fuzzer', build_by_default: false)
   else
-    test('fuzz ' + target.replace('_', ' '),
-      executable('fuzz_' + target, target + '.cpp', 'replay.cpp', dependencies: [target_dep, frontend_dep, engine_dep, rules_file_dep],
-        override_options: ['optimization=0']),
-      args: meson.current_source_dir() / 'corpus' / target,
-      suite: 'fuzz', timeout: 120)
+    fuzz_sources += target + '.cpp'
+    fuzz_deps += target_dep
   endif
 endforeach
+
+if not get_option('fuzz')
+  # One program, because a replay takes far less time than reading its headers.
+  fuzz_replay = executable('fuzz_replay', 'replay.cpp', fuzz_sources, dependencies: fuzz_deps,
+    override_options: whole_folder + ['optimization=0'])
+  foreach target : fuzz_targets.keys()
+    test('fuzz ' + target.replace('_', ' '), fuzz_replay, args: [target, meson.current_source_dir() / 'corpus' / target],
+      suite: 'fuzz', timeout: 120)
+  endforeach
+endif

@@ -6,7 +6,9 @@ extern "C" {
 #include "nginx/starling_answer.h"
 }
 
-extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t bytes_count) {
+namespace starling::fuzz::nginx_answer_target {
+
+int try_input(const std::uint8_t* data, std::size_t bytes_count) {
   const char* const text = starling::fuzz::text_of(data, bytes_count).data();
   StarlingAnswer answer;
   const StarlingAnswerState state = starling_answer_read({text, bytes_count}, &answer);
@@ -32,3 +34,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t byte
     REQUIRE_THAT(starling_answer_read({text, part_bytes}, &answer) == starling_answer_partial);
   return 0;
 }
+
+const Target registered("nginx_answer", try_input);
+
+}  // namespace starling::fuzz::nginx_answer_target

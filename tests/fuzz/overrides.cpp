@@ -13,7 +13,8 @@
 #include "rules_file/config_file.hpp"
 #include "target.hpp"
 
-using namespace starling;
+namespace starling::fuzz::overrides_target {
+
 using namespace starling::admin;
 using namespace starling::check;
 using namespace starling::http;
@@ -157,7 +158,7 @@ void try_set(Api& api, std::string_view body) {
 
 }  // namespace
 
-extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t bytes_count) {
+int try_input(const std::uint8_t* data, std::size_t bytes_count) {
   static auto& api = *new Api;
   if (bytes_count == 0 || bytes_count > override_body_bytes_max) return 0;
   const std::string text(fuzz::text_of(data + 1, bytes_count - 1));
@@ -193,3 +194,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t byte
       return 0;
   }
 }
+
+const Target registered("overrides", try_input);
+
+}  // namespace starling::fuzz::overrides_target

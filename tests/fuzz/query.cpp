@@ -9,9 +9,9 @@
 #include "rules_file/sent_reader.hpp"
 #include "target.hpp"
 
-using namespace starling;
+namespace starling::fuzz::query_target {
 
-extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t bytes_count) {
+int try_input(const std::uint8_t* data, std::size_t bytes_count) {
   static starling::http::QueryScratch scratch;
   static starling::http::QueryScratch again;
   const std::string_view raw = fuzz::text_of(data, bytes_count);
@@ -44,3 +44,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t byte
   (void)read_sent_rule("of-a-peer", query->sent_texts->limit);
   return 0;
 }
+
+const Target registered("query", try_input);
+
+}  // namespace starling::fuzz::query_target

@@ -8,9 +8,9 @@
 #include "engine_service.hpp"
 #include "target.hpp"
 
-using namespace starling;
+namespace starling::fuzz::rls_json_target {
 
-extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t bytes_count) {
+int try_input(const std::uint8_t* data, std::size_t bytes_count) {
   static fuzz::EngineService service;
   static starling::check::RlsApi api(service);
   static starling::http::Response response;
@@ -36,3 +36,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t byte
   if (!request.is_too_large()) REQUIRE_THAT(answer.at("statuses").size() == descriptors_count);
   return 0;
 }
+
+const Target registered("rls_json", try_input);
+
+}  // namespace starling::fuzz::rls_json_target

@@ -10,7 +10,8 @@
 #include "grpc/rls_codec.hpp"
 #include "target.hpp"
 
-using namespace starling;
+namespace starling::fuzz::rls_message_target {
+
 using namespace starling::grpc;
 
 namespace {
@@ -58,7 +59,7 @@ void check_reply(std::string_view reply, std::size_t descriptors_count) {
 
 }  // namespace
 
-extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t bytes_count) {
+int try_input(const std::uint8_t* data, std::size_t bytes_count) {
   static fuzz::EngineService service;
   static RateLimitService method(service);
   static RlsRequest request;
@@ -81,3 +82,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t byte
   if (status.code == Code::ok) check_reply(std::string_view(reply).substr(6), descriptors_count);
   return 0;
 }
+
+const Target registered("rls_message", try_input);
+
+}  // namespace starling::fuzz::rls_message_target

@@ -10,7 +10,7 @@
 #include "rules_file/config_file.hpp"
 #include "target.hpp"
 
-using namespace starling;
+namespace starling::fuzz::rules_target {
 
 namespace {
 
@@ -54,7 +54,7 @@ void enforce(RuleSet rules) {
 
 }  // namespace
 
-extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t bytes_count) {
+int try_input(const std::uint8_t* data, std::size_t bytes_count) {
   const std::vector<ConfigText> texts = texts_of(fuzz::text_of(data, bytes_count));
   auto file = parse_configs(texts);
   if (!file) {
@@ -70,3 +70,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t byte
   enforce(std::move(file->rules));
   return 0;
 }
+
+const Target registered("rules", try_input);
+
+}  // namespace starling::fuzz::rules_target

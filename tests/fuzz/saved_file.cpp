@@ -13,7 +13,7 @@
 #include "engine/engine.hpp"
 #include "target.hpp"
 
-using namespace starling;
+namespace starling::fuzz::saved_file_target {
 
 namespace {
 
@@ -25,7 +25,7 @@ void put(int file, const void* bytes, std::size_t count) {
 
 }  // namespace
 
-extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t bytes_count) {
+int try_input(const std::uint8_t* data, std::size_t bytes_count) {
   if (bytes_count == 0) return 0;
   const bool has_records = (*data & 1U) != 0;
   const std::span<const std::byte> rest(reinterpret_cast<const std::byte*>(data + 1), bytes_count - 1);
@@ -65,3 +65,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t byte
   if (has_records) REQUIRE_THAT(read.end == SavedRead::End::whole && seen == records);
   return 0;
 }
+
+const Target registered("saved_file", try_input);
+
+}  // namespace starling::fuzz::saved_file_target

@@ -6,9 +6,9 @@
 #include "spoe/session.hpp"
 #include "target.hpp"
 
-using namespace starling;
+namespace starling::fuzz::spoe_target {
 
-extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t bytes_count) {
+int try_input(const std::uint8_t* data, std::size_t bytes_count) {
   if (bytes_count == 0) return 0;
   static fuzz::EngineService service;
   static spoe::Agent agent(service);
@@ -45,3 +45,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t byte
   REQUIRE_THAT(acks_count == tally.requests);
   return 0;
 }
+
+const Target registered("spoe", try_input);
+
+}  // namespace starling::fuzz::spoe_target

@@ -9,9 +9,8 @@
 #include <cstdint>
 #include <cstdio>
 #include <cstdlib>
+#include <map>
 #include <string_view>
-
-extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t bytes_count);
 
 #define REQUIRE_THAT(promise)                                                                      \
   do {                                                                                             \
@@ -22,6 +21,18 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t byte
   } while (false)
 
 namespace starling::fuzz {
+
+/// Adds a target to those of the program. Each has a namespace of its own, so that all compile as one file.
+struct Target {
+  using Function = int (*)(const std::uint8_t* data, std::size_t bytes_count);
+
+  Target(std::string_view name, Function try_input) noexcept { all()[name] = try_input; }
+
+  static std::map<std::string_view, Function>& all() {
+    static std::map<std::string_view, Function> targets;
+    return targets;
+  }
+};
 
 inline std::string_view text_of(const std::uint8_t* data, std::size_t bytes_count) {
   return {reinterpret_cast<const char*>(data), bytes_count};

@@ -4,9 +4,9 @@
 #include "callers/name_book.hpp"
 #include "target.hpp"
 
-using namespace starling;
+namespace starling::fuzz::usage_query_target {
 
-extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t bytes_count) {
+int try_input(const std::uint8_t* data, std::size_t bytes_count) {
   static starling::http::QueryScratch scratch;
   const auto query = admin::parse_usage_query(fuzz::text_of(data, bytes_count), scratch);
   if (!query) {
@@ -19,3 +19,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t byte
   REQUIRE_THAT(again && again->after == query->after);
   return 0;
 }
+
+const Target registered("usage_query", try_input);
+
+}  // namespace starling::fuzz::usage_query_target

@@ -3,9 +3,9 @@
 #include "xds/discovery_codec.hpp"
 #include "xds/envoy_config.hpp"
 
-using namespace starling;
+namespace starling::fuzz::xds_target {
 
-extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t bytes_count) {
+int try_input(const std::uint8_t* data, std::size_t bytes_count) {
   const auto made = xds::rules_of(xds::decode_response(fuzz::text_of(data, bytes_count)), {});
   if (!made) {
     REQUIRE_THAT(!made.error().empty());
@@ -14,3 +14,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t byte
   for (const Rule& rule : made->rules.rules) REQUIRE_THAT(!rule.domain.empty());
   return 0;
 }
+
+const Target registered("xds", try_input);
+
+}  // namespace starling::fuzz::xds_target
