@@ -21,6 +21,11 @@ int goaway_code(std::string_view bytes) {
 
 }  // namespace
 
+/// nghttp2 1.67 and 1.68 end a connection for one malformed request, and after 1,000 empty frames.
+inline bool is_nghttp2_harsh() {
+  return nghttp2_version(0x014300) != nullptr && nghttp2_version(0x014500) == nullptr;
+}
+
 TEST_SUITE("grpc.http2") {
   TEST_CASE("HTTP/1 is told in its own words where to go") {
     Fixture fixture;
@@ -106,7 +111,8 @@ TEST_SUITE("grpc.http2") {
     Fixture fixture;
     const auto socket = fixture.connect_raw();
     std::string bytes = greeting + frame(0x77, 0xff, 0, "unknown") + headers_frame(1);
-    for (int i = 0; i < 5'000; ++i) bytes += frame(NGHTTP2_DATA, 0, 1, "");
+    const int empty_count = is_nghttp2_harsh() ? 900 : 5'000;
+    for (int i = 0; i < empty_count; ++i) bytes += frame(NGHTTP2_DATA, 0, 1, "");
     bytes += frame(NGHTTP2_DATA, 0, 1, message_of("x")) + frame(NGHTTP2_DATA, NGHTTP2_FLAG_END_STREAM, 1, "");
     fixture.send(*socket, bytes);
     CHECK(pump(fixture.loop, [&] { return fixture.asked.size() == 1; }));
@@ -118,8 +124,13 @@ TEST_SUITE("grpc.http2") {
     fixture.send(*socket, greeting + frame(NGHTTP2_HEADERS, NGHTTP2_FLAG_END_HEADERS, 1, "") +
                               headers_frame(3) +
                               frame(NGHTTP2_DATA, NGHTTP2_FLAG_END_STREAM, 3, message_of("x")));
-    CHECK(pump(fixture.loop, [&] { return fixture.asked.size() == 1; }));
-    CHECK(fixture.errors(ErrorReason::stream_malformed) == 1);
+    if (is_nghttp2_harsh()) {
+      fixture.read_to_end(*socket);
+      CHECK(fixture.errors(ErrorReason::protocol_violated) == 1);
+    } else {
+      CHECK(pump(fixture.loop, [&] { return fixture.asked.size() == 1; }));
+      CHECK(fixture.errors(ErrorReason::stream_malformed) == 1);
+    }
     CHECK(fixture.server->counters().calls_open == 0);
   }
 

@@ -57,12 +57,13 @@ TEST_SUITE("http.server") {
   TEST_CASE("the unspecified IPv6 address takes IPv4 as well") {
     Loop loop;
     EchoHandler handler;
-    Server server(loop, handler);
-    const auto local = server.listen({});  // ::
-    if (!local.has_value()) {
-      MESSAGE("no IPv6 here: ", uv_strerror(local.error()));
+    if (!Server(loop, handler).listen({.address = loopback_v6()})) {
+      MESSAGE("skipped: this machine has no IPv6");
       return;
     }
+    Server server(loop, handler);
+    const auto local = server.listen({});  // ::
+    REQUIRE(local.has_value());
     for (const Address& address : {Address::v4(127, 0, 0, 1), loopback_v6()}) {
       RawClient client({.address = address, .port = local->port});
       REQUIRE(client.connected());

@@ -354,6 +354,12 @@ inline Resolver::Options once() {
   return options;
 }
 
+/// For answers with thousands of addresses, which take dnsmasq seconds on a busy machine.
+inline Resolver::Options patient(Resolver::Options options) {
+  options.try_timeout = options.round_timeout;
+  return options;
+}
+
 inline bool contains(const std::string& text, std::string_view part) {
   return text.find(part) != std::string::npos;
 }

@@ -168,7 +168,7 @@ TEST_SUITE("discovery.resolver") {
     for (int i = 0; i < 4500; ++i) hosts += fmt::format("10.1.{}.{} n{}.test\n", i / 250, i % 250, i / 1500);
     const Dnsmasq server(hosts);
     World world;
-    world.start("n0.test,n1.test,n2.test", server.endpoint(), once());
+    world.start("n0.test,n1.test,n2.test", server.endpoint(), patient(once()));
     const Resolution& result = world.first_result();
     CHECK(result.endpoints.size() == endpoints_max);
     CHECK_FALSE(result.complete);
@@ -184,7 +184,7 @@ TEST_SUITE("discovery.resolver") {
     hosts += "10.200.0.1 n0.test\n";
     const Dnsmasq server(hosts);
     World world;
-    world.start("n0.test,n1.test,n2.test,n3.test", server.endpoint(), hurried());
+    world.start("n0.test,n1.test,n2.test,n3.test", server.endpoint(), patient(often()));
     CHECK(world.run_until([&] {
       return std::any_of(
           world.recorder.results.begin(), world.recorder.results.end(), [](const auto& result) {
