@@ -12,10 +12,12 @@ import socket
 import subprocess
 import sys
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 
 from cluster.keep import born
+from demo_load import flood
 from launch.dns import DnsServer, dns_port
+from launch.gateways import Gateways
 from launch.node import (
     ADMIN_PORT,
     GRPC_PORT,
@@ -24,7 +26,8 @@ from launch.node import (
     SYNC_PORT,
     Node,
 )
-from launch.process import Path, Process, find, last_lines
+from launch.ports import free_port
+from launch.process import Path, Process, last_lines
 from launch.waiting import Timeout, wait_until
 from launch.web import Answer, request
 
@@ -35,7 +38,6 @@ over_admission_percent_max = 5
 settle_s_max = 20  # for one node to find its peers and become ready
 stop_s_max = 12    # a node drains for at most 10 s
 gateway_port, backend_port = 8000, 9000  # as scripts/gateways/nginx/site.conf has them
-gateway_url = f"http://127.0.0.1:{gateway_port}/"
 logins_limit, logins_count = 5, 60
 caller, caller_limit, caller_window = "alice", 5, "10s"  # a low limit, so that a denial comes soon
 
@@ -65,45 +67,46 @@ def stop(state: pathlib.Path) -> None:
         shutil.rmtree(state)
 
 
-def busy_ports(with_gateway: bool) -> Iterator[str]:
-    wanted = [(dns_address, dns_port, kind) for kind in ("udp", "tcp")]
-    wanted += [(address, port, kind) for address in addresses for port, kind in
-               ((SYNC_PORT, "udp"), (HEARTBEAT_PORT, "udp"), (HTTP_PORT, "tcp"), (GRPC_PORT, "tcp"), (ADMIN_PORT, "tcp"))]
-    wanted += [("127.0.0.1", port, "tcp") for port in (gateway_port, backend_port) if with_gateway]
-    for address, port, kind in wanted:
-        with socket.socket(socket.AF_INET, socket.SOCK_STREAM if kind == "tcp" else socket.SOCK_DGRAM) as probe:
-            probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, kind == "tcp")
-            try:
-                probe.bind((address, port))
-                if kind == "tcp":
-                    probe.listen()
-            except OSError as problem:
-                yield f"{address}:{port}/{kind} ({problem.strerror})"
+class Ports:
+    """The standard ports, or others for those that are taken."""
+
+    def __init__(self) -> None:
+        self.http, self.grpc, self.admin, self.sync, self.heartbeat = (
+            free_port(addresses, usual) for usual in (HTTP_PORT, GRPC_PORT, ADMIN_PORT, SYNC_PORT, HEARTBEAT_PORT))
+        self.gateway, self.backend = (free_port(["127.0.0.1"], usual) for usual in (gateway_port, backend_port))
+        self.dns = free_port([dns_address], dns_port)
+        self.check_urls, self.admin_urls = ([f"http://{address}:{port}" for address in addresses] for port in (self.http, self.admin))
+        self.gateway_url = f"http://127.0.0.1:{self.gateway}/"
+
+    def settings(self) -> dict[str, int]:
+        return {"http_port": self.http, "grpc_port": self.grpc, "admin_port": self.admin, "sync_port": self.sync,
+                "heartbeat_port": self.heartbeat}
 
 
-def write_nginx(folder: pathlib.Path) -> None:
+def write_nginx(folder: pathlib.Path, ports: Ports) -> None:
     """The files that users copy, adapted to the demo's nodes, for a single process that writes only into `folder`."""
     shutil.copytree(scripts / "gateways/nginx", folder)
     site = (folder / "site.conf").read_text()
-    for old, new in (("server 127.0.0.1:8080;", "".join(f"server {each}:8080; " for each in addresses)), ("/etc/nginx/starling/", f"{folder}/")):
+    for old, new in (("server 127.0.0.1:8080;", "".join(f"server {each}:{ports.http}; " for each in addresses)),
+                     (f":{gateway_port};", f":{ports.gateway};"), (f":{backend_port};", f":{ports.backend};"), ("/etc/nginx/starling/", "")):
         if old not in site:
             raise Failed(f"expected '{old}' in scripts/gateways/nginx/site.conf, found none; adapt the demo to the file")
         site = site.replace(old, new)
     (folder / "site.conf").write_text(site)
-    paths = "".join(f"  {each}_temp_path {folder}/temp-{each};\n" for each in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
+    paths = "".join(f"  {each}_temp_path temp-{each};\n" for each in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
     (folder / "nginx.conf").write_text(
-        f"daemon off;\nmaster_process off;\npid {folder}/pid;\nerror_log stderr notice;\nevents {{ worker_connections 512; }}\n"
-        f"http {{\n  access_log off;\n  default_type text/plain;\n{paths}  include {folder}/site.conf;\n}}\n")
+        "daemon off;\nmaster_process off;\npid pid;\nerror_log stderr notice;\nevents { worker_connections 512; }\n"
+        f"http {{\n  access_log off;\n  default_type text/plain;\n{paths}  include site.conf;\n}}\n")
 
 
-def ask_nginx(key: str) -> Answer:
-    return request("127.0.0.1", gateway_port, "/", headers={"X-Api-Key": key})
+def ask_nginx(ports: Ports, key: str) -> Answer:
+    return request("127.0.0.1", ports.gateway, "/", headers={"X-Api-Key": key})
 
 
-def burst(query: str) -> int:
+def burst(ports: Ports, query: str) -> int:
     """How many pass. All connections are open before the first request is sent."""
     with contextlib.ExitStack() as cleanup:
-        links = [cleanup.enter_context(socket.create_connection((addresses[number % 3], HTTP_PORT), settle_s_max))
+        links = [cleanup.enter_context(socket.create_connection((addresses[number % 3], ports.http), settle_s_max))
                  for number in range(logins_count)]
         for link in links:
             link.sendall(f"GET /v1/check?{query} HTTP/1.1\r\nHost: demo\r\n\r\n".encode())
@@ -111,9 +114,11 @@ def burst(query: str) -> int:
 
 
 class Demo:
-    def __init__(self, build: pathlib.Path, steps_count: str, requests: str, window: str, load: str, seconds: str, gateway: str,
-                 keep: str) -> None:
-        self._build, self._state, self._starling = build, build / "demo", build / "src/app/starling"
+    _ports: Ports
+
+    def __init__(self, build: pathlib.Path, binary: str, steps_count: str, requests: str, window: str, load: str, seconds: str,
+                 gateway: str, keep: str) -> None:
+        self._build, self._state, self._starling = build, build / "demo", binary
         self._requests, self._window, self._load, self._seconds = requests, window, load, seconds
         self._gateway, self._keep = bool(gateway), keep == "true"
         self._step, self._steps_count, self._step_text = 2, steps_count, ""
@@ -122,11 +127,9 @@ class Demo:
     def run(self) -> None:
         with contextlib.ExitStack() as cleanup:
             try:
-                self._next_step("check that the addresses and ports are free")
-                if busy := ", ".join(busy_ports(self._gateway)):
-                    raise Failed(f"expected free ports, found in use: {busy}; see who has them with 'ss -lntup', stop that (a demo "
-                                 "left by --keep: scripts/demo --stop) and run the demo again")
-                self._state.mkdir(exist_ok=True)
+                self._next_step("find free ports")
+                self._ports = Ports()
+                self._state.mkdir(parents=True, exist_ok=True)
                 cleanup.callback(stop, self._state)
                 self._start_cluster()
                 self._send_load()
@@ -144,8 +147,8 @@ class Demo:
 
     def _start_cluster(self) -> None:
         rules = f'rules:\n  - name: demo\n    match: {{principal: "*"}}\n    limits: [{{requests: {self._requests}, per: {self._window}}}]\n'
-        settings = {"cluster": "demo", "neighborhood_host": f"{peers_name}.", "dns_servers": f"{dns_address}:{dns_port}",
-                    "config": self._state / "rules.yaml"}
+        settings = {"cluster": "demo", "neighborhood_host": f"{peers_name}.", "dns_servers": f"{dns_address}:{self._ports.dns}",
+                    "config": self._state / "rules.yaml", **self._ports.settings()}
         if self._gateway:
             rules += (f"    overrides:\n      - match: {{principal: {caller}}}\n"
                       f"        limits: [{{requests: {caller_limit}, per: {caller_window}}}]\n")
@@ -155,9 +158,11 @@ class Demo:
         (self._state / "rules.yaml").write_text(rules)
         one, two, three = nodes = [Node(self._starling, address, f"node-{number}", self._state / f"node-{number}.log", {}, settings)
                                    for number, address in enumerate(addresses, 1)]
+        for node in nodes:
+            node.admin_port = self._ports.admin
 
-        self._next_step(f"start the DNS server on {dns_address}:{dns_port} with {peers_name}")
-        dns = DnsServer(dns_address, self._state, log_queries=False, outlives=self._keep)
+        self._next_step(f"start the DNS server on {dns_address}:{self._ports.dns} with {peers_name}")
+        dns = DnsServer(dns_address, self._state, self._ports.dns, log_queries=False, outlives=self._keep)
         self._record(dns)
         dns.set(peers_name, addresses)
 
@@ -172,66 +177,73 @@ class Demo:
         self._wait(three, "all three nodes to see two alive peers", lambda: all(len(node.alive_peers()) >= 2 for node in nodes))
         print(f"all three nodes see each other alive {1000 * (time.monotonic() - began):.0f} ms after the start of the third")
         self._wait(three, "all three nodes to be ready", lambda: all(node.ready() for node in nodes))
-        print("\n$ starling peers --server http://127.0.0.1:9090")
-        if subprocess.call([self._starling, "peers", "--server", "http://127.0.0.1:9090"]) != 0:
+        print(f"\n$ starling peers --server {self._ports.admin_urls[0]}")
+        if subprocess.call([self._starling, "peers", "--server", self._ports.admin_urls[0]]) != 0:
             raise Failed("starling peers failed")
         print()
 
     def _send_load(self) -> None:
         self._next_step(f"send {self._load} requests/s to all three for {self._seconds} s; the limit is {self._requests} per {self._window}")
         self._log_of_step = self._state / "node-1.log"
-        # Unlike subprocess.call, this waits after Ctrl-C, so that the counts so far are printed before the nodes stop.
-        with subprocess.Popen([scripts / "loadtest", "--rate", self._load, "--seconds", self._seconds, "--principal", "demo",
-                               "--build-dir", self._build, "--over-admission-max", str(over_admission_percent_max), "-o", "wide",
-                               *(f"http://{address}:{HTTP_PORT}" for address in addresses)]) as load:
-            if load.wait() != 0:
-                raise Failed(f"expected every full window to admit from {self._requests} to {over_admission_percent_max} % more; see above")
+        limit, totals = int(self._requests), []
+        row = "{:<6}" + "{:>19}" * (len(addresses) + 1) + "{:>13}"
+        print("Requests allowed, of those received:", row.format("WINDOW", *addresses, "CLUSTER", "OVER LIMIT"), sep="\n")
+        for window in flood(addresses, self._ports.http, int(self._load), int(self._seconds)):
+            totals.append(window.allowed.total())
+            print(row.format(len(totals), *(f"{window.allowed[each]} of {window.received[each]}" for each in addresses),
+                             f"{totals[-1]} of {window.received.total()}", f"{100 * (totals[-1] - limit) / limit:.1f} %"))
+        if not totals or not all(limit <= total <= limit * (1 + over_admission_percent_max / 100) for total in totals):
+            raise Failed(f"expected every full window to admit from {limit} to {over_admission_percent_max} % more; see above")
+        print(f"three nodes have held one limit of {limit} per {self._window}\n")
 
     def _send_burst(self) -> None:
         self._next_step(f"send {logins_count} requests at the same moment; the limit is {logins_limit}")
-        print(f"admission: optimistic lets {burst('search=alice')} pass")
-        passed = burst("login=alice")
+        print(f"admission: optimistic lets {burst(self._ports, 'search=alice')} pass")
+        passed = burst(self._ports, "login=alice")
         print(f"admission: strict lets {passed} pass\n")
         if passed != logins_limit:
             raise Failed(f"expected {logins_limit} to pass the strict limit, found {passed}")
 
     def _run_gateway(self) -> None:
-        self._next_step(f"start nginx on {gateway_url} in front of the three nodes, and a backend behind it")
+        self._next_step(f"start nginx on {self._ports.gateway_url} in front of the three nodes, and a backend behind it")
         folder, pages = self._state / "nginx", self._state / "backend"
-        write_nginx(folder)
+        write_nginx(folder, self._ports)
         pages.mkdir()
         (pages / "index.html").write_text("Hello from the backend: the rate limit let you pass.\n")
-        backend = Process("backend", [sys.executable, "-m", "http.server", "--bind", "127.0.0.1", "--directory", pages, backend_port],
+        backend = Process("backend", [sys.executable, "-m", "http.server", "--bind", "127.0.0.1", "--directory", pages, self._ports.backend],
                           self._state / "backend.log")
-        nginx = Process("nginx", [find("nginx") or "nginx", "-p", folder, "-e", "stderr", "-c", folder / "nginx.conf"],
+        nginx = Process("nginx", [Gateways(self._build).program("nginx") or "nginx", "-p", folder, "-e", "stderr", "-c", folder / "nginx.conf"],
                         self._state / "nginx.log", environment={})
         self._start(backend, nginx)
-        self._wait(nginx, "nginx to answer with the backend's page", lambda: ask_nginx("demo-start").status == 200)
+        self._wait(nginx, "nginx to answer with the backend's page", lambda: ask_nginx(self._ports, "demo-start").status == 200)
 
         self._next_step(f"ask through nginx as {caller}, who may ask {caller_limit} times per {caller_window}, until it denies")
-        answers = [ask_nginx(caller)]
+        answers = [ask_nginx(self._ports, caller)]
         while answers[-1].status == 200 and len(answers) < 4 * caller_limit:
-            answers.append(ask_nginx(caller))
+            answers.append(ask_nginx(self._ports, caller))
         last = answers[-1]
-        print(f"$ curl -i -H 'X-Api-Key: {caller}' {gateway_url}    # again and again:", *(each.status for each in answers))
+        print(f"$ curl -i -H 'X-Api-Key: {caller}' {self._ports.gateway_url}    # again and again:", *(each.status for each in answers))
         print(f"\nHTTP/1.1 {last.status} {last.reason}", *map(": ".join, last.headers.items()), "", last.body.decode(), sep="\n")
         if (answers[0].status, last.status) != (200, 429):
             raise Failed("expected some 200 and then a 429, found otherwise; see above")
 
     def _tell_how_to_talk(self) -> None:
+        check, admin = self._ports.check_urls, self._ports.admin_urls
+        is_standard = (self._ports.http, self._ports.admin) == (HTTP_PORT, ADMIN_PORT)
+        nodes = "" if is_standard else " ".join(["", *check, "--admin", *admin])
         print(f"""
 The cluster runs on. Next steps:
-  look at it            http://127.0.0.1:9090/ in a browser
-  watch the nodes       {self._starling} peers --server http://127.0.0.1:9090 --watch
-  load it, with a plot  scripts/loadtest --pattern even,burst --plot load.png
+  look at it            {admin[0]}/ in a browser
+  watch the nodes       {self._starling} peers --server {admin[0]} --watch
+  load it, with a plot  scripts/loadtest{nodes} --pattern even,burst --plot load.png
 Talk to it:
-  curl -i 'http://127.0.0.1:8080/v1/check?principal=alice'
-  curl -s 'http://127.0.0.2:8080/v1/check?principal=alice&explain=1'
-  {self._starling} status --server http://127.0.0.3:9090
-  {self._starling} check --server http://127.0.0.2:9090 principal=alice""")
+  curl -i '{check[0]}/v1/check?principal=alice'
+  curl -s '{check[1]}/v1/check?principal=alice&explain=1'
+  {self._starling} status --server {admin[2]}
+  {self._starling} check --server {admin[1]} principal=alice""")
         if self._gateway:
             print(f"Ask through nginx ({caller} may {caller_limit} times per {caller_window}, others as often as the limit says):\n"
-                  f"  curl -i -H 'X-Api-Key: {caller}' {gateway_url}")
+                  f"  curl -i -H 'X-Api-Key: {caller}' {self._ports.gateway_url}")
         print(f"Logs: {self._state}/node-1.log, node-2.log, node-3.log{', nginx.log' if self._gateway else ''}\nStop it: scripts/demo --stop")
 
     def _next_step(self, text: str) -> None:

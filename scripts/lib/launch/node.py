@@ -22,17 +22,17 @@ class Node(Process):
 
     def __init__(self, binary: Path, address: str, name: str, log_path: Path, environment: dict[str, str], settings: dict[str, Any],
                  **how: Any) -> None:
-        self.address = address
+        self.address, self.admin_port = address, ADMIN_PORT
         command: list[object] = [*shlex.split(os.environ.get("STARLING_TEST_UNDER", "")), binary]
         command += [] if os.path.basename(binary) == "ratelimit" else ["node"]
         for key, value in {"bind": address, "node_name": name, **settings}.items():
             command += ["--" + key.replace("_", "-"), value]
         super().__init__(name, command, log_path, environment=environment, **how)
 
-    def get(self, target: str, port: int = ADMIN_PORT) -> Answer:
+    def get(self, target: str, port: int | None = None) -> Answer:
         if not self.running():
             raise NodeEnded(f"{self.name} has ended; exit code (or minus the signal): {self.poll()}")
-        return request(self.address, port, target)
+        return request(self.address, port or self.admin_port, target)
 
     def status(self) -> dict[str, Any]:
         return self._json("/v1/status")

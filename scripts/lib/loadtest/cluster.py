@@ -8,7 +8,6 @@ import pathlib
 import random
 import re
 import signal
-import socket
 import subprocess
 import tempfile
 import time
@@ -18,6 +17,7 @@ import urllib.request
 
 import launch.node
 from launch.dns import DnsServer, dns_port
+from launch.ports import is_free
 from launch.process import last_lines, stop_all
 
 answer_s_max = 5.0
@@ -248,20 +248,10 @@ def free_network(count):
     for _ in range(100):
         network = f"127.{random.randint(64, 250)}.{random.randint(0, 255)}"
         wanted = [(f"{network}.{number}", port) for number in range(1, count + 1) for port in (check_port, grpc_port, admin_port)]
-        if all(free(*each) for each in [*wanted, (f"{network}.253", dns_port)]):
+        if all(is_free(*each) for each in [*wanted, (f"{network}.253", dns_port)]):
             return network
-    raise LoadtestError("expected a free network 127.x.y.0/24 for the nodes, found none; is 127.0.0.0/8 on the loopback device?")
-
-
-def free(host, port):
-    with socket.socket(socket.AF_INET, socket.SOCK_STREAM) as probe:
-        probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-        try:
-            probe.bind((host, port))
-            probe.listen()
-        except OSError:
-            return False
-    return True
+    raise LoadtestError("expected a free network 127.x.y.0/24 for the nodes, found none; stop the program that listens on port "
+                        f"{check_port}, {grpc_port} or {admin_port} of all addresses ('ss -lntp' names it), or use scripts/demo --keep")
 
 
 def default_binary(build_dir, name):
