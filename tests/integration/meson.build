@@ -38,6 +38,7 @@ foreach theme : [
   'second_tries',
   'settings',
   'first_start',
+  'surroundings',
   'manual',
   'reload',
   'edits',

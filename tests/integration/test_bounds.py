@@ -105,7 +105,7 @@ def longest_turn_at_most(node):
 
 def advice(node):
     """Codes of what the node says is to be done, or to be known."""
-    return [each["code"] for each in node.status()["advice_items"]]
+    return [each["code"] for each in node.advice()]
 
 
 class ManyCallers(ClusterCase):

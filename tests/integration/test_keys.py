@@ -99,10 +99,10 @@ class Sealed(ClusterCase):
         return {reason: found[reason] for reason in about_keys if found[reason]}
 
     def codes(self, node):
-        return [item["code"] for item in node.status()["advice_items"]]
+        return [item["code"] for item in node.advice()]
 
     def texts(self, node, code):
-        return " ".join(item["text"] for item in node.status()["advice_items"] if item["code"] == code)
+        return " ".join(item["text"] for item in node.advice() if item["code"] == code)
 
     def wait_ring(self, node, lines):
         wait_equal(f"the keys of {node.name}", lambda: node.status()["keys"]["ring"], self.ring(lines))

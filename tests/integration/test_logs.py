@@ -238,14 +238,14 @@ class Secrecy(ClusterCase):
 
 class StatusWords(ClusterCase):
     def codes(self, node):
-        return [item["code"] for item in node.status()["advice_items"]]
+        return [item["code"] for item in node.advice()]
 
     def status_text(self, node):
         return self.starling("status", "--server", f"http://{node.address}:9090").stdout
 
     def test_a_healthy_cluster_says_so_first(self):
         nodes = self.cluster(2, config=self.one_rule(10))
-        wait_until("no advice", lambda: not nodes[0].status()["advice"])
+        wait_until("no advice", lambda: not nodes[0].advice())
         self.assertEqual(nodes[0].status()["verdict"], "healthy")
         self.assertTrue(self.status_text(nodes[0]).startswith("healthy\n"))
 
@@ -255,7 +255,7 @@ class StatusWords(ClusterCase):
         first = self.node(1, config=rules, neighborhood_host=hosts, cluster="blue")
         second = self.node(2, config=rules, neighborhood_host=hosts, cluster="green")
         wait_until("the advice", lambda: "wrong_cluster" in self.codes(first))
-        (text,) = [item["text"] for item in first.status()["advice_items"] if item["code"] == "wrong_cluster"]
+        (text,) = [item["text"] for item in first.advice() if item["code"] == "wrong_cluster"]
         self.assertIn(f"send to this one: {second.address}", text)
         wait_until("a line", lambda: "datagrams from nodes with another --cluster name were dropped" in first.log())
         self.assertRegex(self.status_text(first).splitlines()[0], r"^1 thing to do")

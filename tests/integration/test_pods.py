@@ -16,7 +16,7 @@ class Pods(ClusterCase):
         return self.node(number, environment=resolver, neighborhood_host="peers", dns_servers=self.dns().server, **settings)
 
     def codes(self, node):
-        return [item["code"] for item in node.status()["advice_items"]]
+        return [item["code"] for item in node.advice()]
 
     def test_a_pod_of_another_namespace_at_a_listed_address_is_no_peer(self):
         self.listed("prod", 1, 2)
@@ -81,7 +81,7 @@ class Doctor(ClusterCase):
         rules = self.one_rule(1000, "month")
         self.assertEqual(self.next_step(self.node(1, config=rules).wait_ready())["code"], "month_in_memory")
         weekly = self.node(3, config=self.rules('rules: [{name: w, match: {principal: "*"}, limits: [{requests: 9, per: week}]}]', "w.yaml"))
-        self.assertIn("counts_in_memory", [item["code"] for item in weekly.wait_ready().status()["advice_items"]])
+        self.assertIn("counts_in_memory", [item["code"] for item in weekly.wait_ready().advice()])
         saving = self.node(2, config=rules, state_dir=str(self.directory / "state")).wait_ready()
         wait_equal("the next step", lambda: self.next_step(saving)["code"], None)
 

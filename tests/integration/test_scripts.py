@@ -68,6 +68,7 @@ class Explains(unittest.TestCase):
                 ("build", "--bogus"), ("build", "--jobs"), ("build", "--jobs", "0"), ("build", "--type", "fast"),
                 ("install-deps", "--for", "fun"), ("install-deps", "--bogus"), ("test", "--dir"),
                 ("test", "--only"), ("test", "--only", "limits"), ("test", "--only", ""), ("build", "--target"),
+                ("demo", "--binary"), ("demo", "--binary", "/"), ("install-deps", "--for", "build,"), ("install-deps", "--for", ""),
                 ("demo", "--bogus"), ("demo", "--limit", "5"), ("demo", "--limit", "0/5s"), ("demo", "--load", "1"),
                 ("demo", "--seconds", "1"), ("demo", "--seconds"), ("demo", "--gateway"), ("demo", "--gateway", "apache"),
                 ("simulate-nightly", "--bogus"), ("simulate-nightly", "--minutes"), ("simulate-nightly", "--minutes", "x"),
@@ -100,9 +101,10 @@ class Explains(unittest.TestCase):
         with tempfile.TemporaryDirectory() as folder:
             copy = pathlib.Path(folder) / "scripts"
             copy.mkdir()
+            shutil.copytree(tree / "scripts/lib", copy / "lib")
             for name in ("test", "lib.sh"):
                 shutil.copy(tree / "scripts" / name, copy)
-            for name in ("install-deps", "build", "meson"):
+            for name in ("install-deps", "build", "meson", "lib/unpack-gateways"):
                 (copy / name).write_text("#!/bin/sh\n", encoding="ascii")
                 (copy / name).chmod(0o755)
             environment = {**os.environ, "PATH": f"{copy}:{os.environ['PATH']}"}
@@ -182,6 +184,7 @@ class InstallDeps(ClusterCase):
         self.program("dpkg-query", f'for each in $(cat {self.installed}); do printf "installed:%s " "$each"; done')
         self.program("sudo", 'while [ "$1" = -- ]; do shift; done; exec "$@"')
         self.program("sleep", ":")
+        self.program("apt-cache", 'echo "Package: $2"')
 
     def program(self, name, body):
         path = self.bin / name
@@ -213,16 +216,39 @@ for each in "$@"; do echo "$each"; done >>{self.installed}""")
 
     def test_proxies_that_are_there_are_not_asked_of_apt_either(self):
         self.apt_get(0)
-        self.installed.write_text("nginx haproxy", encoding="ascii")
-        result = run(tree / "scripts/interop", "--install-only", "--only", "nginx,haproxy",
+        self.installed.write_text("caddy prometheus", encoding="ascii")
+        result = run(tree / "scripts/interop", "--install-only", "--only", "caddy,prometheus",
                      environment={**os.environ, "PATH": f"{self.bin}:{os.environ['PATH']}"})
         self.assertEqual((result.returncode, result.stdout + result.stderr, self.calls.exists()), (0, "", False))
 
     def test_only_what_is_missing_is_installed_after_one_update(self):
         self.apt_get(0)
-        self.installed.write_text("python3 python3-yaml shellcheck binutils procps iproute2 nftables libfaketime openssl curl lintian\n", encoding="ascii")
+        self.installed.write_text("python3 python3-yaml shellcheck binutils procps iproute2 nftables libfaketime openssl curl make libpcre2-dev\n",
+                                  encoding="ascii")
         self.assertEqual(self.install("--for", "test").returncode, 0)
         self.assertEqual(self.asked, ["update", "install --yes --no-install-recommends dnsmasq-base"])
+
+    def test_the_demo_gets_only_what_it_needs(self):
+        self.apt_get(0)
+        self.assertEqual(self.install("--for", "demo").returncode, 0)
+        self.assertEqual(self.asked[-1], "install --yes --no-install-recommends dnsmasq-base python3")
+
+    def test_llhttp_comes_as_sources_where_apt_has_no_library(self):
+        self.apt_get(0)
+        for apt_cache, expected in (('echo "Package: $2"', "libllhttp-dev"), ("exit 100", "node-llhttp")):
+            self.installed.write_text("", encoding="ascii")
+            self.program("apt-cache", apt_cache)
+            self.assertEqual(self.install("--for", "build").returncode, 0)
+            self.assertEqual([word for word in self.asked[-1].split() if "llhttp" in word], [expected])
+
+    def test_without_apt_it_names_what_is_missing_and_succeeds(self):
+        for name in ("bash", "dirname", "basename", "sort"):
+            (self.bin / name).symlink_to(shutil.which(name))
+        self.program("pkg-config", '[ "$2" != libsodium ]')
+        for name in ("meson", "ninja", "c++", "flatc"):
+            self.program(name, ":")
+        result = run(tree / "scripts/install-deps", "--for", "build", "--quiet", environment={"PATH": str(self.bin)})
+        self.assertEqual((result.returncode, result.stderr.splitlines()[1:]), (0, ["  the library libsodium (in Debian: libsodium-dev)"]))
 
     def test_one_failure_is_tried_again(self):
         self.apt_get(1)

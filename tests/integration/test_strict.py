@@ -44,7 +44,7 @@ def json_body(user):
 
 
 def advice(node):
-    return [item["code"] for item in node.status()["advice_items"]]
+    return [item["code"] for item in node.advice()]
 
 
 def limits(responses):

@@ -80,7 +80,7 @@ class Tls(ClusterCase):
         self.assertIn(b"200 OK", connection.recv(4096))
 
     def advice(self, node):
-        return {item["code"]: item["text"] for item in node.status()["advice_items"]}
+        return {item["code"]: item["text"] for item in node.advice()}
 
     def test_curl_grpc_and_the_command_line_with_client_certificates(self):
         self.start(tls_ports="http,grpc,admin", tls_client_ca_file=self.ca.file, metrics_port=9191)

@@ -12,7 +12,7 @@ unmatched = "starling_unmatched_requests_total"
 
 def advice_of(node):
     """code -> (kind, text), of all that is not about the machine"""
-    return {item["code"]: (item["kind"], item["text"]) for item in node.status()["advice_items"] if item["code"] != "receive_buffer"}
+    return {item["code"]: (item["kind"], item["text"]) for item in node.advice()}
 
 
 class Unmatched(ClusterCase):

@@ -13,7 +13,7 @@ from gateways import (
     wait_equal,
 )
 from gateways.copied import copied
-from gateways.for_models import lua_modules
+from gateways.process import lua_modules
 from test_models import StandIn as Vendor
 from test_models import rules
 

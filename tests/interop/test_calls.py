@@ -24,8 +24,7 @@ from gateways import (
     nginx_conf,
     nginx_module,
 )
-from gateways.for_models import lua_modules
-from gateways.process import program
+from gateways.process import lua_modules, program
 from harness import ClusterCase, main, request, wait_equal, wait_until
 from model import Model
 

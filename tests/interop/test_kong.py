@@ -12,9 +12,8 @@ import unittest
 from app_server import app_port
 from gateways import Backend, GatewayCase, gateways, main, skip, wait_equal, wait_until
 from gateways.case import backend_host, backend_port
-from gateways.for_models import lua_modules
 from gateways.kong import RealKong, StandInKong, consumer, http_2_port, real_kong
-from gateways.process import program, tree
+from gateways.process import lua_modules, program, tree
 from harness import HTTP_PORT, patience
 from test_models import StandIn as Vendor
 

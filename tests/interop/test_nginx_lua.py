@@ -1,7 +1,6 @@
 #!/usr/bin/env python3
 """nginx with Lua, as scripts/gateways/nginx-lua has it: over the Unix socket, and over TCP."""
 
-import pathlib
 
 from gateways import (
     BACKEND,
@@ -15,12 +14,12 @@ from gateways import (
     nginx_conf,
     skip,
 )
+from gateways.process import lua_modules
 from gateways.scripted import Scripted
 
 nginx, = need("nginx-lua", "nginx")
-modules = [pathlib.Path("/usr/lib/nginx/modules") / name for name in ("ndk_http_module.so", "ngx_http_lua_module.so")]
-if not modules[1].exists():
-    skip(f"expected {modules[1]}, found none; run scripts/interop --install --only nginx-lua")
+if not lua_modules[1].exists():
+    skip(f"expected {lua_modules[1]}, found none; run scripts/interop --install --only nginx-lua")
 
 fail_open = "fail_open = true,"
 unix_address = '"unix:/run/starling/http.sock"'
@@ -45,7 +44,7 @@ class NginxLua(Contract, Scripted, GatewayCase):
         if variant == "error_page":
             substitutes.update({"error_page = false": "error_page = true", "    location / {": "error_page 429 /page; location / {"})
         copied("nginx-lua/site.conf", scratch / "site.conf", substitutes)
-        return Process([nginx, "-p", scratch, "-e", "stderr", "-c", nginx_conf(scratch, modules, 100 if variant == "cramped" else 4096)],
+        return Process([nginx, "-p", scratch, "-e", "stderr", "-c", nginx_conf(scratch, lua_modules, 100 if variant == "cramped" else 4096)],
                        self.directory / f"{scratch.name}.log")
 
     def test_a_denial_can_have_the_error_page_of_the_site(self):

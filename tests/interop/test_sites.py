@@ -3,7 +3,6 @@
 
 import dataclasses
 import json
-import pathlib
 import re
 import unittest
 from types import MappingProxyType
@@ -20,12 +19,11 @@ from gateways import (
     wait_until,
 )
 from gateways.case import backend_host
-from gateways.process import program
+from gateways.process import lua_modules, program
 from gateways.sites import sites
 from gateways.ways import HaProxyWay, NginxWay, Way
 
 by_headers = MappingProxyType({"attributes": "principal=X-Api-Key|@client_ip", "trusted_hops": "1"})
-lua_modules = tuple(pathlib.Path("/usr/lib/nginx/modules") / name for name in ("ndk_http_module.so", "ngx_http_lua_module.so"))
 
 
 def shipped(name):

@@ -19,6 +19,7 @@ tree = pathlib.Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(tree / "tests/integration"))
 
 from harness import Subnet, skip
+from harness.outcome import run_tests
 
 root = pathlib.Path(os.environ.get("STARLING_BUILD") or tree / "build") / "tests/interop/subproject"
 parts = ("include", "protocol", "src", "meson.build", "meson_options.txt")
@@ -81,4 +82,4 @@ if __name__ == "__main__":
     for tool in ("meson", "git"):
         if shutil.which(tool) is None:
             skip(f"{tool} is not installed")
-    unittest.main(verbosity=2)
+    run_tests()

@@ -10,6 +10,7 @@ from urllib.parse import parse_qs
 
 from gateways import gateways, skip
 from gateways.process import program
+from harness.outcome import run_tests
 from model_answers import answers, chunk, events, forged, request_bytes, whole
 
 interpreters = [found for found in map(program, ("luajit", "lua5.1", "lua5.3", "lua5.4")) if found]
@@ -162,4 +163,4 @@ class Scanner(unittest.TestCase):
 if __name__ == "__main__":
     if not interpreters:
         skip("expected luajit or lua, found none; run scripts/interop --install --only usage-scanner")
-    unittest.main(verbosity=2)
+    run_tests()

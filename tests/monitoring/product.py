@@ -7,6 +7,10 @@ import shutil
 import subprocess
 import sys
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "integration"))
+
+from harness.outcome import run_tests, skip  # noqa: F401  for the tests of this folder
+
 tree = pathlib.Path(__file__).resolve().parents[2]
 component = tree / "k8s/components/monitoring"
 overlay = tree / "k8s/overlays/monitoring"
@@ -19,8 +23,7 @@ alert_tests = pathlib.Path(__file__).resolve().parent / "alerts"
 def need(program, package):
     """Ends the test as skipped without it."""
     if shutil.which(program) is None:
-        print(f"skipped: needs {program} ({package})")
-        sys.exit(77)
+        skip(f"needs {program} ({package})")
 
 
 def run(*command):

@@ -14,7 +14,7 @@ import unittest
 import scenarios
 import yaml_here
 from contract import labels_of, values_of
-from product import alert_tests, alerts_file, component, manual, need, run
+from product import alert_tests, alerts_file, component, manual, need, run, run_tests
 from promql import scan
 
 
@@ -163,4 +163,4 @@ class AllIsWell(unittest.TestCase):
 
 if __name__ == "__main__":
     need("promtool", "apt-get install prometheus")
-    unittest.main(verbosity=2)
+    run_tests()

@@ -23,6 +23,7 @@ from product import (
     panel_named,
     panels,
     run,
+    run_tests,
     written_out,
 )
 from promql import scan
@@ -246,4 +247,4 @@ class Figures(unittest.TestCase):
 
 if __name__ == "__main__":
     need("promtool", "apt-get install prometheus")
-    unittest.main(verbosity=2)
+    run_tests()

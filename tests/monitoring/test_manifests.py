@@ -11,7 +11,7 @@ import tempfile
 import unittest
 
 import yaml_here
-from product import alerts_file, component, dashboard_file, overlay, run, tree
+from product import alerts_file, component, dashboard_file, overlay, run, run_tests, tree
 
 
 class Overlay(unittest.TestCase):
@@ -66,4 +66,4 @@ class Scrape(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main(verbosity=2)
+    run_tests()

@@ -12,6 +12,10 @@ import sys
 import tempfile
 import unittest
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "integration"))
+
+from harness.outcome import run_tests
+
 TREE = pathlib.Path(__file__).resolve().parents[2]
 CLANG_TIDY = next(filter(shutil.which, ("clang-tidy", "clang-tidy-14")), None)
 COMPILER = next(filter(shutil.which, ("clang++", "clang++-14")), None)
@@ -22,6 +26,7 @@ UNTYPED = "def {0}(a):\n    return a\n"
 UNQUOTED = "#!/bin/sh\n{0}=\"a b\"\necho ${0}\n"
 
 
+@unittest.skipUnless(shutil.which("git"), "git is not installed")
 class Lint(unittest.TestCase):
     def setUp(self) -> None:
         scratch = tempfile.TemporaryDirectory(prefix="starling-test-")
@@ -110,4 +115,4 @@ class Lint(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    run_tests()

@@ -18,11 +18,12 @@ from launch.node import ADMIN_PORT, HEARTBEAT_PORT, HTTP_PORT, SYNC_PORT, NodeEn
 from launch.waiting import patience, wait_equal, wait_until
 from launch.web import Answer, Session, request
 
-from .case import ClusterCase, binary, free_of_settings, long_window, main, skip
+from .case import ClusterCase, binary, free_of_settings, long_window, main
 from .clients import Clients
 from .exposition import Page
 from .namespaces import Network, NetworkCase, why_not
 from .node import Node
+from .outcome import skip
 from .relay import Relay
 from .subnet import Subnet
 from .watch import CountWatch

@@ -13,12 +13,12 @@ from launch.dns import DnsServer
 from launch.waiting import patience, wait_equal
 
 from .node import Node
+from .outcome import run_tests
 from .subnet import Subnet
 
 tree = pathlib.Path(__file__).resolve().parents[3]
 dns_host = 253
 log_lines_shown = 60
-meson_skip = 77
 
 
 def binary():
@@ -139,12 +139,6 @@ class ClusterCase(unittest.TestCase):
             print(f"--- {self.id()}: last lines of {path.name}", *lines, sep="\n", file=sys.stderr)
 
 
-def skip(reason):
-    """Ends a test file that cannot run here, in a way that Meson counts as skipped."""
-    print(f"skipped: {reason}")
-    sys.exit(meson_skip)
-
-
 def main():
     """What a test file calls when it is run."""
     signal.signal(signal.SIGTERM, signal.default_int_handler)  # temporary folders go as after Ctrl-C
@@ -152,4 +146,4 @@ def main():
         os.environ["STARLING_BINARY"] = os.path.abspath(sys.argv.pop(1))
     if not os.access(binary(), os.X_OK):
         sys.exit(f"{binary()}: expected the starling binary, found none; run scripts/build or set STARLING_BINARY")
-    unittest.main(verbosity=2)
+    run_tests()

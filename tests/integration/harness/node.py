@@ -22,6 +22,10 @@ class Node(launch.node.Node):
         wait_until(f"{words!r} in the log of {self.name}", lambda: words in self.log())
         return self.log()
 
+    def advice(self):
+        """The items of its status, without the note that every node gives on a kernel with a small `net.core.rmem_max`."""
+        return [item for item in self.status()["advice_items"] if item["code"] != "receive_buffer"]
+
     def check(self, **entries):
         return self.get("/v1/check?" + urlencode(entries), HTTP_PORT)
 

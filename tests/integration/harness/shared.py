@@ -1,8 +1,13 @@
-"""What the tests have in common with the scripts is in `scripts/lib`; importing this makes it importable."""
+"""Importing this prepares a test's process: it can import from `scripts/lib`, and uses no proxy."""
 
+import os
 import pathlib
 import sys
 
 scripts = pathlib.Path(__file__).resolve().parents[3] / "scripts/lib"
 if str(scripts) not in sys.path:
     sys.path.append(str(scripts))
+
+# Tests talk only to their own servers, whose addresses the usual `no_proxy` does not list.
+for name in [name for name in os.environ if name.lower() in ("http_proxy", "https_proxy", "all_proxy", "grpc_proxy")]:
+    del os.environ[name]

@@ -189,7 +189,7 @@ class Contract:
 
     def test_rules_may_ask_for_method_host_and_path_and_clients_cannot_lie_about_them(self):
         if not self.tells_original:
-            self.skipTest("here each entry is written into the question by hand")
+            self.skipTest("does not apply: here each entry is written into the question by hand")
         settings = {**self.settings_beside(), "attributes": self.node_settings["attributes"] + ",method,host,path"}
         node = self.node(1, config=self.rules(
             'rules:\n  - name: login\n    match: {method: POST, host: shop.example, path: /login, principal: "*"}\n'
@@ -212,7 +212,7 @@ class Contract:
 
     def test_nobody_passes_because_the_gateway_has_no_connection_left(self):
         if not self.has_cramped_variant:
-            self.skipTest("the test does not bound the connections of this proxy")
+            self.skipTest("does not apply: the test does not bound the connections of this proxy")
         node = self.beside(1, log_level="info")
         process = self.gateway(node, variant="cramped")
         node.check(principal="alice")
@@ -250,7 +250,7 @@ class Contract:
 
     def test_each_request_that_passes_unchecked_is_in_the_log(self):
         if self.unchecked_mark is None:
-            self.skipTest("this proxy has no such line")
+            self.skipTest("does not apply: this proxy has no such line")
         node = self.beside(1)
         process = self.gateway(node)
         self.assertEqual([self._status("alice") for _ in range(2)], [200, 429])
@@ -263,7 +263,7 @@ class Contract:
     def test_a_node_that_hangs_is_not_asked_about_every_request(self):
         """When it wakes up, it counts the checks that were sent to it."""
         if not self.avoids_hung_node:
-            self.skipTest("this proxy has no health checks")
+            self.skipTest("does not apply: this proxy has no health checks")
         node, requests_count = self.beside(100), 20
         self.gateway(node)
         node.pause()
@@ -302,7 +302,7 @@ class Contract:
 
     def test_without_a_node_requests_pass_if_it_fails_open(self):
         if not self.fails_open:
-            self.skipTest("this proxy has no way to fail open")
+            self.skipTest("does not apply: this proxy has no way to fail open")
 
         def passed(answer):
             self.assertEqual(answer.status, 200, answer)
@@ -312,7 +312,7 @@ class Contract:
 
     def test_without_a_node_requests_are_refused_if_it_fails_closed(self):
         if self.unavailable_status is None:
-            self.skipTest("this proxy has no way to fail closed")
+            self.skipTest("does not apply: this proxy has no way to fail closed")
 
         def refused(answer):
             self.assertEqual(answer.status, self.unavailable_status, answer)

@@ -3,7 +3,6 @@
 `start(rules)` starts three nodes as the top of the gateway's file says, and the gateway on host 100. The model's server is on host 101.
 """
 
-import pathlib
 import re
 import shlex
 import shutil
@@ -17,9 +16,8 @@ from harness import wait_equal, wait_until
 from .case import BACKEND, GATEWAY, NODE
 from .copied import copied, gateways
 from .nginx_conf import nginx_conf
-from .process import Process, program
+from .process import Process, lua_modules, program
 
-lua_modules = [pathlib.Path("/usr/lib/nginx/modules") / name for name in ("ndk_http_module.so", "ngx_http_lua_module.so")]
 
 
 class _Gateway:

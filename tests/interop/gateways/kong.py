@@ -12,9 +12,8 @@ from harness import patience, request, wait_until
 
 from .case import gateway_port
 from .copied import gateways
-from .for_models import lua_modules
 from .nginx_conf import nginx_conf
-from .process import Process, program
+from .process import Process, lua_modules, program
 
 real_kong = os.environ.get("STARLING_KONG")
 admin_port, http_2_port = 8001, 8002

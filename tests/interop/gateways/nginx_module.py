@@ -2,28 +2,25 @@
 
 import functools
 import os
-import pathlib
 import subprocess
 
-from harness import binary
-
-from .process import program, tree
+from .process import build, installed, program, tree
 
 missing = "expected nginx and nginx-dev, found not both; run scripts/interop --install --only nginx-module"
 
 
 def can_build():
-    return bool(program("nginx")) and os.path.isdir("/usr/share/nginx/src")
+    return bool(program("nginx")) and installed.nginx_sources.is_dir()
 
 
 @functools.cache
 def built(sanitized=False):
     """Its path."""
-    folder = pathlib.Path(binary()).resolve().parents[2] / ("nginx-sanitized" if sanitized else "nginx")
+    folder = build / ("nginx-sanitized" if sanitized else "nginx")
     flags = "-fsanitize=address,undefined -fno-sanitize-recover=all -g" if sanitized else ""
     environment = {**os.environ, "CC": "gcc", "CFLAGS": flags, "LDFLAGS": flags, "ASAN_OPTIONS": "detect_leaks=0"}
-    return subprocess.run([tree / "scripts/build-nginx-module", "--dir", folder], env=environment, stdout=subprocess.PIPE, text=True,
-                          check=True).stdout.strip()
+    return subprocess.run([tree / "scripts/build-nginx-module", "--source", installed.nginx_sources, "--dir", folder], env=environment,
+                          stdout=subprocess.PIPE, text=True, check=True).stdout.strip()
 
 
 @functools.cache

@@ -5,19 +5,23 @@ import pathlib
 import shutil
 import subprocess
 
-from harness import skip
+from harness import binary, skip
 from launch import process
+from launch.gateways import Gateways
 from launch.waiting import patience
 
 end_deadline_s = 10.0
 tree = pathlib.Path(__file__).resolve().parents[3]
-more_folders = ("/usr/sbin", "/usr/local/sbin", *map(str, tree.glob("build*/interop/bin")))
+build = pathlib.Path(binary()).resolve().parent.parent.parent
+installed = Gateways(build)
+lua_modules = installed.lua_modules
+more_folders = ("/usr/local/sbin", *map(str, tree.glob("build*/interop/bin")))
 
 
 def program(name):
     """Its path; None if it is not installed. $STARLING_HAPROXY, $STARLING_TRAEFIK and so on name another one."""
     name = os.environ.get(f"STARLING_{name.upper()}") or name
-    return shutil.which(name, path=os.pathsep.join((os.environ.get("PATH", ""), *more_folders)))
+    return installed.program(name) or shutil.which(name, path=os.pathsep.join(more_folders))
 
 
 def need(theme, *programs):

@@ -11,9 +11,8 @@ from envoy_proxy import envoy_binary
 from . import nginx_module
 from .case import BACKEND, GATEWAY, NODE, backend_host
 from .copied import copied, gateways
-from .for_models import lua_modules
 from .nginx_conf import nginx_conf
-from .process import Process, program
+from .process import Process, lua_modules, program
 
 
 class _Shipped:
