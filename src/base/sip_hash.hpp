@@ -33,7 +33,7 @@ class SipHash {
 
   /// The hash of everything that was added, followed by `rest`. The object must not be used afterwards.
   /// Inlined, so that the state stays in registers.
-  [[gnu::always_inline]] std::uint64_t finish(std::string_view rest) {
+  std::uint64_t finish(std::string_view rest) {
     bytes_ += rest.size();
     const char* at = rest.data();
     std::size_t left = rest.size();

@@ -182,8 +182,7 @@ void CheckApi::end_call(std::span<const Entry> parameters, http::Response& respo
   }
 }
 
-[[gnu::noinline]] bool CheckApi::take_limit(http::CheckQuery& query, const Asker& asker,
-                                            http::Response& response) {
+bool CheckApi::take_limit(http::CheckQuery& query, const Asker& asker, http::Response& response) {
   const auto sent = query.domain.empty()
                         ? service_.take_limit(*query.sent_texts, query.entries, asker.not_counted.empty())
                         : tl::unexpected<std::string>(
@@ -198,7 +197,7 @@ void CheckApi::end_call(std::span<const Entry> parameters, http::Response& respo
   return false;
 }
 
-[[gnu::noinline]] RateLimitHeaders& CheckApi::chosen_headers(HeaderFamilies families) {
+RateLimitHeaders& CheckApi::chosen_headers(HeaderFamilies families) {
   const auto found = std::ranges::find(chosen_headers_, families, &RateLimitHeaders::families);
   return found != chosen_headers_.end() ? *found : chosen_headers_.emplace_front(families);
 }

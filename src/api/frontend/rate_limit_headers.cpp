@@ -202,8 +202,7 @@ void append_go_duration(TextBuffer& out, std::uint64_t ms) {
 }
 
 /// Not inlined, because it would take registers from the usual families.
-[[gnu::noinline]] void add_openai(const Decision& decision, std::span<const LimitStatus* const> limits,
-                                  HeaderSink& headers) {
+void add_openai(const Decision& decision, std::span<const LimitStatus* const> limits, HeaderSink& headers) {
   if (!decision.allowed && is_quota_spent(decision)) headers.add(header::should_retry, "false");
   for (const OpenAiHeaders& names : openai_headers) {
     const auto found = std::find_if(limits.begin(), limits.end(), [&](const LimitStatus* limit) {

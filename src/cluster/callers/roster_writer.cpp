@@ -24,8 +24,7 @@ CalendarId RosterWriter::calendar_of_caller(const LimitStatus& status, const Des
   return find_calendar({.period = status.period, .starts_on = first_of(status.period)}).value_or(no_calendar);
 }
 
-[[gnu::noinline]] void RosterWriter::note(const Request& request, const CountedDecision& decision,
-                                          std::size_t index) {
+void RosterWriter::note(const Request& request, const CountedDecision& decision, std::size_t index) {
   const LimitStatus& status = decision.limits[index];
   const CounterId& id = decision.counters[index];
   const auto first = static_cast<std::size_t>(std::countr_zero(status.descriptors));

@@ -318,23 +318,22 @@ CountedDecision Engine::decide(const Request& request, Instant now, WallTime wal
                                MayWait may_wait) {
   overrides_.apply_if_due(now, wall);
   make_room(now, wall);
-  const Limiter::Found found = limiter_.find(request, wall, counters_);
-  for (std::size_t i = 0; i < found.rows.size(); ++i) {
-    if (found.rows[i] == no_counter_row)
-      top_.expect(found.counters[i].key);
+  AppliedLimits& applied = limiter_.find(request, wall, counters_);
+  for (const AppliedLimit& limit : applied.all) {
+    if (limit.row == no_counter_row)
+      top_.expect(limit.counter.key);
     else
-      gossip_.prefetch(found.rows[i]);
+      gossip_.prefetch(limit.row);
   }
   const ClusterState around = cluster_state(now, wall);
-  if (limiter_.has_strict()) [[unlikely]]
-    return strict_.decide(request, begins, may_wait, around);
-  return conclude(request, around, begins);
+  if (applied.traits.has_strict) [[unlikely]]
+    return strict_.decide(request, applied, begins, may_wait, around);
+  return conclude(request, applied, around, begins);
 }
 
-[[gnu::always_inline]] inline CountedDecision Engine::conclude(const Request& request,
-                                                               const ClusterState& around,
-                                                               BeginsCall begins) {
-  const CountedDecision decision = limiter_.decide_found(request, around, counters_, begins);
+CountedDecision Engine::conclude(const Request& request, AppliedLimits& applied, const ClusterState& around,
+                                 BeginsCall begins) {
+  const CountedDecision decision = limiter_.decide(request, applied, around, counters_, begins);
   publish(decision.charges, around.now);
   top_.on_decision(request, decision);
   if (decision.has_banned) [[unlikely]]
@@ -563,10 +562,10 @@ std::vector<CounterView> Engine::counters(const Request& request, WallTime wall)
   const ClusterState around = cluster_state({}, wall);
   const CountedDecision decision = limiter_.look(request, around, counters_);
   std::vector<CounterView> views;
-  for (std::size_t i = 0; i < decision.limits.size(); ++i)
-    add_counter_views(
-        decision.limits[i], top_.limit_of(decision.limits[i], decision.counters[i].key), limiter_.account(i),
-        {.usage = limiter_.usage(), .around = around, .counters = counters_, .gossip = gossip_}, views);
+  for (const AppliedLimit& limit : decision.applied)
+    add_counter_views(limit.status, top_.limit_of(limit.status, limit.counter.key), limit.account(),
+                      {.usage = limiter_.usage(), .around = around, .counters = counters_, .gossip = gossip_},
+                      views);
   return views;
 }
 

@@ -319,7 +319,8 @@ class Engine {
   void show(const wire::KeyRing& keys);
   ClusterState cluster_state(Instant now, WallTime wall) const;
   void publish(std::span<const Charge> charges, Instant now);
-  CountedDecision conclude(const Request& request, const ClusterState& around, BeginsCall begins);
+  CountedDecision conclude(const Request& request, AppliedLimits& applied, const ClusterState& around,
+                           BeginsCall begins);
   void settle(Instant now, WallTime wall);
   bool keeps_roster() const { return spare_windows_.has_calendars() || roster_.end() > 0; }
   bool is_in_sync(Instant now) const;

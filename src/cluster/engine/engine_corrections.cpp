@@ -58,19 +58,20 @@ Result<std::size_t> Engine::correct(const Request& request, std::string_view rul
   const CountedDecision found = limiter_.look(request, cluster_state(now, wall), counters_);
   std::vector<std::size_t> chosen;
   std::vector<Account> accounts;
-  for (std::size_t i = 0; i < found.limits.size(); ++i) {
-    const LimitStatus& status = found.limits[i];
-    const std::uint32_t length_s = status.rate > 0 ? status.per_s : found.counters[i].window.length_s;
+  for (const AppliedLimit& limit : found.applied) {
+    const LimitStatus& status = limit.status;
+    const std::uint32_t length_s = limit.per_s();
     if (!has_window(status.kind()) || status.rule != rule || length_s != window_s.value_or(length_s))
       continue;
-    chosen.push_back(i);
-    accounts.push_back(limiter_.account(i));
+    chosen.push_back(limit.position);
+    accounts.push_back(limit.account());
     entry.what.limits.push_back({.requests = used, .window_s = length_s});
     entry.expires_at = std::max(*entry.expires_at, WallTime{std::chrono::seconds(end_s_of(status))});
   }
   if (chosen.empty()) return 0;
   if (const OverrideFlaw flaw = flaw_of_subject(entry.what); flaw != OverrideFlaw::none)
     return fail(ErrorCode::bad_field, static_cast<std::uint32_t>(flaw));
+  limiter_.usage().charges().clear();
   const Uncounted uncounted = limiter_.usage().correct(accounts, used, cluster_state(now, wall), counters_);
   for (const std::size_t i : chosen) top_.note(request, found, i);
   publish(limiter_.usage().charges().all(), now);
@@ -84,13 +85,12 @@ Result<std::size_t> Engine::correct(const Request& request, std::string_view rul
 Result<bool> Engine::lift_ban(const Request& request, std::string_view rule, std::string_view by, Instant now,
                               WallTime wall, Effects& effects) {
   const CountedDecision found = peek(request, now, wall);
-  const auto banned = std::ranges::find_if(found.limits, [&](const LimitStatus& status) {
-    return status.rule == rule && status.denial == Denial::banned;
+  const auto banned = std::ranges::find_if(found.applied, [&](const AppliedLimit& limit) {
+    return limit.status.rule == rule && limit.status.denial == Denial::banned;
   });
-  if (banned == found.limits.end()) return false;
-  const auto index = static_cast<std::size_t>(banned - found.limits.begin());
-  const Rule& own = rules().rules[banned->rule_index];
-  const Holder holder = limiter_.account(index).holder;
+  if (banned == found.applied.end()) return false;
+  const Rule& own = *banned->rule;
+  const Holder holder = banned->account().holder;
   if (const auto reset = correct(request, rule, 0, by, now, wall, effects); !reset)
     return tl::unexpected(reset.error());
   const ClusterState around = cluster_state(now, wall);

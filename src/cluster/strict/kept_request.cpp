@@ -46,6 +46,7 @@ LateDecision::LateDecision(std::uint64_t number, KeptRequest request, const Coun
       decision_(decision) {
   decision_.limits = limits_;
   decision_.counters = counters_;
+  decision_.applied = {};
   decision_.charges = {};
   decision_.lease = {lease_.data(), lease_.size()};
   if (decision.tightest != nullptr)

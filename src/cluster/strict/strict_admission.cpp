@@ -19,9 +19,9 @@ void add_wants(const std::vector<Want>& more, std::map<CounterId, Want>& wants) 
 }
 
 bool is_denied_as_isolated(const AppliedLimits& applied) {
-  for (std::size_t i = 0; i < applied.count; ++i)
-    if (applied.statuses[i].denial == Denial::isolated && applied.statuses[i].enforced &&
-        applied.claims[i].rule->admission == Admission::strict)
+  for (const AppliedLimit& limit : applied.all)
+    if (limit.status.denial == Denial::isolated && limit.status.enforced &&
+        limit.rule->admission == Admission::strict)
       return true;
   return false;
 }
@@ -99,21 +99,19 @@ Denial StrictAdmission::veto_of(const Want& need, bool is_last, const ClusterSta
   return voters_.silent_count() == voters_.all().size() ? Denial::none : Denial::unproved;
 }
 
-std::optional<Want> StrictAdmission::need_of(std::size_t index, const ClusterState& around) {
-  const AppliedLimits& applied = limiter_.applied();
-  const LimitStatus& status = applied.statuses[index];
-  const AppliedLimits::Claim& claim = applied.claims[index];
-  if (claim.rule->admission != Admission::strict || status.unlimited || !status.enforced || status.hits == 0)
+std::optional<Want> StrictAdmission::need_of(const AppliedLimit& limit) {
+  const LimitStatus& status = limit.status;
+  if (limit.rule->admission != Admission::strict || status.unlimited || !status.enforced || status.hits == 0)
     return std::nullopt;
-  if (claim.has_cost && claim.incurred > 0)
+  if (limit.has_cost && limit.incurred > 0)
     return std::nullopt;  // a reported cost counts whatever the answer
   // Hits that the table will not count cannot be proved, and a flood of them would be a flood of claims.
-  if (!counters_.has_room_for_own(applied.rows[index], applied.counters[index])) return std::nullopt;
-  Want need{.account = applied.account(index),
+  if (!counters_.has_room_for_own(limit.row, limit.counter)) return std::nullopt;
+  Want need{.account = limit.account(),
             .hits = status.hits,
-            .needs_all = claim.rule->when_isolated == WhenIsolated::deny};
+            .needs_all = limit.rule->when_isolated == WhenIsolated::deny};
   need.account.holder = {};
-  need.account.limit = budget_of(*claim.rule, status.limit, around);
+  need.account.limit = limit.judged.budget;
   if (need.account.has_second()) {  // claims are about one counter
     need.account.limit =
         saturating_sub(need.account.limit, limiter_.usage().booked(need.account.second(), counters_).sum());
@@ -122,37 +120,35 @@ std::optional<Want> StrictAdmission::need_of(std::size_t index, const ClusterSta
   return need;
 }
 
-StrictAdmission::Verdict StrictAdmission::examine(bool is_last, const ClusterState& around) {
+StrictAdmission::Verdict StrictAdmission::examine(AppliedLimits& applied, bool is_last,
+                                                  const ClusterState& around) {
   needs_.clear();
   // A single node looks isolated from the moment when DNS lists a second one.
   ClusterState hoped = around;
   hoped.isolated = around.isolated && !voters_.is_awaiting(around.now);
-  AppliedLimits& applied = limiter_.applied();
-  if (!limiter_.would_pass(hoped, counters_))
+  if (!limiter_.judge_all(applied, hoped, counters_).allowed)
     return hoped.isolated && is_denied_as_isolated(applied) ? Verdict::misses_node : Verdict::denied;
   bool may_be_proved = false;
   bool has_veto = false;
-  for (std::size_t i = 0; i < applied.count; ++i) {
-    const auto need = applied.statuses[i].denial == Denial::none ? need_of(i, around) : std::nullopt;
+  for (AppliedLimit& limit : applied.all) {
+    const auto need = limit.status.denial == Denial::none ? need_of(limit) : std::nullopt;
     if (!need) continue;
-    AppliedLimits::Claim& claim = applied.claims[i];
-    claim.veto = veto_of(needs_.emplace_back(*need), is_last, around);
-    has_veto = has_veto || claim.veto != Denial::none;
-    may_be_proved = may_be_proved || claim.veto == Denial::unproved;
-    if (claim.veto == Denial::isolated && !claim.rule->quota_mode) return Verdict::misses_node;
+    limit.veto = veto_of(needs_.emplace_back(*need), is_last, around);
+    has_veto = has_veto || limit.veto != Denial::none;
+    may_be_proved = may_be_proved || limit.veto == Denial::unproved;
+    if (limit.veto == Denial::isolated && !limit.rule->quota_mode) return Verdict::misses_node;
   }
   if (may_be_proved && !is_last) return Verdict::waits;  // also if an alternative has room, for all count it
-  if (!has_veto || limiter_.would_pass(around, counters_)) return Verdict::passes;
+  if (!has_veto || limiter_.judge_all(applied, around, counters_).allowed) return Verdict::passes;
   return may_be_proved ? Verdict::waits : Verdict::misses_node;
 }
 
-bool StrictAdmission::find_doubts(const ClusterState& around) {
+bool StrictAdmission::find_doubts(const AppliedLimits& applied) {
   if (!is_ready_ || voters_.silent_count() == voters_.all().size()) return false;
-  const AppliedLimits& applied = limiter_.applied();
-  for (std::size_t i = 0; i < applied.count; ++i) {
-    const LimitStatus& status = applied.statuses[i];
+  for (const AppliedLimit& limit : applied.all) {
+    const LimitStatus& status = limit.status;
     if (status.allowed || !status.enforced) continue;
-    const auto need = status.denial == Denial::limit && status.limit > 0 ? need_of(i, around) : std::nullopt;
+    const auto need = status.denial == Denial::limit && status.limit > 0 ? need_of(limit) : std::nullopt;
     if (!need || (need->needs_all && !has_met_all_)) return false;
     needs_.push_back(*need);
   }
@@ -178,10 +174,9 @@ bool StrictAdmission::is_doubtful(std::uint64_t time, const ClusterState& around
   });
 }
 
-RuleTag StrictAdmission::unproved_rule() const {
-  const AppliedLimits& applied = limiter_.applied();
-  for (std::size_t i = 0; i < applied.count; ++i)
-    if (applied.claims[i].veto == Denial::unproved) return applied.counters[i].label.rule();
+RuleTag StrictAdmission::unproved_rule(const AppliedLimits& applied) {
+  for (const AppliedLimit& limit : applied.all)
+    if (limit.veto == Denial::unproved) return limit.counter.label.rule();
   return unknown_rule_tag;
 }
 
@@ -194,12 +189,13 @@ Hits StrictAdmission::refill_of(const Want& need, const ClusterState& around) co
   return 2 * left >= fair || allowances_.full(need.account) ? 0 : fair - left;
 }
 
-CountedDecision StrictAdmission::finish(Verdict verdict, const Request& request, BeginsCall begins,
-                                        const ClusterState& around) {
+CountedDecision StrictAdmission::finish(Verdict verdict, const Request& request, AppliedLimits& applied,
+                                        BeginsCall begins, const ClusterState& around) {
   ++counts_.decided;
   if (verdict == Verdict::waits) ++counts_.denied_unproved;
   if (verdict == Verdict::misses_node) ++counts_.denied_missing;
-  if (verdict != Verdict::passes && verdict != Verdict::waits) return conclude_(request, around, begins);
+  if (verdict != Verdict::passes && verdict != Verdict::waits)
+    return conclude_(request, applied, around, begins);
   const bool is_missing_any = !is_ready_ || voters_.missing_count() > 0 || gossip_.catch_up().lacks_counts();
   bool is_proved = true;
   for (const Want& need : needs_) {
@@ -214,24 +210,24 @@ CountedDecision StrictAdmission::finish(Verdict verdict, const Request& request,
     is_proved = is_proved && !voters_.has_old() && (need.needs_all || !is_missing_any);
   }
   if (!is_proved) ++counts_.passed_unproved;
-  return conclude_(request, around, begins);
+  return conclude_(request, applied, around, begins);
 }
 
-CountedDecision StrictAdmission::decide(const Request& request, BeginsCall begins, MayWait may_wait,
-                                        const ClusterState& around) {
+CountedDecision StrictAdmission::decide(const Request& request, AppliedLimits& applied, BeginsCall begins,
+                                        MayWait may_wait, const ClusterState& around) {
   refresh(around.now);
-  const Verdict verdict = examine(false, around);
-  if (verdict == Verdict::denied && may_wait == MayWait::yes && find_doubts(around) &&
+  const Verdict verdict = examine(applied, false, around);
+  if (verdict == Verdict::denied && may_wait == MayWait::yes && find_doubts(applied) &&
       may_recheck(around.now)) {
     const RuleTag rule = needs_.front().account.counter.label.rule();
     if (!is_crowded(rule)) return begin_wait(request, begins, rule, around);
   }
-  if (verdict != Verdict::waits) return finish(verdict, request, begins, around);
-  const RuleTag rule = unproved_rule();
+  if (verdict != Verdict::waits) return finish(verdict, request, applied, begins, around);
+  const RuleTag rule = unproved_rule(applied);
   if (may_wait == MayWait::yes && !is_crowded(rule)) return begin_wait(request, begins, rule, around);
-  const bool passes = limiter_.would_pass(around, counters_);
+  const bool passes = limiter_.judge_all(applied, around, counters_).allowed;
   if (may_wait == MayWait::yes && !passes) ++counts_.crowded_out;
-  return finish(passes ? Verdict::passes : verdict, request, begins, around);
+  return finish(passes ? Verdict::passes : verdict, request, applied, begins, around);
 }
 
 bool StrictAdmission::is_crowded(RuleTag rule) const {
@@ -267,17 +263,15 @@ std::vector<StrictAdmission::Room> StrictAdmission::rooms_of_needs(const Cluster
   return rooms;
 }
 
-bool StrictAdmission::has_lost_room(const std::vector<Room>& rooms) {
-  AppliedLimits& applied = limiter_.applied();
+bool StrictAdmission::has_lost_room(AppliedLimits& applied, const std::vector<Room>& rooms) {
   for (const Room& room : rooms) {
     CounterId next = room.id;
     ++next.window.id.value;
     if (counters_.value(room.id) + counters_.value(next) <= room.charged_max) continue;
-    for (std::size_t i = 0; i < applied.count; ++i) {
-      AppliedLimits::Claim& claim = applied.claims[i];
-      if (applied.counters[i].key != room.id.key || claim.veto != Denial::unproved || claim.rule->quota_mode)
+    for (AppliedLimit& limit : applied.all) {
+      if (limit.counter.key != room.id.key || limit.veto != Denial::unproved || limit.rule->quota_mode)
         continue;
-      claim.veto = Denial::limit;
+      limit.veto = Denial::limit;
       return true;
     }
   }
@@ -290,10 +284,11 @@ StrictAdmission::Wait StrictAdmission::try_again(std::uint64_t number, Occasion 
   const auto found = waiting_.find(number);
   if (found == waiting_.end()) return Wait::over;
   Waiting& waiting = found->second;
-  limiter_.find(waiting.request.get(), around.wall, counters_);
-  Verdict verdict = examine(is_last, around);
-  bool has_doubts = verdict == Verdict::denied && find_doubts(around);
-  if (verdict == Verdict::waits && occasion != Occasion::before_claim && has_lost_room(waiting.rooms)) {
+  AppliedLimits& applied = limiter_.find(waiting.request.get(), around.wall, counters_);
+  Verdict verdict = examine(applied, is_last, around);
+  bool has_doubts = verdict == Verdict::denied && find_doubts(applied);
+  if (verdict == Verdict::waits && occasion != Occasion::before_claim &&
+      has_lost_room(applied, waiting.rooms)) {
     verdict = Verdict::denied;
     has_doubts = true;
   }
@@ -304,7 +299,7 @@ StrictAdmission::Wait StrictAdmission::try_again(std::uint64_t number, Occasion 
   if (has_doubts && occasion != Occasion::before_claim)
     for (const Want& need : needs_)
       rechecks_.on_in_vain(need.account, expects_falls(need.account), around.nodes_count, around.now);
-  const CountedDecision decision = finish(verdict, waiting.request.get(), waiting.begins, around);
+  const CountedDecision decision = finish(verdict, waiting.request.get(), applied, waiting.begins, around);
   counts_.waited_for += around.now - waiting.since;
   waiting_room_.leave(waiting.rule, waiting.request.bytes_count());
   decided_.emplace_back(number, std::move(waiting.request), decision, limiter_.shared_rules(), around.wall);

@@ -38,15 +38,16 @@ class StrictAdmission {
   /// While so many claims are open, requests gather for the next one.
   static constexpr std::size_t claims_max = 128;
 
-  /// Decides and counts the request that the limiter has found.
-  using Conclude = std::function<CountedDecision(const Request&, const ClusterState&, BeginsCall)>;
+  /// Decides and counts a request whose vetoes are set.
+  using Conclude =
+      std::function<CountedDecision(const Request&, AppliedLimits&, const ClusterState&, BeginsCall)>;
 
   /// All references must outlive this.
   StrictAdmission(Duration wait_max, Limiter& limiter, const CounterTable& counters,
                   const Membership& membership, Gossip& gossip, Conclude conclude);
 
-  /// Call after `Limiter::find`, if it has found a strict limit.
-  CountedDecision decide(const Request& request, BeginsCall begins, MayWait may_wait,
+  /// For a request with a strict limit.
+  CountedDecision decide(const Request& request, AppliedLimits& applied, BeginsCall begins, MayWait may_wait,
                          const ClusterState& around);
   std::optional<LateDecision> take_decided();
   /// The client has left. False if the request is decided already.
@@ -95,22 +96,21 @@ class StrictAdmission {
   void follow_peers();
   bool may_claim() const;
   bool is_crowded(RuleTag rule) const;
-  /// Sets the vetoes for the request that the limiter has found, and `needs_`. `is_last`: it cannot wait any
-  /// more.
-  Verdict examine(bool is_last, const ClusterState& around);
-  /// Of limit `index` of the request that the limiter has found. Nothing if no claim can decide about it.
-  std::optional<Want> need_of(std::size_t index, const ClusterState& around);
+  /// Sets the vetoes and `needs_`. `is_last`: the request cannot wait any more.
+  Verdict examine(AppliedLimits& applied, bool is_last, const ClusterState& around);
+  /// Of a judged limit. Nothing if no claim can decide about it.
+  std::optional<Want> need_of(const AppliedLimit& limit);
   /// Call if `examine` has denied. True if only strict limits deny whose counts may have fallen elsewhere.
   /// Then they are `needs_`.
-  bool find_doubts(const ClusterState& around);
+  bool find_doubts(const AppliedLimits& applied);
   bool expects_falls(const Account& account) const;
   bool may_recheck(Instant now) const;
   /// True if the denial for `needs_` should wait for another attempt of the claim at `time`.
   bool is_doubtful(std::uint64_t time, const ClusterState& around) const;
   /// The first rule for which the examined request lacks a proof.
-  RuleTag unproved_rule() const;
+  static RuleTag unproved_rule(const AppliedLimits& applied);
   Denial veto_of(const Want& need, bool is_last, const ClusterState& around) const;
-  CountedDecision finish(Verdict verdict, const Request& request, BeginsCall begins,
+  CountedDecision finish(Verdict verdict, const Request& request, AppliedLimits& applied, BeginsCall begins,
                          const ClusterState& around);
   /// By how much the allowance should grow after `need`.
   Hits refill_of(const Want& need, const ClusterState& around) const;
@@ -122,7 +122,7 @@ class StrictAdmission {
   std::vector<Room> rooms_of_needs(const ClusterState& around) const;
   /// Denies the examined request if others have taken its room. Such limits make new room all the time, so
   /// under overload requests would queue until their time is over.
-  bool has_lost_room(const std::vector<Room>& rooms);
+  bool has_lost_room(AppliedLimits& applied, const std::vector<Room>& rooms);
   void claim(const ClusterState& around, Effects& effects);
   void on_answers(std::uint64_t time, const ClusterState& around, Effects& effects);
   void follow_limits(Instant now, Effects& effects);

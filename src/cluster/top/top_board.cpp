@@ -27,14 +27,15 @@ TopBoard::TopBoard(Options options, const CounterTable& counters, Limiter& limit
       exchange_(options.self, membership, names_, secrets) {}
 
 void TopBoard::note(const Request& request, const CountedDecision& decision, std::size_t index) {
-  const LimitStatus& status = decision.limits[index];
-  const CounterId& id = decision.counters[index];
+  const AppliedLimit& limit = decision.applied[index];
+  const LimitStatus& status = limit.status;
+  const CounterId& id = limit.counter;
   if (status.period != Period::none) [[unlikely]]
     roster_.note(request, decision, index);
   // An operator's correction does not know the amount that is sent for this caller.
-  if (status.source == LimitSource::rule && limiter_.applied().claims[index].rule->is_sent) return;
-  const bool gives_leases = limiter_.applied().claims[index].rule->lease_s != 0;
-  const Holder holder = gives_leases || status.rate > 0 ? limiter_.account(index).holder : Holder{};
+  if (status.source == LimitSource::rule && limit.rule->is_sent) return;
+  const bool gives_leases = limit.rule->lease_s != 0;
+  const Holder holder = gives_leases || limit.meter.is_bucket() ? limit.account().holder : Holder{};
   const bool is_known = names_.touch(id.key, status.limit);
   if (is_known) {
     if (holder.caller == 0) return;
@@ -55,12 +56,11 @@ void TopBoard::note(const Request& request, const CountedDecision& decision, std
   is_known ? names_.put(id.key, name) : names_.put_new(id.key, name);
 }
 
-[[gnu::noinline]] void TopBoard::note_bans(const Request& request, const CountedDecision& decision,
-                                           WallTime wall) {
-  for (std::size_t i = 0; i < decision.limits.size(); ++i) {
-    const LimitStatus& status = decision.limits[i];
+void TopBoard::note_bans(const Request& request, const CountedDecision& decision, WallTime wall) {
+  for (const AppliedLimit& limit : decision.applied) {
+    const LimitStatus& status = limit.status;
     if (status.denial != Denial::banned) continue;
-    const CounterKey key = limiter_.bans().id_of(limiter_.applied(), i, wall).key;
+    const CounterKey key = limiter_.bans().id_of(limit, wall).key;
     if (names_.touch(key, status.limit) && status.begins_ban == 0) continue;
     const Rule& rule = limiter_.rules().rules[status.rule_index];
     const Descriptor& descriptor =

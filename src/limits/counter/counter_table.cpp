@@ -108,7 +108,7 @@ CounterRow CounterTable::insert(const CounterId& id, WallTime wall) {
   return CounterRow{row};
 }
 
-[[gnu::noinline]] Result<CounterRow> CounterTable::refuse_own(const CounterId& id) {
+Result<CounterRow> CounterTable::refuse_own(const CounterId& id) {
   if (is_kept_longer(id.window.length_s)) losses_.uncounted.emplace(id.window, id.label.rule());
   return refuse();
 }

@@ -5,11 +5,9 @@
 namespace starling {
 namespace {
 
-bool can_ban(const AppliedLimits& applied, std::size_t index) {
-  const AppliedLimits::Claim& claim = applied.claims[index];
-  const LimitStatus& status = applied.statuses[index];
-  return !claim.rule->ban_s.empty() && claim.given_back == 0 && status.kind() == LimitKind::fixed &&
-         status.limit > 0;
+bool can_ban(const AppliedLimit& limit) {
+  return !limit.rule->ban_s.empty() && limit.given_back == 0 && limit.status.kind() == LimitKind::fixed &&
+         limit.status.limit > 0;
 }
 
 /// A share of 0 tells peers whom to ask for the caller's name, also when the node that began the ban is gone.
@@ -20,43 +18,34 @@ void sign(CounterId id, WallTime wall, CounterTable& counters, Charges& charges)
 
 }  // namespace
 
-[[gnu::noinline]] bool Bans::deny(AppliedLimits& applied, WallTime wall, const CounterTable& counters) const {
-  bool is_banned = false;
-  for (std::size_t i = 0; i < applied.count; ++i) {
-    const std::uint64_t left_ms =
-        can_ban(applied, i) ? Ban::read(id_of(applied, i, wall), counters).left_ms(wall) : 0;
-    if (left_ms == 0) continue;
-    LimitStatus& status = applied.statuses[i];
-    // A client that came back while the limit is still spent would get the next ban.
-    const bool is_spent = status.denial == Denial::limit || status.denial == Denial::banned;
-    status.reset_ms = std::max(left_ms, is_spent ? status.reset_ms : 0);
-    status.allowed = false;
-    status.denial = Denial::banned;
-    status.remaining = 0;
-    is_banned = true;
-  }
-  return is_banned;
+bool Bans::deny(AppliedLimit& limit, WallTime wall, const CounterTable& counters) const {
+  limit.ban_ms = can_ban(limit) ? Ban::read(id_of(limit, wall), counters).left_ms(wall) : 0;
+  if (limit.ban_ms == 0) return false;
+  limit.status.allowed = false;
+  limit.status.denial = Denial::banned;
+  return true;
 }
 
-[[gnu::noinline]] bool Bans::begin(AppliedLimits& applied, WallTime wall, CounterTable& counters) {
+bool Bans::begin(AppliedLimits& applied, WallTime wall, CounterTable& counters) {
   const std::uint64_t now_s = ms_since_epoch(wall) / 1000;
   const std::uint64_t begun_before = totals_.begun;
-  for (std::size_t i = 0; i < applied.count; ++i) {
-    LimitStatus& status = applied.statuses[i];
-    if (status.denial == Denial::banned) sign(id_of(applied, i, wall), wall, counters, charges_);
-    if (status.denial != Denial::limit || !status.enforced || status.exceeded || !can_ban(applied, i))
-      continue;
-    const CounterId id = id_of(applied, i, wall);
+  for (const AppliedLimit& limit : applied.all) {
+    LimitStatus& status = limit.status;
+    if (status.denial == Denial::banned) sign(id_of(limit, wall), wall, counters, charges_);
+    if (status.denial != Denial::limit || !status.enforced || status.exceeded || !can_ban(limit)) continue;
+    const CounterId id = id_of(limit, wall);
     Ban ban = Ban::read(id, counters);
     if (now_s < ban.ends_s) continue;
-    const std::vector<std::uint32_t>& times_s = applied.claims[i].rule->ban_s;
+    const std::vector<std::uint32_t>& times_s = limit.rule->ban_s;
     ban.step = std::min(ban.step + 1, static_cast<std::uint32_t>(times_s.size()));
     ban.ends_s = now_s + times_s[ban.step - 1];
     const bool has_room = counters.find(id) != no_counter_row || counters.room().fits_ban(id.label.rule());
     if (has_room && write(id, ban, wall, counters)) status.begins_ban = ban.step;
     ++(status.begins_ban > 0 ? totals_.begun : totals_.without_room);
   }
-  return totals_.begun > begun_before && deny(applied, wall, counters);
+  if (totals_.begun == begun_before) return false;
+  for (AppliedLimit& limit : applied.all) deny(limit, wall, counters);
+  return true;
 }
 
 bool Bans::lift(const CounterId& id, WallTime wall, CounterTable& counters) {

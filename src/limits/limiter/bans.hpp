@@ -27,12 +27,12 @@ class Bans {
   /// Both must outlive this.
   Bans(const KeyedHash& hash, Charges& charges) : hash_(hash), charges_(charges) {}
 
-  /// The ban of the caller under the rule of limit `index`.
-  CounterId id_of(const AppliedLimits& applied, std::size_t index, WallTime wall) const {
-    return ban_counter(hash_, {applied.claims[index].caller, applied.counters[index].label.rule()}, wall);
+  /// The ban of the caller under the limit's rule.
+  CounterId id_of(const AppliedLimit& limit, WallTime wall) const {
+    return ban_counter(hash_, {limit.caller, limit.counter.label.rule()}, wall);
   }
-  /// Call after the limits are judged. Returns true if a caller is banned.
-  bool deny(AppliedLimits& applied, WallTime wall, const CounterTable& counters) const;
+  /// If the caller is banned, lets the limit deny for that reason, and returns true.
+  bool deny(AppliedLimit& limit, WallTime wall, const CounterTable& counters) const;
   /// Call when a request is denied for good. Returns true if a ban has begun.
   bool begin(AppliedLimits& applied, WallTime wall, CounterTable& counters);
   /// False if it could not be stored.

@@ -4,6 +4,33 @@
 
 namespace starling {
 
+bool Guard::follows_demand(const AppliedLimit& limit, const ClusterState& around) {
+  return has_window(limit.status.kind()) && !is_divided(*limit.rule, around) &&
+         DemandGuard::applies(limit.counter.window, around);
+}
+
+bool Guard::admits(const AppliedLimit& limit, Judgement& judged, const ClusterState& around,
+                   const CounterTable& counters) {
+  const LimitStatus& status = limit.status;
+  const Hits remaining = judged.budget - judged.balance.counted();
+  if (follows_demand(limit, around)) {
+    const DemandGuard::Spending spending{limit.counter, limit.row, status.limit, remaining, status.hits};
+    const bool is_admitted = by_demand_.admits(spending, around, counters);
+    // The flush rule reckons with equal shares. A smaller one must not be used up by hits that wait.
+    const auto lacking = static_cast<Hits>((1 - by_demand_.part()) * static_cast<double>(remaining));
+    judged.spent_at = saturating_sub(judged.spent_at, lacking);
+    return is_admitted;
+  }
+  const Hits own = counters.own_hits(limit.row);
+  const Spending spending{.remaining = remaining,
+                          .unseen = counters.has_own(limit.row) ? unseen(limit.row, own, around) : 0,
+                          .hits = status.hits,
+                          .exact = is_divided(*limit.rule, around)};
+  if (admits(spending, around)) return true;
+  return has_window(status.kind()) && counters.has_own(limit.row) &&
+         admits_busiest(spending, counted_here(limit.row, own), judged.balance.used());
+}
+
 Hits Guard::unseen(CounterRow counter, Hits own, const ClusterState& around) {
   if (counter == no_counter_row) return 0;
   Row& known = rows_[counter.value];

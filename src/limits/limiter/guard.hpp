@@ -29,7 +29,7 @@
 #include "base/ids.hpp"
 #include "base/zeroed_array.hpp"
 #include "limiter/demand_guard.hpp"
-#include "usage/cluster_state.hpp"
+#include "usage/applied_limits.hpp"
 
 namespace starling {
 
@@ -37,11 +37,31 @@ namespace starling {
 /// deny far more hits than it prevents above the limit.
 inline constexpr Hits guarded_share_min = 4;
 
+/// True while the nodes that reach each other may use only their share of the limit.
+inline bool is_divided(const Rule& rule, const ClusterState& around) {
+  return rule.when_isolated == WhenIsolated::share && around.nodes_count < around.known_count;
+}
+
 class Guard {
  public:
   explicit Guard(std::size_t counters_max) : rows_(counters_max), by_demand_(counters_max) {}
 
-  DemandGuard& by_demand() { return by_demand_; }
+  /// A rule with `when_isolated: share` must not exceed its limit while the cluster is split, so it is
+  /// guarded then too.
+  static bool applies(const AppliedLimit& limit, const ClusterState& around) {
+    if (is_divided(*limit.rule, around)) return limit.rule->admission != Admission::strict;
+    return limit.rule->admission == Admission::guarded &&
+           limit.status.limit / std::max(around.nodes_count, 1U) >= guarded_share_min;
+  }
+  static bool follows_demand(const AppliedLimit& limit, const ClusterState& around);
+  /// For a request that fits into the budget. Lowers `judged.spent_at` if this node's share is small.
+  bool admits(const AppliedLimit& limit, Judgement& judged, const ClusterState& around,
+              const CounterTable& counters);
+  void on_counted(const AppliedLimit& limit, const ClusterState& around, const CounterTable& counters) {
+    if (limit.rule->when_isolated == WhenIsolated::share) follow(limit.row);  // a split may come at any time
+    if (limit.rule->admission == Admission::guarded)
+      follows_demand(limit, around) ? by_demand_.follow(limit.row, counters) : follow(limit.row);
+  }
 
   /// Starts to track this node's count in `counter`. Call it at the first hit.
   void follow(CounterRow counter) { rows_[counter.value].followed = true; }

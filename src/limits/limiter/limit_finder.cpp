@@ -45,11 +45,24 @@ Hits together(const Rule& rule, Hits a, Hits b) {
   return rule.counted_path.empty() ? std::max(a, b) : std::min(a + b, hits_per_request_max);
 }
 
-/// `is_fingerprint` without calls into the standard library. Whether g++ inlines those depends on the size of
-/// the whole library, and each decision pays if it does not.
-[[gnu::always_inline]] inline bool parses_as_fingerprint(std::string_view value) {
-  return value.size() == Fingerprint::text_bytes && value.front() == Fingerprint::prefix.front() &&
-         Fingerprint::parse(value).has_value();
+/// Another descriptor has led to the counter of `limit`.
+void combine(AppliedLimit& limit, const LimitStatus& status, const RuleMatch& match) {
+  const LimitStatus earlier = limit.status;
+  if (stricter(status, earlier)) limit.status = status;
+  limit.status.descriptors = earlier.descriptors | status.descriptors;
+  limit.status.hits = together(*match.rule, earlier.hits, status.hits);
+  limit.status.exceeded = earlier.exceeded && status.exceeded;
+  limit.incurred = together(*match.rule, limit.incurred, match.incurred);
+  limit.given_back = together(*match.rule, limit.given_back, match.given_back);
+  limit.begins_call |= match.begins_call;
+  limit.has_cost |= match.has_cost;
+}
+
+/// True for the longest of the limits that one rule has for one caller.
+bool is_longest(const AppliedLimit& limit, const AppliedLimits& applied) {
+  return std::ranges::none_of(applied.all, [&](const AppliedLimit& other) {
+    return other.caller == limit.caller && has_window(other.status.kind()) && other.per_s() > limit.per_s();
+  });
 }
 
 }  // namespace
@@ -99,7 +112,7 @@ void LimitFinder::Asked::report(Hits amount, bool is_refund) {
   has_cost = given_back == 0;
 }
 
-inline LimitFinder::Claim LimitFinder::claim_of(const Rule& rule, std::uint64_t caller, const Asked& asked) {
+inline RuleMatch LimitFinder::match_of(const Rule& rule, std::uint64_t caller, const Asked& asked) {
   const bool is_incurred = rule.count_denied == CountDenied::all ||
                            (asked.has_cost && (rule.count_denied == CountDenied::reported ||
                                                asked.request.is_report || !asked.request.lease.empty()));
@@ -110,38 +123,27 @@ inline LimitFinder::Claim LimitFinder::claim_of(const Rule& rule, std::uint64_t 
           .has_cost = asked.has_cost};
 }
 
-[[gnu::always_inline]] inline bool LimitFinder::keep(const CounterId& id, const Claim& claim) {
-  const std::size_t count = applied_.count;
-  const LimitStatus& status = applied_.statuses[count];
-  for (std::size_t i = 0; i < count; ++i) {
-    if (applied_.counters[i] != id) continue;
-    // Another descriptor has led to the same counter.
-    LimitStatus& other = applied_.statuses[i];
-    const std::uint64_t descriptors = other.descriptors | status.descriptors;
-    const Hits hits = together(*claim.rule, other.hits, status.hits);
-    const bool exceeded = other.exceeded && status.exceeded;
-    if (stricter(status, other)) other = status;
-    other.descriptors = descriptors;
-    other.hits = hits;
-    other.exceeded = exceeded;
-    Claim& both = applied_.claims[i];
-    both.incurred = together(*claim.rule, both.incurred, claim.incurred);
-    both.given_back = together(*claim.rule, both.given_back, claim.given_back);
-    both.asks = both.asks || claim.asks;
-    both.has_cost = both.has_cost || claim.has_cost;
+inline bool LimitFinder::keep(const CounterId& id, const RuleMatch& match, const Meter& meter,
+                              AppliedLimits& applied) {
+  const std::size_t position = applied.all.size();
+  LimitStatus& status = applied.statuses[position];
+  applied.traits.has_calls |= match.given_back > 0;
+  for (AppliedLimit& earlier : applied.all) {
+    if (earlier.counter != id) continue;
+    combine(earlier, status, match);
     return true;
   }
-  if (count == limits_per_request_max) return false;
-  applied_.counters[count] = id;
-  applied_.claims[count] = claim;
-  applied_.count = count + 1;
+  if (position == limits_per_request_max) return false;
+  applied.counters[position] = id;
+  applied.all.emplace_back(match, status, applied.counters[position], meter).position =
+      static_cast<std::uint8_t>(position);
   return true;
 }
 
-inline LimitStatus& LimitFinder::begin_limit(const Claim& claim, std::uint32_t rule_index, const Asked& asked,
-                                             const Terms& terms) {
-  const Rule& rule = *claim.rule;
-  return *::new (&applied_.statuses[applied_.count])
+inline LimitStatus& LimitFinder::begin_limit(const RuleMatch& match, std::uint32_t rule_index,
+                                             const Asked& asked, const Terms& terms) {
+  const Rule& rule = *match.rule;
+  return *::new (&asked.applied.statuses[asked.applied.all.size()])
       LimitStatus{.rule = rule.name,
                   .rule_index = rule_index,
                   .source = terms.source,
@@ -152,73 +154,66 @@ inline LimitStatus& LimitFinder::begin_limit(const Claim& claim, std::uint32_t r
                   .enforced = !terms.learning,
                   .enforced_by = terms.enforced_by,
                   .contradiction = terms.contradiction,
-                  .exceeded = claim.has_cost && claim.incurred > 0,
+                  .exceeded = match.has_cost && match.incurred > 0,
                   .unit = rule.unit,
                   .retry_after_max_s = rule.retry_after_max_s.value_or(0)};
 }
 
-[[gnu::always_inline]] inline bool LimitFinder::add_limits(const Claim& claim, std::uint32_t rule_index,
-                                                           const Asked& asked, const Terms& terms) {
+inline bool LimitFinder::add_limits(const RuleMatch& match, std::uint32_t rule_index, const Asked& asked,
+                                    const Terms& terms) {
   if (terms.unlimited) {
-    begin_limit(claim, rule_index, asked, terms);
-    return keep(no_counter(rule_index, terms.source), {.rule = claim.rule});
+    begin_limit(match, rule_index, asked, terms);
+    return keep(no_counter(rule_index, terms.source), {.rule = match.rule}, {}, asked.applied);
   }
+  const RowOwner caller{match.caller, terms.rule};
   for (const Limit& limit : terms.limits) {
-    LimitStatus& status = begin_limit(claim, rule_index, asked, terms);
+    LimitStatus& status = begin_limit(match, rule_index, asked, terms);
     status.limit = limit.requests;
-    if (limit.kind() == LimitKind::calendar) [[unlikely]] {
-      if (!add_calendar_limit(claim, terms.rule, limit, asked.descriptor)) return false;
-      continue;
+    Meter meter(match.rule->algorithm, limit.kind());
+    CounterId id;
+    if (limit.kind() == LimitKind::calendar) {
+      id = place_period(caller, *match.rule, limit, asked, status);
+    } else if (limit.burst > 0) {
+      meter = Meter(limit.bucket());
+      id = place_bucket(caller, limit.bucket(), asked.wall, status);
+    } else {
+      id = limit_counter(hash_, caller, limit.window_s, 0, asked.wall);
+      status.window_s = limit.window_s;
+      status.window_id = id.window.id.value;
     }
-    if (limit.burst > 0) [[unlikely]] {
-      if (!add_bucket(claim, terms.rule, limit, asked.request)) return false;
-      continue;
-    }
-    const CounterId id = limit_counter(hash_, {claim.caller, terms.rule}, limit.window_s, 0, wall_);
-    status.window_s = limit.window_s;
-    status.window_id = id.window.id.value;
-    status.reset_ms = id.window.remaining_ms(wall_);
-    if (!keep(id, claim)) return false;
+    if (!keep(id, match, meter, asked.applied)) return false;
   }
   return true;
 }
 
-[[gnu::noinline]] bool LimitFinder::add_bucket(Claim claim, RuleTag rule, const Limit& limit,
-                                               const Request& request) {
-  const Bucket bucket = limit.bucket();
-  LimitStatus& status = applied_.statuses[applied_.count];
+CounterId LimitFinder::place_bucket(RowOwner caller, const Bucket& bucket, WallTime wall,
+                                    LimitStatus& status) const {
   status.limit = bucket.burst;
   status.rate = bucket.rate;
   status.per_s = bucket.per_s;
   // A client that takes this for a window stays within the rate.
   status.window_s = static_cast<std::uint32_t>((bucket.ms_for(bucket.burst) + 999) / 1000);
-  status.window_id = Window::at(wall_, status.window_s).id.value;
-  claim.delay_ms = bucket.delay_ms;
-  outcome_.delay_ms_max = request.delay_ms_max;
-  return keep(
-      bucket_counter(hash_, {claim.caller, rule}, bucket.digest(), Window::at(wall_, bucket.window_s())),
-      claim);
+  status.window_id = Window::at(wall, status.window_s).id.value;
+  return bucket_counter(hash_, caller, bucket.digest(), Window::at(wall, bucket.window_s()));
 }
 
-bool LimitFinder::add_calendar_limit(const Claim& claim, RuleTag rule, const Limit& limit,
-                                     const Descriptor& descriptor) {
-  LimitStatus& status = applied_.statuses[applied_.count];
+CounterId LimitFinder::place_period(RowOwner caller, const Rule& rule, const Limit& limit, const Asked& asked,
+                                    LimitStatus& status) {
   CalendarId calendar = limit.calendar;
   // A runtime override changes the amount, and not the billing day that the file gives this caller.
   if (status.source == LimitSource::live)
-    for (const Limit& own : claim.rule->is_sent ? std::span<const Limit>(claim.rule->limits)
-                                                : rules_.index.file_limits(
-                                                      status.rule_index, folded_.of(*claim.rule, descriptor)))
+    for (const Limit& own :
+         rule.is_sent ? std::span<const Limit>(rule.limits)
+                      : rules_.index.file_limits(status.rule_index, folded_.of(rule, asked.descriptor)))
       if (own.kind() == LimitKind::calendar && own.window_s == limit.window_s) calendar = own.calendar;
   if (periods_.size() <= calendar) periods_.resize(calendar + std::size_t{1});
   PeriodSpan& period = periods_[calendar];
-  if (!period.contains(ms_since_epoch(began_) / 1000)) period = period_at(calendar, began_);
+  if (!period.contains(ms_since_epoch(asked.began) / 1000)) period = period_at(calendar, asked.began);
   status.window_s = static_cast<std::uint32_t>(period.end_s - period.start_s);
   status.window_id = period.start_s;
   status.period = calendar_of(calendar).period;
-  status.reset_ms = std::max<std::uint64_t>(saturating_sub(period.end_s * 1000, ms_since_epoch(wall_)), 1);
-  status.retry_after_max_s = claim.rule->retry_after_max_s.value_or(retry_after_s_default);
-  return keep(limit_counter(hash_, {claim.caller, rule}, limit.window_s, period.start_s, wall_), claim);
+  status.retry_after_max_s = rule.retry_after_max_s.value_or(retry_after_s_default);
+  return limit_counter(hash_, caller, limit.window_s, period.start_s, asked.wall);
 }
 
 std::uint64_t LimitFinder::group_of(std::uint32_t rule, std::span<const Limit> limits) const {
@@ -235,38 +230,38 @@ bool LimitFinder::add_budget(const Rule& rule, std::uint32_t rule_index, Asked a
   if (request.is_report && request.lease.empty() && !request.costs.empty()) {
     const CallCost* cost = cost_in(rule.unit, request.costs);
     if (cost == nullptr) {
-      outcome_.has_other_unit = outcome_.has_other_unit || !terms.limits.empty();
+      asked.applied.traits.has_other_unit |= !terms.limits.empty();
       return true;
     }
     asked.report(cost->hits, cost->is_refund);
   }
   if (rule.expected_cost > 0 && !asked.has_cost) asked.hits = 0;  // the cost comes later
-  if (rule.admission == Admission::strict) outcome_.has_strict = true;
-  if (!rule.ban_s.empty() && !request.is_report && request.lease.empty()) outcome_.has_bans = true;
-  Claim claim = claim_of(rule, caller, asked);
+  if (rule.admission == Admission::strict) asked.applied.traits.has_strict = true;
+  if (!rule.ban_s.empty() && !request.is_report && request.lease.empty())
+    asked.applied.traits.has_bans = true;
+  RuleMatch match = match_of(rule, caller, asked);
   if (rule.lease_s > 0) {
-    outcome_.has_calls = true;
-    claim.asks = !asked.has_cost && asked.given_back == 0 && request.lease.empty();
-    claim.group = group_of(rule_index, terms.limits);
+    asked.applied.traits.has_calls = true;
+    match.begins_call = !asked.has_cost && asked.given_back == 0 && request.lease.empty();
+    match.group = group_of(rule_index, terms.limits);
   }
-  if (!add_limits(claim, rule_index, asked, terms)) return false;
-  if (terms.unlimited || !terms.at_once || !claim.asks) return true;
+  if (!add_limits(match, rule_index, asked, terms)) return false;
+  if (terms.unlimited || !terms.at_once || !match.begins_call) return true;
   asked.hits = 1;  // even a question with `hits=0` begins a call
-  claim.incurred = 0;
-  LimitStatus& status = begin_limit(claim, rule_index, asked, terms);
+  match.incurred = 0;
+  LimitStatus& status = begin_limit(match, rule_index, asked, terms);
   status.limit = *terms.at_once;
-  status.reset_ms = 1000;  // any call may end at any time
   status.unit = LimitUnit::requests;
-  return keep(
-      call_counter(hash_, {caller, terms.rule}, RowKind::calls_begun, call_window_at(wall_, rule.lease_s)),
-      claim);
+  const Window window = call_window_at(asked.wall, rule.lease_s);
+  return keep(call_counter(hash_, {caller, terms.rule}, RowKind::calls_begun, window), match, {},
+              asked.applied);
 }
 
-[[gnu::always_inline]] inline bool LimitFinder::add_rule(std::uint32_t rule_index, const Asked& asked) {
+inline bool LimitFinder::add_rule(std::uint32_t rule_index, const Asked& asked) {
   PrincipalHasher hasher(hash_, rules_.index.key_state(rule_index));
   for (const std::string_view value : principal_) {
     // It may be of a stand-in. `caller_state` tells that from the text of a client.
-    if (parses_as_fingerprint(value)) [[unlikely]] {
+    if (is_fingerprint(value)) [[unlikely]] {
       const auto state = callers_.caller_state(rule_index, asked.descriptor);
       if (!state) return true;
       hasher.set_state(*state);
@@ -284,10 +279,10 @@ bool LimitFinder::add_budget(const Rule& rule, std::uint32_t rule_index, Asked a
   if (rule.lease_s != 0 || rule.admission == Admission::strict || !rule.ban_s.empty() ||
       asked.request.is_report) [[unlikely]]
     return add_budget(rule, rule_index, asked, terms, hasher.state());
-  return add_limits(claim_of(rule, hasher.state(), asked), rule_index, asked, terms);
+  return add_limits(match_of(rule, hasher.state(), asked), rule_index, asked, terms);
 }
 
-[[gnu::noinline]] bool LimitFinder::add_folded(std::uint32_t rule_index, const Asked& asked) {
+bool LimitFinder::add_folded(std::uint32_t rule_index, const Asked& asked) {
   const auto caller = callers_.caller_state(rule_index, asked.descriptor);
   if (!caller) return true;
   const Rule& rule = rules_.rules->rules[rule_index];
@@ -299,14 +294,13 @@ bool LimitFinder::add_both(const Rule& rule, std::uint32_t rule_index, const Ask
                            Callers callers) {
   const std::uint64_t charged = has_old_peer_ ? callers.by_name : callers.by_path;
   const std::uint64_t other = has_old_peer_ ? callers.by_path : callers.by_name;
-  const std::size_t first = applied_.count;
+  const std::size_t first = asked.applied.all.size();
   const bool has_fit = add_budget(rule, rule_index, asked, terms, charged);
-  for (std::size_t i = first; i < applied_.count && other != charged; ++i) {
-    const LimitStatus& status = applied_.statuses[i];
-    if (!has_window(status.kind())) continue;
-    const std::uint64_t began_s = status.period == Period::none ? 0 : status.window_id;
-    applied_.claims[i].beside =
-        limit_counter(hash_, {other, terms.rule}, applied_.counters[i].window.length_s, began_s, wall_).key;
+  for (AppliedLimit& limit : std::span(asked.applied.all).subspan(first)) {
+    if (other == charged || !has_window(limit.status.kind())) continue;
+    const std::uint64_t began_s = limit.status.period == Period::none ? 0 : limit.status.window_id;
+    limit.beside =
+        limit_counter(hash_, {other, terms.rule}, limit.counter.window.length_s, began_s, asked.wall).key;
   }
   return has_fit;
 }
@@ -343,7 +337,7 @@ bool LimitFinder::add_request_limit(const RuleIndex::Domain& domain, const Asked
                   {.by_name = hasher.state(), .by_path = caller_by_path(domain.name, asked.descriptor)});
 }
 
-[[gnu::noinline]] bool LimitFinder::add_sent_limit(const Rule& rule, const Asked& asked) {
+bool LimitFinder::add_sent_limit(const Rule& rule, const Asked& asked) {
   std::uint32_t index = rules_.index.find_rule(rule.name).value_or(no_rule);
   if (index != no_rule && !rules_.rules->rules[index].is_sent) index = no_rule;
   Terms terms = index == no_rule ? rules_.index.request_terms(asked.descriptor)
@@ -386,32 +380,31 @@ inline bool LimitFinder::match_rules(RuleIndex::Domain& domain, const Asked& ask
   });
 }
 
-LimitFinder::Outcome LimitFinder::find(const Request& request, WallTime wall, WallTime began) {
-  applied_.count = 0;
+void LimitFinder::find(const Request& request, WallTime wall, WallTime began, AppliedLimits& applied) {
+  applied.all.clear();
+  applied.traits = {.delay_ms_max = request.delay_ms_max};
   RuleIndex::Domain* domain = index().find_domain(request.domain);
-  if (domain == nullptr) return {};
-  wall_ = wall;
-  began_ = began;
+  if (domain == nullptr) return;
+  applied.traits.domain_number = domain->number;
   const auto descriptors =
       request.descriptors.first(std::min(request.descriptors.size(), descriptors_per_request_max));
-  outcome_ = {.domain_number = domain->number, .truncated = descriptors.size() < request.descriptors.size()};
+  applied.traits.truncated = descriptors.size() < request.descriptors.size();
   if (!domain->replacing.empty()) mark_replaced(*domain, descriptors);
   for (std::size_t i = 0; i < descriptors.size(); ++i) {
     const Descriptor& descriptor = descriptors[i];
-    Asked asked{.request = request,
-                .descriptor = descriptor,
-                .bit = std::uint64_t{1} << i,
-                .hits = std::min(descriptor.hits.value_or(request.hits), hits_per_request_max)};
+    Asked asked{request, descriptor, wall, began, applied, std::uint64_t{1} << i};
+    asked.hits = std::min(descriptor.hits.value_or(request.hits), hits_per_request_max);
     if (descriptor.is_refund || (descriptor.hits && (*descriptor.hits > 0 || request.is_report)))
       asked.report(descriptor.hits.value_or(0), descriptor.is_refund);
     if (request.sent != nullptr ? add_sent_limit(request.sent->rule, asked)
         : descriptor.limit      ? add_request_limit(*domain, asked)
                                 : match_rules(*domain, asked))
       continue;
-    outcome_.truncated = true;
+    applied.traits.truncated = true;
     break;
   }
-  return outcome_;
+  for (AppliedLimit& limit : applied.all)
+    limit.is_billed = limit.status.unit != LimitUnit::requests && is_longest(limit, applied);
 }
 
 }  // namespace starling

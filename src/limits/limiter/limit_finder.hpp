@@ -31,19 +31,8 @@ class LimitFinder {
   LimitFinder(const LimitFinder&) = delete;  // the index keeps views of the rules
   LimitFinder& operator=(const LimitFinder&) = delete;
 
-  struct Outcome {
-    std::uint32_t domain_number = 0;
-    bool truncated = false;       ///< there are more limits or descriptors than the maximum
-    bool has_calls = false;       ///< a rule gives leases
-    bool has_strict = false;      ///< a rule has `admission: strict`
-    bool has_other_unit = false;  ///< a rule is left out, because the report has no amount for it
-    bool has_bans = false;        ///< a rule has `ban`, and the request is no report
-    std::uint32_t delay_ms_max = 0;  ///< as in the request, if a limit is a bucket
-  };
   /// Fills `applied`. `began`: when the call began that the request reports, which selects calendar periods.
-  Outcome find(const Request& request, WallTime wall, WallTime began);
-  AppliedLimits& applied() { return applied_; }
-  const AppliedLimits& applied() const { return applied_; }
+  void find(const Request& request, WallTime wall, WallTime began, AppliedLimits& applied);
 
   /// Returns the old rules.
   IndexedRules replace_rules(IndexedRules rules);
@@ -61,10 +50,13 @@ class LimitFinder {
   std::uint64_t group_of(std::uint32_t rule, std::span<const Limit> limits) const;
 
  private:
-  /// A descriptor of the request, with its cost.
+  /// A descriptor of the request, with its cost and the arguments of `find`.
   struct Asked {
     const Request& request;
     const Descriptor& descriptor;
+    WallTime wall;
+    WallTime began;
+    AppliedLimits& applied;
     std::uint64_t bit = 1;  ///< for `LimitStatus::descriptors`
     Hits hits = 1;
     Hits given_back = 0;
@@ -72,13 +64,12 @@ class LimitFinder {
 
     void report(Hits amount, bool is_refund);
   };
-  using Claim = AppliedLimits::Claim;
 
   void index_overrides();
   /// Marks the rules that do not apply because another rule that matches the request replaces them.
   void mark_replaced(RuleIndex::Domain& domain, std::span<const Descriptor> descriptors);
 
-  // These return false if `applied_` is full.
+  // These return false if `applied` is full.
   bool match_rules(RuleIndex::Domain& domain, const Asked& asked);
   bool add_rule(std::uint32_t rule_index, const Asked& asked);
   /// The same for a rule with `ignore_case` or `is_sent`, whose callers are not hashed by their plain values.
@@ -95,18 +86,20 @@ class LimitFinder {
   /// For a rule that gives leases, bans or is strict, or a report with units.
   bool add_budget(const Rule& rule, std::uint32_t rule_index, Asked asked, const Terms& terms,
                   std::uint64_t caller);
-  bool add_limits(const Claim& claim, std::uint32_t rule_index, const Asked& asked, const Terms& terms);
-  bool add_bucket(Claim claim, RuleTag rule, const Limit& limit, const Request& request);
-  bool add_calendar_limit(const Claim& claim, RuleTag rule, const Limit& limit, const Descriptor& descriptor);
-  /// Adds the limit that `begin_limit` has written, or combines it with an earlier one that has the same
-  /// counter.
-  bool keep(const CounterId& id, const Claim& claim);
+  bool add_limits(const RuleMatch& match, std::uint32_t rule_index, const Asked& asked, const Terms& terms);
+  /// Adds the limit that `begin_limit` has written, or combines it with one that has the same counter.
+  static bool keep(const CounterId& id, const RuleMatch& match, const Meter& meter, AppliedLimits& applied);
+
+  // These write the window of a limit into its status, and return its counter.
+  CounterId place_bucket(RowOwner caller, const Bucket& bucket, WallTime wall, LimitStatus& status) const;
+  CounterId place_period(RowOwner caller, const Rule& rule, const Limit& limit, const Asked& asked,
+                         LimitStatus& status);
 
   /// The state that a rule with the same keys has for this descriptor.
   std::uint64_t caller_by_path(std::string_view domain, const Descriptor& descriptor);
-  static Claim claim_of(const Rule& rule, std::uint64_t caller, const Asked& asked);
-  LimitStatus& begin_limit(const Claim& claim, std::uint32_t rule_index, const Asked& asked,
-                           const Terms& terms);
+  static RuleMatch match_of(const Rule& rule, std::uint64_t caller, const Asked& asked);
+  static LimitStatus& begin_limit(const RuleMatch& match, std::uint32_t rule_index, const Asked& asked,
+                                  const Terms& terms);
 
   KeyedHash hash_;
   IndexedRules rules_;
@@ -116,16 +109,12 @@ class LimitFinder {
   CallerStates callers_;
   bool has_old_peer_ = false;
   // Scratch for one request; members, so that it allocates nothing.
-  WallTime wall_;
-  WallTime began_;
-  Outcome outcome_;
   std::vector<std::string_view> principal_;  // of the caller, for the rule that was matched last
   FoldedDescriptor folded_;
   std::string path_;
   std::vector<const Entry*> by_key_;
   std::vector<std::uint64_t> replaced_in_;   // by rule: the last request for which it was replaced
   std::uint64_t replacing_requests_ = 0;     // number of the request, for `replaced_in_`
-  AppliedLimits applied_;
 };
 
 }  // namespace starling

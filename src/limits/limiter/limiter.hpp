@@ -1,28 +1,23 @@
 /// Decides whether a request may pass, by the counts of the whole cluster, and counts it if it does.
 ///
 /// A request has one or more descriptors. Each can match several rules, and each rule can have several
-/// limits. The request passes if every limit allows it, and then every limit counts it. This takes two
-/// passes: the first checks all limits, and the second raises all counters. A denied request is not counted,
-/// so a flood of denied requests neither fills the counter table nor prolongs the denial. A limit in learning
-/// mode is checked and counted like any other, but never denies.
+/// limits. A decision has four steps, which pass on one `AppliedLimit` for each of these limits:
+///
+/// 1. `find` the limits, by the rules alone (`LimitFinder`).
+/// 2. `judge` each by what the caller has used (`Usage`). The request passes if all allow it.
+/// 3. `count` it in all. A denied request is not counted, so a flood neither fills the counter table nor
+///    prolongs the denial. A limit in learning mode is judged and counted, but never denies.
+/// 4. `explain` the result to the client (`answer.hpp`).
 ///
 /// Reported costs: hits that a descriptor sets itself are a cost that has already been incurred, such as
 /// tokens or bytes. Gateways report it after the response. Every limit counts it, even above the limit and
 /// even if another limit denies. Otherwise a report that does not fit would be lost, and the limit would
 /// never be reached. Before each call the gateway sends a check with `hits=0`, which passes only while at
 /// least 1 hit is left. A rule can change this with `CountDenied`.
-///
-/// `LimitFinder` finds the limits, and `Usage` says what the caller has used of each. `ClusterState` adds
-/// what this node knows about the cluster: how many nodes are live, how many cannot be reached, and how late
-/// the counts of peers arrive. The policies of a rule (`when_isolated`, `admission`) use it to lower the
-/// limit, to deny a request or to turn on learning mode. `when_full` applies when the counter table has no
-/// space for a caller of the rule.
 #pragma once
 
 #include <starling/request.hpp>
 
-#include <array>
-#include <chrono>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -56,6 +51,7 @@ namespace starling {
 struct CountedDecision : Decision {
   /// In the order of `limits`. An unlimited rule has no counter; its id has a window length of 0.
   std::span<const CounterId> counters;
+  std::span<const AppliedLimit> applied;  ///< in the same order; empty in a decision that was kept
   std::span<const Charge> charges;
   /// Above 0: there is no decision yet, and nothing else has a meaning. The request waits under this number.
   std::uint64_t waiting = 0;
@@ -69,10 +65,6 @@ struct RuleFigures {
 
 /// `no` is for a request whose end no gateway will report.
 enum class BeginsCall : std::uint8_t { no, yes };
-
-/// What this node and the nodes that it reaches may use of the limit. If the cluster is split, the shares of
-/// all parts together do not exceed the limit.
-Hits budget_of(const Rule& rule, Hits limit, const ClusterState& around);
 
 class Limiter {
  public:
@@ -89,20 +81,16 @@ class Limiter {
   /// Cost: O(entries + rules that apply or share an anchor (`rule_finder.hpp`)). Overrides and lists of a
   /// rule add O(1), except for their patterns. No allocation if the counters exist. The first call after
   /// `set_runtime_overrides` indexes the overrides.
-  CountedDecision decide(const Request& request, const ClusterState& around, CounterTable& counters);
-  /// `decide` in two steps, so that the caller can prefetch its own data about the counters in between.
-  /// `find` finds the limits that apply, and `decide_found` decides about the same request.
-  struct Found {
-    std::span<const CounterId> counters;
-    std::span<const CounterRow> rows;  ///< probable rows of `counters`; `no_counter_row`: there is none yet
-  };
-  Found find(const Request& request, WallTime wall, const CounterTable& counters);
-  CountedDecision decide_found(const Request& request, const ClusterState& around, CounterTable& counters,
-                               BeginsCall begins = BeginsCall::yes);
-  /// Between the two, strict admission reads the limits and sets its vetoes. `would_pass` counts nothing.
-  bool has_strict() const { return found_.has_strict; }
-  bool would_pass(const ClusterState& around, const CounterTable& counters);
-  AppliedLimits& applied() { return finder_.applied(); }
+  CountedDecision decide(const Request& request, const ClusterState& around, CounterTable& counters) {
+    return decide(request, find(request, around.wall, counters), around, counters, BeginsCall::yes);
+  }
+  /// Step 1 alone, for callers that prefetch or set vetoes. The result is valid until the next request.
+  AppliedLimits& find(const Request& request, WallTime wall, const CounterTable& counters);
+  /// Step 2 alone. It counts nothing, and may be repeated.
+  CountedDecision judge_all(AppliedLimits& applied, const ClusterState& around, const CounterTable& counters);
+  /// Steps 2 to 4.
+  CountedDecision decide(const Request& request, AppliedLimits& applied, const ClusterState& around,
+                         CounterTable& counters, BeginsCall begins);
   /// How often rules or runtime overrides were replaced.
   std::uint64_t changes_count() const { return changes_count_; }
   /// True if there are limits, and all rules with limits are in learning mode.
@@ -122,8 +110,6 @@ class Limiter {
   const Leases& leases() const { return leases_; }
   Bans& bans() { return bans_; }
   const Bans& bans() const { return bans_; }
-  /// The account of limit `index` of the last decision.
-  Account account(std::size_t index) const { return finder_.applied().account(index); }
 
   /// Call for each count that arrives from a peer.
   void on_joined(OriginIndex origin, CounterKey key, Hits hits) {
@@ -166,33 +152,16 @@ class Limiter {
   const std::vector<RuntimeOverride>& runtime_overrides() const { return finder_.runtime_overrides(); }
 
  private:
+  Judgement judge(const AppliedLimit& limit, std::uint32_t delay_ms_max, const ClusterState& around,
+                  const CounterTable& counters);
+  /// `passes`: the verdict of all limits together.
+  void count(AppliedLimit& limit, bool passes, const ClusterState& around, CounterTable& counters);
+  void count_nothing(AppliedLimit& limit, const ClusterState& around, const CounterTable& counters);
+  /// For a caller that has no room in the counter table. Only this node knows such counts.
+  void count_overflow(AppliedLimit& limit, Hits hits, const CounterTable& counters);
+  void count_calls_and_refunds(const Request& request, AppliedLimits& applied, BeginsCall begins,
+                               const ClusterState& around, CounterTable& counters, Decision& decision);
   void on_rules();
-  CountedDecision judge_all(const ClusterState& around, const CounterTable& counters);
-  /// Checks limit `index`: fills in its status with the hits used and whether the request fits.
-  void judge(std::size_t index, const ClusterState& around, const CounterTable& counters);
-  /// The same for a bucket. Returns how long the request must sleep, in milliseconds.
-  std::uint32_t judge_bucket(std::size_t index, const ClusterState& around, const CounterTable& counters);
-  Denial denial_of(std::size_t index, const Balance& balance, Hits budget, const ClusterState& around,
-                   const CounterTable& counters);
-  bool follows_demand(std::size_t index, const ClusterState& around) const;
-  bool guard_admits(std::size_t index, Hits remaining, const ClusterState& around,
-                    const CounterTable& counters);
-
-  void count(std::size_t index, Hits hits, const ClusterState& around, CounterTable& counters);
-  void count_in_bucket(std::size_t index, bool passes, const ClusterState& around, CounterTable& counters);
-  void note_spent(std::size_t index, Hits hits);
-  void count_overflow(std::size_t index, Hits hits, const CounterTable& counters);
-  /// `Charge::limit` for hits that are counted although nothing is left.
-  Hits level_when_spent(std::size_t index, const ClusterState& around, const CounterTable& counters) const;
-  /// What a request can do besides its hits: refunds, and the beginning and the end of a call.
-  void finish(const Request& request, BeginsCall begins, CountedDecision& decision,
-              const ClusterState& around, CounterTable& counters);
-
-  /// `Decision::tightest` of a request that passes.
-  const LimitStatus* least_left() const;
-  /// The same of a denied one, with the waits as they are after all that it has counted.
-  const LimitStatus* tell_waits(const ClusterState& around, const CounterTable& counters);
-  void explain_denial(Decision& decision, const ClusterState& around, const CounterTable& counters);
 
   KeyedHash hash_;
   LimitFinder finder_;
@@ -203,10 +172,7 @@ class Limiter {
   Turns turns_;
   RuleTallies tallies_;
   std::uint64_t changes_count_ = 0;
-  // Of the current request.
-  LimitFinder::Outcome found_;
-  LeaseEnd lease_end_ = LeaseEnd::none;
-  std::array<Hits, limits_per_request_max> levels_;  // what the counter of each limit may reach
+  AppliedLimits scratch_;  // the memory for the result of `find`, so that a request allocates nothing
 };
 
 }  // namespace starling

@@ -8,20 +8,35 @@
 #include <cstdint>
 #include <vector>
 
-#include "usage/account.hpp"
+#include "usage/applied_limits.hpp"
 
 namespace starling {
 
 class Turns {
  public:
-  /// True if a request of this cost may pass although the bucket is empty.
-  bool has_turn(const Account& account, const Balance& balance, Hits cost, std::uint32_t nodes_count) const {
+  /// True if the request may pass although the bucket is empty.
+  bool has_turn(const AppliedLimit& limit, const Balance& balance, const ClusterState& around) const {
+    const Hits cost = limit.status.hits;
+    const Hits burst = limit.status.limit;
     // Costs that are reported later would make each turn the reason for the next ones.
-    if (rows_.empty() || cost == 0 || balance.used() > account.limit + account.limit / 8) return false;
-    const Row& row = rows_[place_of(account.counter)];
-    return row.is_about(account.counter) && row.missed >= 2 * cost * nodes_count;
+    if (rows_.empty() || !applies(limit, around) || cost == 0 || balance.used() > burst + burst / 8)
+      return false;
+    const Row& row = rows_[place_of(limit.counter)];
+    return row.is_about(limit.counter) && row.missed >= 2 * cost * around.nodes_count;
   }
 
+  void on_decided(const AppliedLimit& limit, const ClusterState& around, const CounterTable& counters) {
+    if (!limit.meter.is_bucket()) return;
+    if (limit.status.allowed) return on_passed(limit.counter);
+    if (applies(limit, around)) on_denied(limit.counter, counters);
+  }
+
+ private:
+  /// Turns would break a strict limit, and the even spacing of a delay.
+  static bool applies(const AppliedLimit& limit, const ClusterState& around) {
+    return around.nodes_count > 1 && limit.rule->admission == Admission::optimistic &&
+           limit.meter.bucket().delay_ms == 0;
+  }
   void on_denied(const CounterId& id, const CounterTable& counters) {
     const auto by_peers = [&](const CounterId& each) {
       const CounterTable::Own own = counters.own(counters.find(each));
@@ -37,7 +52,6 @@ class Turns {
     if (!rows_.empty() && rows_[place_of(id)].is_about(id)) rows_[place_of(id)] = {};
   }
 
- private:
   /// Callers with the same place displace each other, and only wait longer for their turns.
   static constexpr std::size_t rows_count = 4096;
   struct Row {

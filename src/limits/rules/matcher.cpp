@@ -97,11 +97,11 @@ std::string Matcher::to_string() const {
   return kind == Kind::any || kind == Kind::prefix ? text + "*" : text;
 }
 
-[[gnu::noinline]] bool Matcher::matches_in_lower_case(std::string_view value) const {
+bool Matcher::matches_in_lower_case(std::string_view value) const {
   return has_capitals(value) ? matches_as_it_is(lower_case(value)) : matches_as_it_is(value);
 }
 
-[[gnu::noinline]] bool Matcher::matches_choice(std::string_view value) const {
+bool Matcher::matches_choice(std::string_view value) const {
   return std::ranges::any_of(choices, [&](const Matcher& choice) { return choice.matches_as_it_is(value); });
 }
 

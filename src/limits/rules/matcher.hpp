@@ -55,11 +55,11 @@ struct Matcher {
   }
 
   /// Cost: linear in the lengths of the value and of `text`. Only capitals that it ignores may allocate.
-  [[gnu::always_inline]] bool matches(std::string_view value) const {
+  bool matches(std::string_view value) const {
     if (kind == Kind::any) return true;
     return ignores_case ? matches_in_lower_case(value) : matches_as_it_is(value);
   }
-  [[gnu::always_inline]] bool matches_as_it_is(std::string_view value) const {
+  bool matches_as_it_is(std::string_view value) const {
     switch (kind) {
       case Kind::equal:
         return value == text;

@@ -3,69 +3,88 @@
 
 #include <array>
 #include <span>
+#include <vector>
 
 #include "rules/rules.hpp"
 #include "usage/account.hpp"
+#include "usage/lease.hpp"
 
 namespace starling {
 
-/// The arrays are separate because decisions hand out views of the first three.
+/// What a request means for one caller under one rule. All limits of the rule share it.
+struct RuleMatch {
+  const Rule* rule = nullptr;
+  std::uint64_t caller = 0;  ///< as in `Holder`
+  std::uint64_t group = 0;   ///< as in `Holder`; only if the rule gives leases
+  Hits incurred = 0;         ///< hits that count even if the request is denied
+  Hits given_back = 0;
+  bool begins_call = false;
+  bool has_cost = false;  ///< of a call that has ended; it may be 0
+};
+
+/// The result of judging one limit by itself, before anything is counted.
+struct Judgement {
+  Balance balance;
+  Hits budget = 0;               ///< the limit, or a share of it while the cluster is split
+  Hits spent_at = 0;             ///< the value of the counter at which nothing is left, for `Charge::limit`
+  std::uint32_t sleep_ms = 0;    ///< as much of the wait for room as the request may sleep
+  Denial denial = Denial::none;  ///< without regard to bans
+};
+
+/// One limit of one caller. Each step of a decision (`limiter/limiter.hpp`) adds its result.
+struct AppliedLimit : RuleMatch {
+  AppliedLimit(const RuleMatch& match, LimitStatus& its_status, const CounterId& id, const Meter& its_meter)
+      : RuleMatch(match), status(its_status), counter(id), meter(its_meter) {}
+
+  LimitStatus& status;  ///< the part that the decision hands out
+  const CounterId& counter;
+  Meter meter;
+  std::uint8_t position = 0;        ///< in `Decision::limits`
+  CounterRow row = no_counter_row;  ///< only probable until the limit is judged
+  CounterKey beside = {};           ///< as in `Account`
+  bool is_billed = false;           ///< as in `Account`
+  Denial veto = Denial::none;       ///< of strict admission, if the counts allow the request
+  Judgement judged;
+  std::uint64_t ban_ms = 0;      ///< what is left of the caller's ban
+  std::uint64_t full_in_ms = 0;  ///< of a bucket that has allowed and counted the request
+
+  /// A check with `hits=0` asks whether one more hit would pass.
+  Hits needed() const { return std::max<Hits>(status.hits, 1); }
+  /// The most that may be used of `budget` if the request is to fit.
+  Hits used_max(Hits budget) const { return saturating_sub(budget, needed()); }
+  Hits remaining() const { return ban_ms > 0 ? 0 : saturating_sub(judged.budget, status.used); }
+  bool denies() const { return !status.allowed && status.enforced; }
+  /// False if a request that passes is not counted here: a bucket in learning mode would never fill again.
+  bool counts_passed() const { return status.allowed || !meter.is_bucket(); }
+  /// The time in the limit's `per`.
+  std::uint32_t per_s() const { return meter.is_bucket() ? status.per_s : counter.window.length_s; }
+  Account account() const {
+    const Holder holder{caller, group, rule->lease_s, rule->expected_cost, counter.label.rule()};
+    return {counter, status.limit, status.kind(), meter, holder, beside, is_billed};
+  }
+};
+
+/// All that was found about one request.
 struct AppliedLimits {
-  struct Claim {
-    const Rule* rule = nullptr;
-    std::uint64_t caller = 0;  ///< as in `Holder`
-    std::uint64_t group = 0;   ///< as in `Holder`; only if the rule gives leases
-    Hits incurred = 0;         ///< hits that count even if the request is denied
-    Hits given_back = 0;
-    CounterKey beside = {};      ///< as in `Account`
-    std::uint32_t delay_ms = 0;  ///< of its bucket
-    bool asks = false;           ///< for a new call
-    bool has_cost = false;       ///< of a call that has ended; it may be 0
-    Denial veto = Denial::none;  ///< of strict admission, if the counts allow the request
-  };
+  AppliedLimits() { all.reserve(limits_per_request_max); }
+  AppliedLimits(const AppliedLimits&) = delete;
+  AppliedLimits& operator=(const AppliedLimits&) = delete;
 
-  std::size_t count = 0;
-  std::array<LimitStatus, limits_per_request_max + 1> statuses;  ///< one more, for a limit that may not fit
+  std::vector<AppliedLimit> all;
+  struct Traits {
+    std::uint32_t domain_number = 0;
+    std::uint32_t delay_ms_max = 0;  ///< as in the request
+    bool truncated = false;          ///< there are more limits or descriptors than the maximum
+    bool has_calls = false;          ///< a rule gives leases, or hits are given back
+    bool has_strict = false;         ///< a rule has `admission: strict`
+    bool has_other_unit = false;     ///< a rule is left out, because the report has no amount for it
+    bool has_bans = false;           ///< a rule has `ban`, and the request is no report
+  } traits;
+  LeaseEnd lease_end = LeaseEnd::none;
+  Lease lease;  ///< that the request has brought back, if `lease_end` is `ended`
+  // What `all` refers to, because a decision hands these out as arrays. One more status may not fit.
+  std::array<LimitStatus, limits_per_request_max + 1> statuses;
   std::array<CounterId, limits_per_request_max> counters;
-  std::array<CounterRow, limits_per_request_max> rows;  ///< only probable until the limit is judged
-  std::array<Claim, limits_per_request_max> claims;
-
-  [[gnu::always_inline]] Meter meter(std::size_t index) const {
-    const LimitStatus& status = statuses[index];
-    if (status.rate == 0) return {claims[index].rule->algorithm, status.kind()};
-    return Meter({.rate = status.rate,
-                  .burst = status.limit,
-                  .per_s = status.per_s,
-                  .delay_ms = claims[index].delay_ms});
-  }
-  /// True if a request that passes is not counted here. In learning mode a bucket would otherwise never fill
-  /// again.
-  bool skips(std::size_t index) const { return statuses[index].rate > 0 && !statuses[index].allowed; }
-  /// Of the limits that one rule has for one caller.
-  bool is_longest(std::size_t index) const {
-    const auto per_s = [&](std::size_t i) {
-      return statuses[i].rate > 0 ? statuses[i].per_s : counters[i].window.length_s;
-    };
-    for (std::size_t i = 0; i < count; ++i)
-      if (claims[i].caller == claims[index].caller && has_window(statuses[i].kind()) &&
-          per_s(i) > per_s(index))
-        return false;
-    return true;
-  }
-  Account account(std::size_t index) const {
-    const Claim& claim = claims[index];
-    return {.counter = counters[index],
-            .limit = statuses[index].limit,
-            .kind = statuses[index].kind(),
-            .meter = meter(index),
-            .holder = {.caller = claim.caller,
-                       .group = claim.group,
-                       .lease_s = claim.rule->lease_s,
-                       .expected_cost = claim.rule->expected_cost,
-                       .rule = counters[index].label.rule()},
-            .beside = claim.beside,
-            .is_billed = statuses[index].unit != LimitUnit::requests && is_longest(index)};
-  }
 };
 
 /// The amount for limits in `unit`: the one with this unit, else the one without any; null if there is none.

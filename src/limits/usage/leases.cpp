@@ -10,21 +10,18 @@ namespace starling {
 namespace {
 
 /// True for one limit of each caller and rule with `expected_cost`: the one with the least left.
-bool stands_for_holder(const AppliedLimits& applied, std::size_t index) {
-  const auto rank = [&](std::size_t i) { return std::pair(applied.statuses[i].remaining, i); };
-  if (applied.claims[index].rule->expected_cost == 0 || !has_window(applied.statuses[index].kind()))
-    return false;
-  for (std::size_t i = 0; i < applied.count; ++i)
-    if (applied.claims[i].caller == applied.claims[index].caller && has_window(applied.statuses[i].kind()) &&
-        rank(i) < rank(index))
-      return false;
-  return true;
+bool stands_for_holder(const AppliedLimits& applied, const AppliedLimit& limit) {
+  if (limit.rule->expected_cost == 0 || !has_window(limit.status.kind())) return false;
+  return std::ranges::none_of(applied.all, [&](const AppliedLimit& other) {
+    return other.caller == limit.caller && has_window(other.status.kind()) &&
+           std::pair(other.remaining(), other.position) < std::pair(limit.remaining(), limit.position);
+  });
 }
 
 /// Of the costs that descriptors have.
 bool has_refused_cost(const AppliedLimits& applied, const CounterTable& counters) {
-  for (std::size_t i = 0; i < applied.count; ++i)
-    if (applied.claims[i].incurred > 0 && !applied.statuses[i].counted) return counters.full();
+  for (const AppliedLimit& limit : applied.all)
+    if (limit.incurred > 0 && !limit.status.counted) return counters.full();
   return false;
 }
 
@@ -33,8 +30,8 @@ bool has_refused_cost(const AppliedLimits& applied, const CounterTable& counters
 std::string_view Leases::begin(const AppliedLimits& applied, const ClusterState& around,
                                CounterTable& counters) {
   lent_.lease_s = 0;
-  for (std::size_t i = 0; i < applied.count; ++i)
-    if (applied.claims[i].asks) lent_.lease_s = std::max(lent_.lease_s, applied.claims[i].rule->lease_s);
+  for (const AppliedLimit& limit : applied.all)
+    if (limit.begins_call) lent_.lease_s = std::max(lent_.lease_s, limit.rule->lease_s);
   if (lent_.lease_s == 0) return {};
   lent_.lender = self_;
   lent_.number = open_.next_number();
@@ -51,10 +48,10 @@ std::string_view Leases::begin(const AppliedLimits& applied, const ClusterState&
                        .until = around.now + std::chrono::seconds(lent_.lease_s)};
   lent_.has_slots = !call.holds.empty();
   bool has_counted = false;
-  for (std::size_t i = 0; i < applied.count; ++i) {
-    has_counted = has_counted || (applied.statuses[i].hits > 0 && applied.statuses[i].counted);
-    const RuleTag rule = applied.counters[i].label.rule();
-    if (call.rule == RuleTag{} && applied.claims[i].asks && open_.room().fits(rule)) call.rule = rule;
+  for (const AppliedLimit& limit : applied.all) {
+    has_counted = has_counted || (limit.status.hits > 0 && limit.status.counted);
+    const RuleTag rule = limit.counter.label.rule();
+    if (call.rule == RuleTag{} && limit.begins_call && open_.room().fits(rule)) call.rule = rule;
   }
   if (call.rule == RuleTag{})  // its end could not free it
     release(call, around, counters);
@@ -70,27 +67,25 @@ void Leases::list_budgets(const AppliedLimits& applied, const CounterTable& coun
   budgets.clear();
   // The rules that give the lease first, because the last budgets may not fit into it.
   for (const bool gives_lease : {true, false}) {
-    for (std::size_t i = 0; i < applied.count; ++i) {
-      const LimitStatus& status = applied.statuses[i];
-      const Account account = applied.account(i);
+    for (const AppliedLimit& limit : applied.all) {
+      const LimitStatus& status = limit.status;
+      const Account account = limit.account();
       if (!has_window(account.kind) || (account.holder.lease_s > 0) != gives_lease) continue;
-      if (account.holder.expected_cost > 0 && !applied.claims[i].asks) continue;  // it has its cost already
+      if (account.holder.expected_cost > 0 && !limit.begins_call) continue;  // it has its cost already
       if (budgets.empty() || budgets.back().holder != account.holder ||
           budgets.back().limits.size() == limits_per_rule_max)
-        budgets.push_back({.holder = account.holder,
-                           .unit = status.unit,
-                           .count_statuses = applied.claims[i].rule->count_statuses});
+        budgets.push_back(
+            {.holder = account.holder, .unit = status.unit, .count_statuses = limit.rule->count_statuses});
       budgets.back().slides = budgets.back().slides || account.meter.slides();
-      const bool is_charged = status.counted && account.holder.expected_cost == 0 && !applied.skips(i);
+      const bool is_charged = status.counted && account.holder.expected_cost == 0 && limit.counts_passed();
       const Bucket& bucket = account.meter.bucket();
-      budgets.back().limits.push_back(
-          {.requests = bucket.burst > 0 ? bucket.rate : status.limit,
-           .window_s = bucket.burst > 0 ? bucket.per_s : account.counter.window.length_s,
-           .began_s = account.kind == LimitKind::calendar ? status.window_id : 0,
-           .charged = is_charged ? status.hits : 0,
-           .corrections = corrections_of(account.counter, counters),
-           .burst = bucket.burst,
-           .delay_ms = bucket.delay_ms});
+      budgets.back().limits.push_back({.requests = bucket.burst > 0 ? bucket.rate : status.limit,
+                                       .window_s = limit.per_s(),
+                                       .began_s = account.kind == LimitKind::calendar ? status.window_id : 0,
+                                       .charged = is_charged ? status.hits : 0,
+                                       .corrections = corrections_of(account.counter, counters),
+                                       .burst = bucket.burst,
+                                       .delay_ms = bucket.delay_ms});
     }
   }
 }
@@ -98,17 +93,16 @@ void Leases::list_budgets(const AppliedLimits& applied, const CounterTable& coun
 std::vector<OpenCalls::Hold> Leases::take_holds(const AppliedLimits& applied, const ClusterState& around,
                                                 CounterTable& counters) {
   std::vector<OpenCalls::Hold> holds;
-  for (std::size_t i = 0; i < applied.count; ++i) {
-    const Account account = applied.account(i);
+  for (const AppliedLimit& limit : applied.all) {
+    const Account account = limit.account();
     // A share without hits keeps a row for the cost, and lets `top` on any node find the caller and its name.
-    const bool gets_cost =
-        account.holder.expected_cost > 0 || applied.statuses[i].unit != LimitUnit::requests;
+    const bool gets_cost = account.holder.expected_cost > 0 || limit.status.unit != LimitUnit::requests;
     if (gets_cost && has_window(account.kind) && !counters.has_own(counters.find(account.counter)))
       usage_.charges().raise(account.counter, 0, hits_max, around.wall, counters);
-    if (!applied.claims[i].asks) continue;
+    if (!limit.begins_call) continue;
     std::optional<CounterId> begun;
-    if (account.kind == LimitKind::at_once && applied.statuses[i].counted) begun = account.counter;
-    if (stands_for_holder(applied, i))
+    if (account.kind == LimitKind::at_once && limit.status.counted) begun = account.counter;
+    if (stands_for_holder(applied, limit))
       begun = usage_.calls().open(account.holder, usage_.room_for_calls(account, around, counters),
                                   around.wall, counters);
     // Without room a call counts only if its caller has come before, so that invented ones hold nothing.
@@ -126,22 +120,22 @@ std::vector<OpenCalls::Hold> Leases::take_holds(const AppliedLimits& applied, co
   return holds;
 }
 
-LeaseEnd Leases::receive(std::string_view text, WallTime wall, const CounterTable& counters) {
-  if (!received_.read(text, hash_)) return LeaseEnd::unknown;
-  const LeaseMark mark(hash_, received_.lender, received_.number);
-  return receipts_.has(mark) || mark.is_set(received_, wall, counters) ? LeaseEnd::repeated : LeaseEnd::ended;
+LeaseEnd Leases::read(std::string_view text, WallTime wall, const CounterTable& counters, Lease& into) const {
+  if (!into.read(text, hash_)) return LeaseEnd::unknown;
+  const LeaseMark mark(hash_, into.lender, into.number);
+  return receipts_.has(mark) || mark.is_set(into, wall, counters) ? LeaseEnd::repeated : LeaseEnd::ended;
 }
 
-Uncounted Leases::end(LeaseEnd how, const Request& report, const AppliedLimits& applied,
-                      const ClusterState& around, CounterTable& counters) {
-  if (how == LeaseEnd::repeated) ++totals_.repeated;
-  if (how == LeaseEnd::unknown) ++totals_.unknown;
-  if (how != LeaseEnd::ended) {
+Uncounted Leases::end(const Request& report, const AppliedLimits& applied, const ClusterState& around,
+                      CounterTable& counters) {
+  if (applied.lease_end == LeaseEnd::repeated) ++totals_.repeated;
+  if (applied.lease_end == LeaseEnd::unknown) ++totals_.unknown;
+  if (applied.lease_end != LeaseEnd::ended) {
     end_without_lease(applied, around, counters);
     return Uncounted::none;
   }
   ++totals_.ended;
-  const Lease& lease = received_;
+  const Lease& lease = applied.lease;
   Settlement settlement(lease, hash_, usage_, around, counters);
   const Uncounted uncounted = settlement.book(report, applied);
   if (settlement.has_awaited_status())
@@ -180,31 +174,30 @@ Uncounted Leases::end(LeaseEnd how, const Request& report, const AppliedLimits& 
 
 void Leases::end_without_lease(const AppliedLimits& applied, const ClusterState& around,
                                CounterTable& counters) {
-  if (std::ranges::any_of(std::span(applied.claims).first(applied.count), &AppliedLimits::Claim::has_cost))
-    ++totals_.costs_known;
-  for (std::size_t i = 0; i < applied.count; ++i) {
-    if (!applied.claims[i].has_cost || !stands_for_holder(applied, i)) continue;
-    const Account account = applied.account(i);
+  if (std::ranges::any_of(applied.all, &RuleMatch::has_cost)) ++totals_.costs_known;
+  for (const AppliedLimit& limit : applied.all) {
+    if (!limit.has_cost || !stands_for_holder(applied, limit)) continue;
+    const Account account = limit.account();
     usage_.calls().close_oldest(account.holder, usage_.room_for_calls(account, around, counters), around,
                                 counters);
-    usage_.calls().learn(account.holder, applied.statuses[i].hits, around.wall, counters);
+    usage_.calls().learn(account.holder, limit.status.hits, around.wall, counters);
   }
 }
 
 void Leases::end_old(std::span<const CallCost> costs, const AppliedLimits& applied,
                      const ClusterState& around, CounterTable& counters) {
-  for (const LeasedBudget& budget : received_.budgets) {
-    const Window window = call_window_at(received_.taken_at(), budget.holder.lease_s);
+  for (const LeasedBudget& budget : applied.lease.budgets) {
+    const Window window = call_window_at(applied.lease.taken_at(), budget.holder.lease_s);
     if (counters.retention().accepts(window, around.wall))
       usage_.calls().close(budget.holder, window, 0, counters);
   }
   const auto refund =
       std::find_if(costs.begin(), costs.end(), [](const CallCost& cost) { return cost.is_refund; });
   if (refund != costs.end())
-    relayed_.send(received_, {}, refund->hits, around.wall, counters, usage_.charges());
-  for (std::size_t i = 0; i < applied.count; ++i)
-    if (applied.claims[i].given_back > 0)
-      relayed_.send(received_, applied.counters[i].key, applied.claims[i].given_back, around.wall, counters,
+    relayed_.send(applied.lease, {}, refund->hits, around.wall, counters, usage_.charges());
+  for (const AppliedLimit& limit : applied.all)
+    if (limit.given_back > 0)
+      relayed_.send(applied.lease, limit.counter.key, limit.given_back, around.wall, counters,
                     usage_.charges());
   relayed_.settle(usage_, around, counters);
 }

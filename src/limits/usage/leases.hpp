@@ -30,11 +30,10 @@ class Leases {
   /// one; empty if no rule gives one.
   std::string_view begin(const AppliedLimits& applied, const ClusterState& around, CounterTable& counters);
 
-  /// Reads a lease that has come back, for `end`. Changes no count.
-  LeaseEnd receive(std::string_view text, WallTime wall, const CounterTable& counters);
-  const Lease& received() const { return received_; }
-  /// Ends the calls that a request reports. `how`: the result of `receive`, or `none`.
-  Uncounted end(LeaseEnd how, const Request& report, const AppliedLimits& applied, const ClusterState& around,
+  /// Reads a lease that has come back.
+  LeaseEnd read(std::string_view text, WallTime wall, const CounterTable& counters, Lease& into) const;
+  /// Ends the calls that a request reports.
+  Uncounted end(const Request& report, const AppliedLimits& applied, const ClusterState& around,
                 CounterTable& counters);
 
   /// Call for each count that arrives from a peer.
@@ -72,7 +71,6 @@ class Leases {
   RelayedRefunds relayed_;
   CallTotals totals_;
   // Of the current request.
-  Lease received_;
   Lease lent_;
   std::string text_;
 };

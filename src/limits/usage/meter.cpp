@@ -2,11 +2,44 @@
 
 #include <algorithm>
 
-#include "usage/account.hpp"
+#include "rules/limit_window.hpp"
+#include "usage/applied_limits.hpp"
 #include "usage/sliding_window.hpp"
 #include "usage/token_bucket.hpp"
 
 namespace starling {
+namespace {
+
+/// The value of the counter that peers must learn of in time (`Charge::limit`).
+Hits decisive_value(const AppliedLimit& limit) {
+  if (limit.remaining() > 0) return limit.judged.spent_at;
+  const LimitStatus& status = limit.status;
+  const Balance& balance = limit.judged.balance;
+  // A node that knows dead peers may have no share of a small limit, while others still admit all of it.
+  if (balance.counted() < status.limit || status.kind() == LimitKind::at_once)
+    return balance.level(status.limit);
+  // With a sliding window, hits of the previous window stop counting during this one. So peers may admit more
+  // requests until this window alone has used up the limit, and they need to know these hits.
+  if (status.enforced && balance.current < status.limit)
+    return balance.stored + status.limit - balance.current;
+  // Hits above the limit change no decision, and a packet for each of them would be a flood.
+  return hits_max;
+}
+
+bool take_from_bucket(AppliedLimit& limit, Hits hits, const ClusterState& around, CounterTable& counters,
+                      Charges& charges) {
+  const TokenBucket bucket(limit.meter.bucket(), limit.counter, around.wall, counters);
+  auto charge = bucket.take(hits, around, counters, charges);
+  if (!charge) return false;
+  charge->status = limit.position;
+  charges.add(*charge);
+  Balance after = bucket.balance();
+  after.current += hits;
+  if (limit.status.allowed) limit.full_in_ms = TokenBucket::wait_ms(limit.meter.bucket(), after, 0);
+  return true;
+}
+
+}  // namespace
 
 void Meter::measure(const Account& account, WallTime wall, const CounterTable& counters,
                     Balance& balance) const {
@@ -30,6 +63,55 @@ std::uint64_t Meter::wait_ms(const Account& account, const Balance& balance, Hit
   if (!slides_) return window.remaining_ms(wall);
   return sliding_wait_ms({.previous = balance.previous, .current = balance.current, .limit = account.limit},
                          wanted, window, wall);
+}
+
+std::uint64_t Meter::reset_ms(const AppliedLimit& limit, WallTime wall) const {
+  const Judgement& judged = limit.judged;
+  if (limit.status.kind() == LimitKind::at_once) return 1000;  // any call may end at any time
+  if (is_bucket()) return bucket_reset_ms(limit, wall);
+  if (slides_ && judged.denial != Denial::none && judged.balance.counted() + limit.needed() > judged.budget)
+    return wait_ms(limit.account(), judged.balance, limit.used_max(judged.budget), wall);
+  return std::max<std::uint64_t>(saturating_sub(end_s_of(limit.status) * 1000, ms_since_epoch(wall)), 1);
+}
+
+std::uint64_t Meter::bucket_reset_ms(const AppliedLimit& limit, WallTime wall) const {
+  const Judgement& judged = limit.judged;
+  if (limit.full_in_ms > 0) return limit.full_in_ms;
+  if (judged.denial == Denial::none || judged.denial == Denial::cost)
+    return wait_ms(limit.account(), judged.balance, 0, wall);
+  if (judged.denial != Denial::limit) return limit.counter.window.length_ms();
+  const Hits used_max = limit.used_max(judged.budget);
+  // There was room, but strict admission has given it to another request.
+  if (judged.balance.current <= used_max) return bucket_.ms_for(limit.needed());
+  return wait_ms(limit.account(), judged.balance, used_max, wall) - judged.sleep_ms;
+}
+
+bool Meter::count(AppliedLimit& limit, Hits hits, std::uint64_t unsent_ms_max, const ClusterState& around,
+                  CounterTable& counters, Charges& charges) const {
+  if (is_bucket()) return take_from_bucket(limit, hits, around, counters, charges);
+  const bool is_first = !counters.has_own(limit.row);
+  if (!is_first)
+    counters.raise_own(limit.row, hits);
+  else if (const auto added = counters.add_own(limit.row, limit.counter, hits, around.wall))
+    limit.row = *added;
+  else
+    return false;
+  // `guarded` counts unsent hits against its share. The last hits of a sliding window decide in the next one.
+  const bool is_last_second = slides_ && limit.counter.window.remaining_ms(around.wall) <= 1000;
+  charges.add({.counter = limit.row,
+               .limit = decisive_value(limit),
+               .is_first = is_first,
+               .wait_max = std::chrono::milliseconds(unsent_ms_max),
+               .status = limit.position,
+               .may_hold = limit.rule->admission != Admission::guarded && !is_last_second});
+  if (!slides_) return true;
+  // Unsent hits of the previous window count against the same limit.
+  const CounterRow previous = counters.find(limit.counter.previous());
+  const Hits spent_at = counters.value(previous) + saturating_sub(limit.remaining(), hits);
+  if (counters.has_own(previous))
+    charges.add(
+        {.counter = previous, .limit = limit.status.used >= limit.status.limit ? hits_max : spent_at});
+  return true;
 }
 
 }  // namespace starling

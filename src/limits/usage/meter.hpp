@@ -1,18 +1,22 @@
-/// The algorithm of a limit: what its counts mean now, and when they leave room again.
+/// The algorithm of a limit: fixed window or calendar period, sliding window, token bucket, or running calls.
 ///
-/// Other code asks this type and does not compare algorithms. The arithmetic of each is in a file of its own.
+/// Each answers the same questions: what is used (`measure`), when there is room (`wait_ms`, `reset_ms`), and
+/// how hits are counted (`count`). A new algorithm answers them here, with its arithmetic in a file of its
+/// own, and `LimitFinder::add_limits` gives it its counter.
 #pragma once
 
 #include <cstdint>
 
 #include "counter/window.hpp"
 #include "rules/rules.hpp"
+#include "usage/charge.hpp"
+#include "usage/cluster_state.hpp"
 
 namespace starling {
 
 struct Account;
+struct AppliedLimit;
 struct Balance;
-class CounterTable;
 
 class Meter {
  public:
@@ -36,8 +40,17 @@ class Meter {
   void measure(const Account& account, WallTime wall, const CounterTable& counters, Balance& balance) const;
   /// Milliseconds, at least 1, until at most `wanted` hits are used, if none are added meanwhile.
   std::uint64_t wait_ms(const Account& account, const Balance& balance, Hits wanted, WallTime wall) const;
+  /// Of a judged limit: until its counts leave room for a request that they deny, else until all is free
+  /// again.
+  std::uint64_t reset_ms(const AppliedLimit& limit, WallTime wall) const;
+  /// Counts hits, also above the limit. `unsent_ms_max`: as `Charge::wait_max`. False if the table has no
+  /// room.
+  bool count(AppliedLimit& limit, Hits hits, std::uint64_t unsent_ms_max, const ClusterState& around,
+             CounterTable& counters, Charges& charges) const;
 
  private:
+  std::uint64_t bucket_reset_ms(const AppliedLimit& limit, WallTime wall) const;
+
   Bucket bucket_;
   bool slides_ = false;
 };

@@ -33,9 +33,9 @@ bool is_free_in(LimitUnit unit, std::span<const CallCost> costs) {
 
 Uncounted Settlement::book(const Request& report, const AppliedLimits& applied) {
   const std::span<const CallCost> costs = report.costs;
-  for (std::size_t i = 0; i < applied.count; ++i)
-    if (applied.claims[i].incurred > 0 && applied.statuses[i].counted)
-      bookings_.push_back({.account = applied.account(i), .hits = applied.claims[i].incurred});
+  for (const AppliedLimit& limit : applied.all)
+    if (limit.incurred > 0 && limit.status.counted)
+      bookings_.push_back({.account = limit.account(), .hits = limit.incurred});
   bool has_limit = false;
   bool waits_for_cost = false;
   for (const LeasedBudget& budget : lease_.budgets) {
@@ -74,13 +74,12 @@ Uncounted Settlement::book(const Request& report, const AppliedLimits& applied) 
 }
 
 std::optional<CallCost> Settlement::described(const LeasedBudget& budget, const AppliedLimits& applied) {
-  for (std::size_t i = 0; i < applied.count; ++i) {
-    const AppliedLimits::Claim& claim = applied.claims[i];
-    if (claim.caller != budget.holder.caller) continue;
+  for (const AppliedLimit& limit : applied.all) {
+    if (limit.caller != budget.holder.caller) continue;
     // A gateway may give its estimate back and report the cost in one request.
-    if (claim.given_back > 0 && budget.holder.expected_cost == 0)
-      return CallCost{.hits = claim.given_back, .is_refund = true};
-    if (claim.has_cost) return CallCost{.hits = claim.incurred};
+    if (limit.given_back > 0 && budget.holder.expected_cost == 0)
+      return CallCost{.hits = limit.given_back, .is_refund = true};
+    if (limit.has_cost) return CallCost{.hits = limit.incurred};
   }
   return std::nullopt;
 }

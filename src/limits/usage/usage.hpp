@@ -26,14 +26,11 @@ class Usage {
 
   Balance balance(const Account& account, const ClusterState& around, const CounterTable& counters) const;
   /// The same where the row of the counter is known. Most accounts are that counter alone.
-  [[gnu::always_inline]] Balance balance(const AppliedLimits& applied, std::size_t index,
-                                         const ClusterState& around, const CounterTable& counters) const {
-    const Rule& rule = *applied.claims[index].rule;
-    if (has_refunds_ || (applied.rows[index] == no_counter_row && !overflow_.empty()) || rule.lease_s != 0 ||
-        rule.algorithm != Algorithm::fixed_window || applied.statuses[index].rate != 0 ||
-        applied.claims[index].beside != CounterKey{}) [[unlikely]]
-      return balance(applied.account(index), around, counters);
-    const Hits stored = counters.value(applied.rows[index]);
+  Balance balance(const AppliedLimit& limit, const ClusterState& around, const CounterTable& counters) const {
+    if (has_refunds_ || (limit.row == no_counter_row && !overflow_.empty()) || limit.rule->lease_s != 0 ||
+        limit.meter.reads_previous() || limit.beside != CounterKey{}) [[unlikely]]
+      return balance(limit.account(), around, counters);
+    const Hits stored = counters.value(limit.row);
     return {.stored = stored, .current = stored};
   }
   Booked booked(const CounterId& id, const CounterTable& counters) const;

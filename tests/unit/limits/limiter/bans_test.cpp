@@ -56,7 +56,7 @@ TEST_SUITE("limiter.bans") {
   TEST_CASE("a lift beats a longer ban that arrives late, and the next ban is a first one") {
     WrittenWorld world(banning());
     world.passing(3);
-    const CounterId id = world.limiter.bans().id_of(world.limiter.applied(), 0, world.wall);
+    const CounterId id = world.limiter.bans().id_of(world.decide(alice).applied.front(), world.wall);
     REQUIRE(world.limiter.bans().lift(id, world.wall, world.counters));
     const Ban late{.ends_s = ms_since_epoch(world.wall) / 1000 + 3600, .step = 2};
     REQUIRE(world.counters.join(OriginIndex{1}, id, late.bits(), {}, world.wall));
