@@ -245,14 +245,15 @@ class Program {
     std::optional<WallTime> expires_at;
     if (input_.flag()) expires_at = side.wall() + std::chrono::seconds(input_.byte());
     const std::size_t before = side.engine->sizes().overrides;
-    const auto set = side.engine->set_override(live, expires_at, "fuzz", world_.now, side.wall(), side);
+    const auto set =
+        side.engine->admin().set_override(live, expires_at, "fuzz", world_.now, side.wall(), side);
     if (set)
       REQUIRE_THAT(set->what == live);
     else
       REQUIRE_THAT(side.engine->sizes().overrides == before);
   }
   void clear_override(Side& side) {
-    side.engine->clear_override(make_live(), "fuzz", world_.now, side.wall(), side);
+    side.engine->admin().clear_override(make_live(), "fuzz", world_.now, side.wall(), side);
   }
 
   void restart(Side& side) {
@@ -281,9 +282,9 @@ class Program {
                          .by = static_cast<TopQuery::By>(how / 2 % 3),
                          .rows_max = 1 + how / 8U,
                          .one_per_rule = (how & 128U) != 0};
-    const TopView view = side.engine->top(query, world_.now, side.wall(), side);
+    const TopView view = side.engine->admin().top(query, world_.now, side.wall(), side);
     REQUIRE_THAT(view.rows.size() <= (query.one_per_rule ? top_rows_max : query.rows_max));
-    for (const OverrideView& live : side.engine->runtime_overrides(side.wall()))
+    for (const OverrideView& live : side.engine->admin().runtime_overrides(side.wall()))
       REQUIRE_THAT(!live.expires_at || *live.expires_at > side.wall());
   }
 

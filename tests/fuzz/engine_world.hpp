@@ -298,7 +298,7 @@ inline void World::check_totals(Side& side) {
     const Entry entries[] = {{.key = "principal", .value = caller}, {.key = "path", .value = "/a"}};
     const Descriptor descriptor{.entries = entries};
     for (const CounterView& view :
-         side.engine->counters({.descriptors = std::span(&descriptor, 1)}, side.wall())) {
+         side.engine->admin().counters({.descriptors = std::span(&descriptor, 1)}, side.wall())) {
       Hits sum = 0;
       for (const CounterView::Share& share : view.shares) sum = saturating_add(sum, share.hits);
       REQUIRE_THAT(sum == view.total);

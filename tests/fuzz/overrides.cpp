@@ -46,11 +46,13 @@ class Admin final : public AdminService, private Effects {
   std::string metrics() override { return {}; }
   std::vector<CounterView> counters(const Request&) override { return {}; }
   TopView top(const TopQuery&) override { return {}; }
-  std::vector<OverrideView> runtime_overrides() const override { return engine_.runtime_overrides(wall_); }
+  std::vector<OverrideView> runtime_overrides() const override {
+    return engine_.admin().runtime_overrides(wall_);
+  }
   tl::expected<OverrideView, std::string> set_override(const OverrideChange& change) override {
     std::optional<WallTime> expires_at;
     if (change.expires_in) expires_at = wall_ + *change.expires_in;
-    auto set = engine_.set_override(change.what, expires_at, change.set_by, now_, wall_, *this);
+    auto set = engine_.admin().set_override(change.what, expires_at, change.set_by, now_, wall_, *this);
     REQUIRE_THAT(!describe(change.what).empty());
     if (!set) return tl::unexpected(explain(set.error(), change.what, overrides_max));
     REQUIRE_THAT(!story_of(*set, wall_).empty());
@@ -61,20 +63,20 @@ class Admin final : public AdminService, private Effects {
     return std::move(*set);
   }
   bool clear_override(const RuntimeOverride& subject, const std::string& by) override {
-    return engine_.clear_override(subject, by, now_, wall_, *this);
+    return engine_.admin().clear_override(subject, by, now_, wall_, *this);
   }
   tl::expected<std::size_t, std::string> correct(const starling::Request& request, std::string_view rule,
                                                  Hits used, std::string_view by,
                                                  std::optional<std::uint32_t> window_s) override {
-    const auto corrected = engine_.correct(request, rule, used, by, now_, wall_, *this, window_s);
+    const auto corrected = engine_.admin().correct(request, rule, used, by, now_, wall_, *this, window_s);
     if (!corrected) return tl::unexpected<std::string>("refused");
     return *corrected;
   }
   tl::expected<bool, std::string> lift_ban(const Request& request, std::string_view rule,
                                            std::string_view by) override {
-    return engine_.lift_ban(request, rule, by, now_, wall_, *this).value_or(false);
+    return engine_.admin().lift_ban(request, rule, by, now_, wall_, *this).value_or(false);
   }
-  std::vector<OverrideView> corrections() const override { return engine_.corrections(wall_); }
+  std::vector<OverrideView> corrections() const override { return engine_.admin().corrections(wall_); }
 
  private:
   void send(Port, const Endpoint&, std::span<const std::byte>) override {}

@@ -56,8 +56,9 @@ int try_input(const std::uint8_t* data, std::size_t bytes_count) {
   const SavedRead read =
       read_saved_file(fmt::format("/proc/self/fd/{}", file), [&](std::span<const std::byte> record) {
         ++seen;
-        (void)engine.restore(record, Instant(std::chrono::hours(1)), WallTime(std::chrono::hours(500'000)));
-        engine.inherit(record);
+        (void)engine.saver().restore(record, Instant(std::chrono::hours(1)),
+                                     WallTime(std::chrono::hours(500'000)));
+        engine.saver().inherit(record);
       });
   ::close(file);
   REQUIRE_THAT(read.last_begins <= read.size);

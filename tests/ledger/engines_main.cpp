@@ -131,7 +131,7 @@ class Commands {
     for (std::size_t index = 0; index < VirtualCluster::nodes_count; ++index) {
       Engine& engine = *cluster_->node(index).engine;
       const std::string decision = json_of(engine.peek(request, now(), wall()));
-      documents += fmt::format("[{},{}]\t", decision, json_of(engine.counters(request, wall())));
+      documents += fmt::format("[{},{}]\t", decision, json_of(engine.admin().counters(request, wall())));
     }
     return documents;
   }
@@ -186,8 +186,8 @@ class Commands {
     const Request request = about_caller();
     const std::string_view rule = word();
     const Hits used = number();
-    const auto count =
-        at.engine->correct(request, rule, used, "ledger", now(), wall(), at, parse_limit_window_s(word()));
+    const auto count = at.engine->admin().correct(request, rule, used, "ledger", now(), wall(), at,
+                                                  parse_limit_window_s(word()));
     return count && *count > 0 ? "true" : "false";
   }
 
@@ -199,17 +199,18 @@ class Commands {
       what.match.push_back({.key = std::string(entry.key), .text = std::string(entry.value)});
     const std::string_view value = word();
     if (value == "delete")
-      return fmt::to_string(at.engine->clear_override(what, "ledger", now(), wall(), at));
+      return fmt::to_string(at.engine->admin().clear_override(what, "ledger", now(), wall(), at));
     what.learning = value == "on";
     what.unlimited = value == "unlimited";
     for (const Entry& limit : list())
       what.limits.push_back({magnitude(limit.value), parse_limit_window_s(limit.key).value_or(0)});
-    return fmt::to_string(at.engine->set_override(what, {}, "ledger", now(), wall(), at).has_value());
+    return fmt::to_string(at.engine->admin().set_override(what, {}, "ledger", now(), wall(), at).has_value());
   }
 
   std::string top(Node& at) {
     const TopQuery::By by = word() == "usage" ? TopQuery::By::usage : TopQuery::By::hits;
-    return json_of(at.engine->top({.rule = "", .by = by, .rows_max = top_rows_max}, now(), wall(), at));
+    return json_of(
+        at.engine->admin().top({.rule = "", .by = by, .rows_max = top_rows_max}, now(), wall(), at));
   }
 
   /// New callers come until one is not counted.

@@ -58,8 +58,9 @@ void VirtualCluster::start(std::size_t index) {
   Node& started = node(index);
   started.engine = std::make_unique<Engine>(options, rules_, now_);
   for (auto& [origin, file] : directory(index)) {
-    for (const Bytes& record : file.records) (void)started.engine->restore(record, now_, wall());
-    if (started.engine->has_rights(file.will)) started.engine->inherit(std::exchange(file.will, {}));
+    for (const Bytes& record : file.records) (void)started.engine->saver().restore(record, now_, wall());
+    if (started.engine->saver().has_rights(file.will))
+      started.engine->saver().inherit(std::exchange(file.will, {}));
   }
   started.engine->begin_join(now_);
   std::array<Endpoint, nodes_count> all;
@@ -73,7 +74,7 @@ void VirtualCluster::stop(std::size_t index) {
   leaving.engine->finish_leave(now_ + seconds(2));
   while (leaving.engine->state() != EngineState::left) pass(milliseconds(20));
   File& file = save(leaving);
-  file.will = leaving.engine->will(now_, wall());
+  file.will = leaving.engine->saver().will(now_, wall());
   kill(index);
 }
 
@@ -121,7 +122,7 @@ VirtualCluster::File& VirtualCluster::save(Node& node) {
   const auto write = [&](std::span<const std::byte> record) {
     file.records.emplace_back(record.begin(), record.end());
   };
-  while (!node.engine->save(entries_per_save, write)) {
+  while (!node.engine->saver().save(entries_per_save, write)) {
   }
   return file;
 }

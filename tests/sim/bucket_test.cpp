@@ -65,7 +65,7 @@ struct BucketCluster : EdgeCluster {
   /// What the node now knows about this moment: the level, and the milliseconds until it changes the answer.
   std::pair<Hits, std::uint64_t> level(NodeIndex node, WallTime at) {
     const Descriptor descriptor{.entries = std::span(&caller, 1)};
-    const auto views = engine(node).counters({.descriptors = std::span(&descriptor, 1)}, at);
+    const auto views = engine(node).admin().counters({.descriptors = std::span(&descriptor, 1)}, at);
     return views.empty() ? std::pair<Hits, std::uint64_t>(0, 1) : std::pair(views[0].used, views[0].reset_ms);
   }
 

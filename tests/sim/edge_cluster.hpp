@@ -82,8 +82,8 @@ struct EdgeCluster : Simulation {
     const Entry entry{.key = "principal", .value = caller};
     const Descriptor descriptor{.entries = std::span(&entry, 1)};
     Engine& at = engine(node);
-    REQUIRE(at.correct({.descriptors = std::span(&descriptor, 1)}, at.rules().rules[0].name, used, "test",
-                       now(), wall(node), nowhere) == 1);
+    REQUIRE(at.admin().correct({.descriptors = std::span(&descriptor, 1)}, at.rules().rules[0].name, used,
+                               "test", now(), wall(node), nowhere) == 1);
     send(node, {entry}, {.hits = 0}, [](const CountedDecision&) {});  // arms the node's timer
   }
   std::vector<NodeIndex> all() const {

@@ -26,7 +26,7 @@ RuntimeOverride of_user(int user, Hits requests) {
 
 /// The limit that a node holds to be set for this subject; nothing if none.
 std::optional<Hits> held(Simulation& simulation, NodeIndex node, const RuntimeOverride& subject) {
-  for (const OverrideView& view : simulation.engine(node).runtime_overrides(simulation.wall(node)))
+  for (const OverrideView& view : simulation.engine(node).admin().runtime_overrides(simulation.wall(node)))
     if (same_subject(view.what, subject)) return view.what.limits.at(0).requests;
   return std::nullopt;
 }
@@ -103,9 +103,9 @@ TEST_SUITE("sim.overrides") {
       simulation.start(newcomer);
       REQUIRE(await(
           simulation, [&] { return is_ready(simulation, newcomer); }, seconds(5)));
-      CHECK(simulation.engine(newcomer).override_table().digest() ==
-            simulation.engine(2).override_table().digest());
-      CHECK(simulation.engine(newcomer).runtime_overrides(simulation.wall(newcomer)).size() == 99);
+      CHECK(simulation.engine(newcomer).admin().override_table().digest() ==
+            simulation.engine(2).admin().override_table().digest());
+      CHECK(simulation.engine(newcomer).admin().runtime_overrides(simulation.wall(newcomer)).size() == 99);
     }
     simulation.kill(2);  // nobody who was there when they were set
     simulation.run_until(simulation.now() + seconds(5));
@@ -200,7 +200,7 @@ TEST_SUITE("sim.overrides") {
     simulation.network().heal();
     simulation.run_until(simulation.now() + seconds(10));
     for (NodeIndex node = 0; node < 3; ++node)
-      CHECK(simulation.engine(node).runtime_overrides(simulation.wall(node)).empty());
+      CHECK(simulation.engine(node).admin().runtime_overrides(simulation.wall(node)).empty());
     CHECK(simulation.overrides_disagreement(simulation.overrides_known()).empty());
   }
 
@@ -236,11 +236,11 @@ TEST_SUITE("sim.overrides") {
     REQUIRE(await(
         simulation, [&] { return simulation.overrides_disagreement().empty(); }, seconds(20),
         milliseconds(50)));
-    simulation.engine(0).override_table().visit_after(0,
-                                                      [&](OverrideTable::Place, const OverrideEntry& entry) {
-                                                        weight += wire::override_bytes(to_wire(entry));
-                                                        return true;
-                                                      });
+    simulation.engine(0).admin().override_table().visit_after(
+        0, [&](OverrideTable::Place, const OverrideEntry& entry) {
+          weight += wire::override_bytes(to_wire(entry));
+          return true;
+        });
     CHECK_FALSE(simulation.set_override(0, of_user(10'000, 5)));  // no room
     const auto sent_bytes = [&] {
       std::uint64_t bytes = 0;
@@ -258,7 +258,8 @@ TEST_SUITE("sim.overrides") {
                                                            << " ms, " << (sent_bytes() - before) / 1024
                                                            << " KiB were sent to it");
     CHECK(simulation.now() - started < seconds(2));  // by what it was told, not by the timeout
-    CHECK(simulation.engine(2).override_table().digest() == simulation.engine(0).override_table().digest());
+    CHECK(simulation.engine(2).admin().override_table().digest() ==
+          simulation.engine(0).admin().override_table().digest());
     CHECK(sent_bytes() - before < weight);  // an upper bound of each, once
   }
 

@@ -44,7 +44,7 @@ inline Hits viewed(Simulation& simulation, NodeIndex node, std::string_view prin
   const Entry entry{.key = "principal", .value = principal};
   const Descriptor descriptor{.entries = std::span(&entry, 1)};
   Hits total = 0;
-  for (const CounterView& view : simulation.engine(node).counters(
+  for (const CounterView& view : simulation.engine(node).admin().counters(
            Request{.descriptors = std::span(&descriptor, 1)}, simulation.wall(node)))
     if (view.window_id == window_id.value_or(Window::at(simulation.wall(node), view.window_s).id.value))
       total += view.total;

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "base/check.hpp"
-#include "engine/counter_views.hpp"
 #include "engine/peer_views.hpp"
 #include "rules/rules_digest.hpp"
 
@@ -14,10 +13,6 @@ namespace {
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
-/// Components of expired counters that are removed per tick; the last counter may exceed it. Without a
-/// maximum, a million counters that expire together would delay requests. Components and not counters,
-/// because a counter can have one for each of a hundred nodes.
-constexpr std::size_t expire_per_tick_max = 1024;
 constexpr Duration expiry_check_interval = milliseconds(250);
 constexpr Duration table_full_notice_interval = seconds(10);
 /// Maximum size of an answer to an address that may be forged, as a multiple of the packet that it answers.
@@ -80,7 +75,6 @@ Engine::Engine(EngineOptions options, RuleSet rules, Instant now)
       roster_writer_(roster_, counters_, limiter_, options_.secret_keys),
       roster_exchange_(options_.origin, RosterPages(roster_, secrets_, options_.saves_names), membership_,
                        gossip_.outbox()),
-      usage_list_(options_.origin, roster_, counters_, limiter_, secrets_),
       top_(TopBoard::Options{.self = options_.origin,
                              .names_max = std::min<std::size_t>(names_max_default, options_.counters_max)},
            counters_, limiter_, membership_, gossip_, secrets_, roster_writer_),
@@ -89,8 +83,6 @@ Engine::Engine(EngineOptions options, RuleSet rules, Instant now)
       vitals_(options_.origin, membership_, gossip_.outbox()),
       rules_exchange_(options_.origin, membership_, gossip_.outbox()),
       decoder_(hash_.cluster_tag(), &unsealer_),
-      plain_encoder_(hash_.cluster_tag()),
-      plain_decoder_(hash_.cluster_tag()),
       lifecycle_({.has_neighborhood = options_.has_neighborhood,
                   .join_timeout = options_.join_timeout,
                   .unlisted_timeout = options_.unlisted_timeout,
@@ -103,7 +95,14 @@ Engine::Engine(EngineOptions options, RuleSet rules, Instant now)
                   .clue_exchange = clue_exchange_,
                   .roster_exchange = roster_exchange_,
                   .strict = strict_},
-                 now) {
+                 now),
+      live_origins_(membership_, gossip_, lifecycle_),
+      upkeep_({counters_, limiter_, store_, membership_, gossip_, overrides_, roster_}),
+      admin_(options_.origin, options_.node_name,
+             {counters_, limiter_, membership_, gossip_, secrets_, overrides_, clue_exchange_, roster_,
+              roster_writer_, top_, lifecycle_, live_origins_, upkeep_, wall_}),
+      saver_({counters_, limiter_, store_, membership_, gossip_, overrides_, clue_exchange_, roster_writer_,
+              roster_exchange_, lifecycle_, upkeep_, wall_}) {
   on_rules();
   STARLING_CHECK(options_.origin != OriginId{});
   show(options_.keys);
@@ -147,7 +146,7 @@ Result<void> Engine::dispatch(const Endpoint& from, wire::Kind kind, std::size_t
       const bool is_for_us = (*delta)->recipient == options_.origin || !decoder_.seal();
       if (!decoder_.is_repeated() && is_for_us)
         membership_.on_sign_of_life((*delta)->sender, from.address, now, effects);
-      if (gossip_.may_merge(**delta)) make_room(now, wall);
+      if (gossip_.may_merge(**delta)) upkeep_.make_room(now, wall);
       return gossip_.on_delta(**delta, from.address, decoder_.is_repeated(), now, effects);
     }
     case wire::Kind::pull: {
@@ -191,7 +190,7 @@ Result<void> Engine::dispatch(const Endpoint& from, wire::Kind kind, std::size_t
     case wire::Kind::claim: {
       const auto claim = decoder_.claim();
       if (!claim) return tl::unexpected(claim.error());
-      return strict_.on_claim(**claim, from.address, cluster_state(now, wall), effects);
+      return strict_.on_claim(**claim, from.address, live_origins_.cluster_state(now, wall), effects);
     }
     case wire::Kind::vitals: {
       const auto vitals = decoder_.vitals();
@@ -279,45 +278,19 @@ void Engine::send_composed(const Endpoint& to, std::size_t bytes_max, Instant no
     gossip_.outbox().send_encoded(datagram, to, Purpose::heartbeat, effects, Port::heartbeat);
 }
 
-ClusterState Engine::cluster_state(Instant now, WallTime wall) const {
-  live_origins_.update(membership_, gossip_);
-  return ClusterState{.now = now,
-                      .wall = wall,
-                      .nodes_count = membership_.nodes_count(),
-                      .known_count = membership_.sharing_count(),
-                      .rank = membership_.rank(),
-                      .isolated = membership_.isolated(),
-                      .has_old_peer = live_origins_.has_old_peer(),
-                      .all_know_labels = live_origins_.all_know_labels(),
-                      .is_joining = state() == EngineState::joining,
-                      .peer_delay = membership_.peer_delay(),
-                      .live_origins = &live_origins_.is_live(),
-                      .distances = live_origins_.distances()};
-}
-
 void Engine::settle(Instant now, WallTime wall) {
   const auto yields_to = [this](OriginIndex other) {
     const OriginId origin = gossip_.origin_id(other);
     const Peer* peer = membership_.find(origin);
     return origin < options_.origin || (peer != nullptr && !peer->can(wire::Feature::leases));
   };
-  publish(limiter_.settle(yields_to, cluster_state(now, wall), counters_), now);
-}
-
-void Engine::publish(std::span<const Charge> charges, Instant now) {
-  for (const Charge& charge : charges)
-    gossip_.on_admitted(charge.counter,
-                        {.own = store_.own(charge.counter),
-                         .limit = charge.limit,
-                         .wait_max = charge.wait_max,
-                         .may_hold = charge.may_hold},
-                        now);
+  upkeep_.publish(limiter_.settle(yields_to, live_origins_.cluster_state(now, wall), counters_), now);
 }
 
 CountedDecision Engine::decide(const Request& request, Instant now, WallTime wall, BeginsCall begins,
                                MayWait may_wait) {
   overrides_.apply_if_due(now, wall);
-  make_room(now, wall);
+  upkeep_.make_room(now, wall);
   AppliedLimits& applied = limiter_.find(request, wall, counters_);
   for (const AppliedLimit& limit : applied.all) {
     if (limit.row == no_counter_row)
@@ -325,7 +298,7 @@ CountedDecision Engine::decide(const Request& request, Instant now, WallTime wal
     else
       gossip_.prefetch(limit.row);
   }
-  const ClusterState around = cluster_state(now, wall);
+  const ClusterState around = live_origins_.cluster_state(now, wall);
   if (applied.traits.has_strict) [[unlikely]]
     return strict_.decide(request, applied, begins, may_wait, around);
   return conclude(request, applied, around, begins);
@@ -334,7 +307,7 @@ CountedDecision Engine::decide(const Request& request, Instant now, WallTime wal
 CountedDecision Engine::conclude(const Request& request, AppliedLimits& applied, const ClusterState& around,
                                  BeginsCall begins) {
   const CountedDecision decision = limiter_.decide(request, applied, around, counters_, begins);
-  publish(decision.charges, around.now);
+  upkeep_.publish(decision.charges, around.now);
   top_.on_decision(request, decision);
   if (decision.has_banned) [[unlikely]]
     top_.note_bans(request, decision, around.wall);
@@ -362,7 +335,7 @@ void Engine::on_tick(Instant now, WallTime wall, Effects& effects) {
     send_heartbeat(endpoint, wire::datagram_bytes_max, now, wall, effects);
   for (const auto& [to, inquiry] : due_.inquiries)
     gossip_.outbox().send(inquiry, to, Purpose::heartbeat, effects, Port::heartbeat);
-  const ClusterState around = cluster_state(now, wall);
+  const ClusterState around = live_origins_.cluster_state(now, wall);
   limiter_.set_has_old_peer(around.has_old_peer);
   strict_.on_tick(around, effects);
   for (const OriginId origin : strict_.take_ungreeted()) {
@@ -375,18 +348,18 @@ void Engine::on_tick(Instant now, WallTime wall, Effects& effects) {
   if (roster_exchange_.next_deadline() <= now) roster_exchange_.on_tick(now, effects);
   if (clue_exchange_.next_deadline() <= now) clue_exchange_.on_tick(now, effects);
   for (OverrideSync* sync : overrides_.syncs()) sync->on_tick(now, effects);
-  const WallTime ended_by = expiry_clock_.at(now, wall);
+  const WallTime ended_by = upkeep_.ended_by(now, wall);
   if (next_expiry_check_ <= now) {
     live_origins_.forget();
     settle(now, wall);
     overrides_.tend(now, wall, ended_by, effects);
-    expire(ended_by, now);
+    next_expiry_check_ = upkeep_.expire(ended_by) ? now + expiry_check_interval : now;
     roster_writer_.note_losses(wall);
     roster_.expire(ended_by);
     limiter_.callers().clues().on_time(ms_since_epoch(ended_by) / 1000);
   }
-  if (table_full_ || gossip_.waits_for_room()) make_room(now, wall);
-  top_.on_tick(cluster_state(now, wall));
+  if (table_full_ || gossip_.waits_for_room()) upkeep_.make_room(now, wall);
+  top_.on_tick(live_origins_.cluster_state(now, wall));
   if (table_full_ && now - table_full_noticed_ >= table_full_notice_interval) {
     table_full_ = false;
     table_full_noticed_ = now;
@@ -407,35 +380,6 @@ void Engine::send_urgent(Instant now, WallTime wall, Effects& effects) {
   store_.set_wall(wall);
   wall_ = wall;
   gossip_.send_urgent(now, effects);
-}
-
-CounterTable::Forget Engine::forgetter() {
-  return [this](CounterRow counter, OriginIndex origin, Version told_at) {
-    gossip_.forget(counter, origin, told_at);
-    if (origin == own_origin) limiter_.guard().forget(counter);
-  };
-}
-
-void Engine::drop_spare_counters(Instant now, WallTime wall) {
-  if (counters_.room().has_many_marks()) counters_.evict_marks(forgetter());
-  if (!counters_.room().is_crowded()) return;
-  const WallTime ended_by = ExpiryClock(expiry_clock_).at(now, wall);
-  const std::size_t gone =
-      spare_windows_.give_way(counters_, override_table(), membership_, roster_, ended_by, forgetter());
-  if (gone == 0) return;
-  counts_.counters_expired += gone;
-  Usage& usage = limiter_.usage();
-  usage.charges().clear();
-  spare_windows_.for_each_successor(ended_by,
-                                    [&](const Window& next) { usage.mark_gave_way(next, wall, counters_); });
-  publish(usage.charges().all(), now);
-}
-
-void Engine::expire(WallTime ended_by, Instant now) {
-  const std::size_t gone = counters_.expire(ended_by, expire_per_tick_max, forgetter());
-  counts_.counters_expired += gone;
-  const bool all = counters_.next_expiry_ms() > ms_since_epoch(ended_by);
-  next_expiry_check_ = all ? now + expiry_check_interval : now;
 }
 
 Instant Engine::next_deadline() const {
@@ -473,7 +417,7 @@ PreparedRules Engine::replace_rules(PreparedRules rules) {
 }
 
 void Engine::on_rules() {
-  spare_windows_.on_rules(limiter_.rules());
+  upkeep_.on_rules();
   const std::size_t count = limiter_.rules().rules.size();
   counters_.set_rules_count(count);
   roster_.set_rules_count(count);
@@ -502,6 +446,7 @@ EngineCounts Engine::counts() const {
   counts.lacks_counts = gossip_.catch_up().lacks_counts();
   if (state() == EngineState::joining && !roster_exchange_.joined()) counts.names_received = roster_.end();
   counts.counters_refused += counters_.refused_count();
+  counts.counters_expired = upkeep_.removed_count();
   counts.table = counters_.use();
   counts.counters_used = counts.table.counters;
   counts.counters_max = counts.table.counters_max;
@@ -513,7 +458,7 @@ EngineCounts Engine::counts() const {
   counts.lists_self = membership_.lists_self();
   counts.isolated = membership_.isolated();
   counts.peer_delay = membership_.peer_delay();
-  counts.overrides = override_table().counts(wall_);
+  counts.overrides = admin_.override_table().counts(wall_);
   counts.rules_digest = membership_.rules_digest();
   counts.window_s_smallest = membership_.window_s_smallest();
   counts.strict = strict_.counts();
@@ -536,15 +481,7 @@ EngineSizes Engine::sizes() const {
                      .names_refused = top_.exchange().refused_count(),
                      .denied = top_.denied().rows().size(),
                      .gossip = gossip_.sizes(),
-                     .overrides = override_table().size()};
-}
-
-Hits Engine::look(const CounterId& id, std::vector<CounterView::Share>& shares) const {
-  shares.clear();
-  counters_.for_each_component(id, [&](const Component& component) {
-    shares.push_back({gossip_.origin_id(component.origin), component.hits});
-  });
-  return counters_.value(id);
+                     .overrides = admin_.override_table().size()};
 }
 
 Address Engine::listed_as() const {
@@ -555,40 +492,6 @@ Address Engine::listed_as() const {
 
 std::vector<PeerView> Engine::peers(Instant now) const {
   return peer_views(membership_, gossip_, vitals_, now);
-}
-
-std::vector<CounterView> Engine::counters(const Request& request, WallTime wall) {
-  overrides_.apply_if_changed(std::nullopt, wall);
-  const ClusterState around = cluster_state({}, wall);
-  const CountedDecision decision = limiter_.look(request, around, counters_);
-  std::vector<CounterView> views;
-  for (const AppliedLimit& limit : decision.applied)
-    add_counter_views(limit.status, top_.limit_of(limit.status, limit.counter.key), limit.account(),
-                      {.usage = limiter_.usage(), .around = around, .counters = counters_, .gossip = gossip_},
-                      views);
-  return views;
-}
-
-bool Engine::is_in_sync(Instant now) const {
-  // Counts on their way are normal. After this time repair has had its turn, too.
-  constexpr Duration behind_max = std::chrono::seconds(2);
-  if (state() != EngineState::ready || membership_.sharing_count() > membership_.nodes_count() ||
-      gossip_.catch_up().lacks_counts())
-    return false;
-  return std::none_of(membership_.peers().begin(), membership_.peers().end(), [&](const auto& item) {
-    return item.second.live() && gossip_.lag(item.second, now).behind > behind_max;
-  });
-}
-
-tl::expected<UsagePage, UsageRefusal> Engine::usage(const UsageQuery& query, Instant now, WallTime wall) {
-  roster_writer_.note_losses(wall);
-  auto page = usage_list_.page(query, wall);
-  if (!page) return page;
-  page->node = options_.node_name;
-  if ((counters_.full() || gossip_.waits_for_room()) && usage_list_.is_beyond_reserve())
-    page->gaps.insert(UsageGap::table_full);
-  if (!is_in_sync(now)) page->gaps.insert(UsageGap::not_in_sync);
-  return page;
 }
 
 }  // namespace starling

@@ -4,20 +4,40 @@
 
 namespace starling {
 
-void LiveOrigins::find(const Membership& membership, const Gossip& gossip) {
+ClusterState LiveOrigins::cluster_state(Instant now, WallTime wall) {
+  const std::uint64_t changes = membership_.live_changes() + gossip_.origins_changes();
+  if (changes_ != changes) [[unlikely]] {
+    changes_ = changes;
+    find();
+  }
+  return ClusterState{.now = now,
+                      .wall = wall,
+                      .nodes_count = membership_.nodes_count(),
+                      .known_count = membership_.sharing_count(),
+                      .rank = membership_.rank(),
+                      .isolated = membership_.isolated(),
+                      .has_old_peer = has_old_peer_,
+                      .all_know_labels = all_know_labels_,
+                      .is_joining = lifecycle_.state() == EngineState::joining,
+                      .peer_delay = membership_.peer_delay(),
+                      .live_origins = &is_live_,
+                      .distances = shares_by_demand_ ? &distances_ : nullptr};
+}
+
+void LiveOrigins::find() {
   has_old_peer_ = false;
   all_know_labels_ = true;
-  is_live_.assign(gossip.origin_rows_count(), false);
+  is_live_.assign(gossip_.origin_rows_count(), false);
   distances_.by_origin.resize(is_live_.size());
   distances_.farthest = {};
-  shares_by_demand_ = membership.region() != 0;
-  for (const auto& [origin, peer] : membership.peers()) {
+  shares_by_demand_ = membership_.region() != 0;
+  for (const auto& [origin, peer] : membership_.peers()) {
     if (!peer.live()) continue;
     has_old_peer_ = has_old_peer_ || !peer.can(wire::Feature::leases);
     all_know_labels_ = all_know_labels_ && peer.can(wire::Feature::labels);
     shares_by_demand_ = shares_by_demand_ && peer.can(wire::Feature::regions);
     distances_.farthest = std::max(distances_.farthest, peer.distance());
-    if (const auto index = gossip.index_of(origin)) {
+    if (const auto index = gossip_.index_of(origin)) {
       is_live_[index->value] = true;
       distances_.by_origin[index->value] = peer.distance();
     }

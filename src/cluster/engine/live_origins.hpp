@@ -8,6 +8,7 @@
 #include <optional>
 #include <vector>
 
+#include "engine/lifecycle.hpp"
 #include "gossip/gossip.hpp"
 #include "membership/membership.hpp"
 #include "usage/cluster_state.hpp"
@@ -16,25 +17,21 @@ namespace starling {
 
 class LiveOrigins {
  public:
-  void update(const Membership& membership, const Gossip& gossip) {
-    const std::uint64_t changes = membership.live_changes() + gossip.origins_changes();
-    if (changes_ != changes) [[unlikely]] {
-      changes_ = changes;
-      find(membership, gossip);
-    }
-  }
+  /// All three outlive this object.
+  LiveOrigins(const Membership& membership, const Gossip& gossip, const Lifecycle& lifecycle)
+      : membership_(membership), gossip_(gossip), lifecycle_(lifecycle) {}
+
+  /// All that a decision needs to know about the cluster.
+  ClusterState cluster_state(Instant now, WallTime wall);
   /// Distances change without notice, so call this a few times a second.
   void forget() { changes_.reset(); }
 
-  // As the fields of `ClusterState`.
-  const std::vector<bool>& is_live() const { return is_live_; }
-  const Distances* distances() const { return shares_by_demand_ ? &distances_ : nullptr; }
-  bool has_old_peer() const { return has_old_peer_; }
-  bool all_know_labels() const { return all_know_labels_; }
-
  private:
-  void find(const Membership& membership, const Gossip& gossip);
+  void find();
 
+  const Membership& membership_;
+  const Gossip& gossip_;
+  const Lifecycle& lifecycle_;
   std::optional<std::uint64_t> changes_;
   std::vector<bool> is_live_;
   Distances distances_;

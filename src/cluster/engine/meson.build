@@ -1,8 +1,8 @@
 engine_lib = static_library('starling_engine', overrides_sources, callers_sources, top_sources, strict_sources,
   'counter_views.cpp',
   'engine.cpp',
-  'engine_corrections.cpp',
-  'engine_saving.cpp',
+  'engine_admin.cpp',
+  'engine_saver.cpp',
   'lifecycle.cpp',
   'live_origins.cpp',
   'peer_views.cpp',
@@ -10,6 +10,7 @@ engine_lib = static_library('starling_engine', overrides_sources, callers_source
   'runtime_overrides.cpp',
   'secret_overrides.cpp',
   'spare_windows.cpp',
+  'table_upkeep.cpp',
   'vitals_exchange.cpp',
   dependencies: [limiter_dep, gossip_dep], override_options: whole_folder)
 engine_dep = declare_dependency(link_with: engine_lib, dependencies: [limiter_dep, gossip_dep])

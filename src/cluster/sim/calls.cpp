@@ -59,7 +59,7 @@ Hits Simulation::own_calls(NodeIndex index, CounterKey slots, std::uint32_t leas
   const OriginId self = nodes_[index].engine->origin();
   const auto own = [&](const CounterId& id) {
     std::vector<CounterView::Share> shares;
-    nodes_[index].engine->look(id, shares);
+    nodes_[index].engine->admin().look(id, shares);
     for (const CounterView::Share& share : shares)
       if (share.origin == self) return share.hits;
     return Hits{0};
@@ -98,7 +98,7 @@ void Simulation::learn_truth(Ledger::Counter& counter) {
   std::vector<CounterView::Share> shares;
   for (const SimulatedNode& node : nodes_) {
     if (!node.engine) continue;
-    node.engine->look(counter.id, shares);
+    node.engine->admin().look(counter.id, shares);
     for (const CounterView::Share& share : shares) {
       const Hits known = counter.entry.admitted_by(share.origin);
       // What a node has told before its death, or has forgotten by a wrong clock, is known only from others.

@@ -62,7 +62,7 @@ bool Simulation::may_have_forgotten(NodeIndex node, const Window& window) const 
 }
 
 void Simulation::check(NodeIndex node, Ledger::Counter& counter, bool admitted_now) {
-  const Hits total = nodes_[node].engine->look(counter.id, shares_);
+  const Hits total = nodes_[node].engine->admin().look(counter.id, shares_);
   check_looked(node, counter, total, admitted_now);
 }
 
@@ -140,7 +140,7 @@ void Simulation::check_counted_once(const CountedDecision& decision, Hits hits) 
 std::vector<const OverrideTable*> Simulation::override_tables() const {
   std::vector<const OverrideTable*> tables;
   for (const SimulatedNode& node : nodes_)
-    if (node.engine) tables.push_back(&node.engine->override_table());
+    if (node.engine) tables.push_back(&node.engine->admin().override_table());
   return tables;
 }
 
@@ -242,7 +242,7 @@ void Simulation::check_delta(const Datagram& datagram, const Result<void>& outco
                                        outcome.error().code == ErrorCode::window_out_of_range);
   for (const wire::DeltaEntry& entry : delta.entries) {
     const CounterId id{.key = entry.key, .window = {.length_s = entry.window_s, .id = entry.window_id}};
-    const Hits total = nodes_[node].engine->look(id, shares_);
+    const Hits total = nodes_[node].engine->admin().look(id, shares_);
     if (id.key == eviction_mark_key && total == 0) continue;
     Ledger::Counter* counter = adopt(id);
     if (counter == nullptr) {
@@ -282,7 +282,7 @@ std::string Simulation::disagreement_about(Ledger::Counter& counter) {
     const Engine& engine = *nodes_[index].engine;
     const Ledger::Observer* observer = counter.find_observer(engine.origin());
     if (observer != nullptr && observer->refused) continue;
-    engine.look(counter.id, shares_);
+    engine.admin().look(counter.id, shares_);
     ++views_compared_;
     for (const Share& share : shares_)
       if (share.hits > counter.entry.admitted_by(share.origin))
@@ -344,7 +344,7 @@ bool Simulation::views_agree(std::string_view principal) {
   for (NodeIndex index = 0; index < nodes_.size(); ++index) {
     if (!is_up(index)) continue;
     std::vector<std::pair<std::uint64_t, Hits>> mine;
-    for (const CounterView& view : nodes_[index].engine->counters(request, wall(index)))
+    for (const CounterView& view : nodes_[index].engine->admin().counters(request, wall(index)))
       for (const CounterView::Share& share : view.shares) {
         mine.emplace_back(view.window_id, share.hits);
         mine.emplace_back(share.origin.value, view.window_s);

@@ -17,7 +17,7 @@ Hits seen(Simulation& simulation, NodeIndex node, std::string_view principal, st
   const Entry entry{.key = "principal", .value = principal};
   const Descriptor descriptor{.entries = std::span(&entry, 1)};
   const Request request{.domain = {}, .descriptors = std::span(&descriptor, 1), .hits = 0};
-  for (const CounterView& view : simulation.engine(node).counters(request, simulation.wall(node)))
+  for (const CounterView& view : simulation.engine(node).admin().counters(request, simulation.wall(node)))
     if (view.window_id == window_id)
       for (const CounterView::Share& share : view.shares)
         if (share.origin == origin) return share.hits;

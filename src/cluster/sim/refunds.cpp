@@ -39,7 +39,7 @@ void Simulation::see_refunds(NodeIndex index) {
   std::erase_if(node.refunds, [&](const OpenRefund& refund) { return refund.until < now_; });
   for (const OpenRefund& refund : node.refunds) {
     Ledger::Counter& counter = *ledger_.find(refund.id);
-    node.engine->look(refund.id, shares_);
+    node.engine->admin().look(refund.id, shares_);
     for (const CounterView::Share& share : shares_) {
       const Hits known = counter.entry.admitted_by(share.origin);
       if (share.origin == node.engine->origin() && share.hits > known)
@@ -53,7 +53,7 @@ Hits Simulation::refunds_seen(NodeIndex index, const CounterId& charged) {
   // Forged packets can contain refunds that no node has sent.
   if (ledger_.demands_truth && ledger_.find(id) == nullptr) return 0;
   std::vector<CounterView::Share> shares;
-  return nodes_[index].engine->look(id, shares);
+  return nodes_[index].engine->admin().look(id, shares);
 }
 
 }  // namespace starling::sim

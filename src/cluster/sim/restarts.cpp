@@ -102,7 +102,7 @@ class RestartRun {
   void check_not_too_much(NodeIndex node) {
     std::vector<CounterView::Share> shares;
     for (const CounterId& id : counters_) {
-      const Hits seen = simulation_.engine(node).look(id, shares);
+      const Hits seen = simulation_.engine(node).admin().look(id, shares);
       if (seen > admitted(id))
         return fail(fmt::format("node {} sees {} hits, but only {} were admitted", node, seen, admitted(id)));
     }
@@ -125,7 +125,7 @@ class RestartRun {
 
   void save(NodeIndex node) {
     File& file = disks_[node].back();
-    while (!simulation_.engine(node).save(entries_per_save, [&](std::span<const std::byte> record) {
+    while (!simulation_.engine(node).saver().save(entries_per_save, [&](std::span<const std::byte> record) {
       file.records.emplace_back(record.begin(), record.end());
     })) {
     }
@@ -134,7 +134,7 @@ class RestartRun {
   void read(NodeIndex node, const File& file) {
     Engine& engine = simulation_.engine(node);
     for (const Record& record : file.records)
-      (void)engine.restore(record, simulation_.now(), simulation_.wall(node));
+      (void)engine.saver().restore(record, simulation_.now(), simulation_.wall(node));
   }
 
   void start(NodeIndex node) {
@@ -145,7 +145,7 @@ class RestartRun {
     for (File& file : disks_[node]) {
       read(node, file);
       if (twice) read(node, file);
-      engine.inherit(std::exchange(file.will, {}));
+      engine.saver().inherit(std::exchange(file.will, {}));
     }
     // A copied volume, or two pods on one.
     if (draw_.chance(0.3))
@@ -168,7 +168,8 @@ class RestartRun {
     simulation_.run_until([&] { return simulation_.engine(node).state() == EngineState::left; },
                           simulation_.now() + seconds(3), milliseconds(20));
     save(node);
-    disks_[node].back().will = simulation_.engine(node).will(simulation_.now(), simulation_.wall(node));
+    disks_[node].back().will =
+        simulation_.engine(node).saver().will(simulation_.now(), simulation_.wall(node));
     simulation_.kill(node);
   }
 
@@ -254,7 +255,7 @@ class RestartRun {
     Hits seen = 0;
     std::vector<CounterView::Share> shares;
     for (const CounterId& id : counters_) {
-      seen += simulation_.engine(0).look(id, shares);
+      seen += simulation_.engine(0).admin().look(id, shares);
       report_.shares_most = std::max<std::uint64_t>(report_.shares_most, shares.size());
     }
     for (NodeIndex node = 0; node < disks_.size(); ++node) check_not_too_much(node);
@@ -269,7 +270,7 @@ class RestartRun {
     for (const CounterId& id : counters_) {
       std::optional<Hits> first;
       for (NodeIndex node = 0; node < disks_.size(); ++node) {
-        const Hits seen = simulation_.engine(node).look(id, shares);
+        const Hits seen = simulation_.engine(node).admin().look(id, shares);
         if (first.value_or(seen) != seen)
           return fmt::format("node 0 sees {} hits and node {} sees {}", *first, node, seen);
         first = seen;
@@ -324,7 +325,7 @@ YearReport run_year(std::size_t nodes, std::size_t days) {
     }
     simulation.run_until(evening);
     if (day % 30 != 0) continue;
-    simulation.engine(0).look(simulation.last_counter(), shares);
+    simulation.engine(0).admin().look(simulation.last_counter(), shares);
     report.shares.push_back(shares.size());
     report.origins.push_back(simulation.engine(0).sizes().origins);
   }

@@ -244,9 +244,9 @@ bool Simulation::set_override(NodeIndex index, const RuntimeOverride& what,
   Engine& engine = *nodes_[index].engine;
   std::optional<WallTime> expires_at;
   if (expires_in) expires_at = wall(index) + *expires_in;
-  const auto set = engine.set_override(what, expires_at, "somebody", now_, wall(index), shell);
-  const OverrideTable::Place place = engine.override_table().place(what);
-  if (set) override_truth_.on_changed(place, *engine.override_table().find(place));
+  const auto set = engine.admin().set_override(what, expires_at, "somebody", now_, wall(index), shell);
+  const OverrideTable::Place place = engine.admin().override_table().place(what);
+  if (set) override_truth_.on_changed(place, *engine.admin().override_table().find(place));
   trace(set ? 5 : 6);
   arm(index);
   return set.has_value();
@@ -256,9 +256,9 @@ bool Simulation::clear_override(NodeIndex index, const RuntimeOverride& subject)
   if (!is_up(index) || is_paused(index)) return false;
   Shell shell(*this, index);
   Engine& engine = *nodes_[index].engine;
-  const bool cleared = engine.clear_override(subject, "somebody", now_, wall(index), shell);
-  const OverrideTable::Place place = engine.override_table().place(subject);
-  if (cleared) override_truth_.on_changed(place, *engine.override_table().find(place));
+  const bool cleared = engine.admin().clear_override(subject, "somebody", now_, wall(index), shell);
+  const OverrideTable::Place place = engine.admin().override_table().place(subject);
+  if (cleared) override_truth_.on_changed(place, *engine.admin().override_table().find(place));
   trace(cleared ? 7 : 8);
   arm(index);
   return cleared;

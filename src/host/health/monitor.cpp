@@ -131,7 +131,7 @@ void Monitor::watch(const SavedCounts& saved, Effects& effects) {
   silence_.look({.requests = sample_.requests(), .counts_received = counts.gossip.entries_received}, now);
   facts_.silence = silence_.found(now);
   facts_.tight_budgets.clear();
-  for (const Nearness& each : engine_->nearness())
+  for (const Nearness& each : engine_->admin().nearness())
     if (each.budgets.nearly_used > 0)
       facts_.tight_budgets.push_back(
           {.rule = engine_->rules().rules[each.rule].name, .callers = each.budgets.nearly_used});
@@ -196,7 +196,7 @@ NodeStatus Monitor::status(const SavedCounts& saved) const {
   status.rules_differ_for = differing_rules_.lasted(now);
   status.missing_keys = missing_keys_.keys();
   status.lone_addresses = addresses_.list(engine_->rules(), now);
-  status.never_matched = never_matched(engine_->rule_tallies());
+  status.never_matched = never_matched(engine_->admin().rule_tallies());
   status.untold_keys_requests = missing_keys_.requests();
   status.receive_buffer_bytes =
       std::min(sync_socket_.receive_buffer_bytes(), heartbeat_socket_.receive_buffer_bytes());
@@ -207,11 +207,11 @@ NodeStatus Monitor::status(const SavedCounts& saved) const {
   status.admission.overshoot = overshoot_.latest(now);
   status.unpriced_models = costs_.unpriced_models();
   status.saved = saved;
-  status.only_learns = engine_->only_learns(now, Loop::wall());
+  status.only_learns = engine_->admin().only_learns(now, Loop::wall());
   status.listed_as = engine_->listed_as();
   status.wall = Loop::wall();
   status.edits = edits_.texts(status.wall);
-  status.lifted = lifted_rules(engine_->override_table(), status.wall);
+  status.lifted = lifted_rules(engine_->admin().override_table(), status.wall);
   status.unlisted = unlisted_.lasting(now);
   status.waits_for_dns = engine_->waits_for_dns();
   status.is_waking = standstill_.is_waking(now);
@@ -227,7 +227,7 @@ NodeCounts Monitor::counts(const SavedCounts& saved) const {
                     .engine = engine_->counts(),
                     .decisions_failed = incidents_.view(Incident::decisions_failed, Loop::now()).total,
                     .unmatched = unmatched_.totals(),
-                    .rules = engine_->rule_tallies(),
+                    .rules = engine_->admin().rule_tallies(),
                     .rules_count = engine_->rules().rules.size(),
                     .window_s_smallest = engine_->counts().window_s_smallest,
                     .peers = engine_->peers(Loop::now()),
@@ -250,8 +250,8 @@ NodeCounts Monitor::counts(const SavedCounts& saved) const {
                     .costs_estimated = costs_.estimated(),
                     .costs_unpriced = incidents_.view(Incident::unpriced, Loop::now()).total,
                     .rule_set = engine_->shared_rules(),
-                    .rule_figures = engine_->rule_figures(Loop::wall()),
-                    .nearness = engine_->nearness()};
+                    .rule_figures = engine_->admin().rule_figures(Loop::wall()),
+                    .nearness = engine_->admin().nearness()};
 }
 
 void Monitor::on_usage(const TokenUsage& usage, bool lacks_price) {

@@ -17,7 +17,7 @@ void OvershootWatch::examine(const CountedDecision& decision, const Engine& engi
   if (id.window.end_ms() - id.window.length_ms() < ms_since_epoch(changed_at_)) return;
   next_look_ = now + std::chrono::seconds(1);
   std::vector<CounterView::Share> shares;
-  engine.look(id, shares);
+  engine.admin().look(id, shares);
   // A node that counts more than the limit by itself has taken reports, or has been learning.
   if (shares.size() < 2 || decision.exceeded ||
       std::ranges::any_of(shares, [&](const auto& share) { return share.hits > status.limit; }))

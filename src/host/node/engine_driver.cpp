@@ -252,7 +252,7 @@ tl::expected<OverrideView, std::string> EngineDriver::set_override(
   const auto warning = admit_secrets(*engine_, what);
   if (!warning) return tl::unexpected(warning.error());
   if (!warning->empty()) log_->warn("{}", *warning);
-  auto set = engine_->set_override(what, expires_at, set_by, Loop::now(), wall, *this);
+  auto set = engine_->admin().set_override(what, expires_at, set_by, Loop::now(), wall, *this);
   if (!set) return tl::unexpected(explain(set.error(), what, engine_->counts().overrides.max));
   const auto& rules = engine_->rules().rules;
   const bool is_known = what.rule.empty() || std::any_of(rules.begin(), rules.end(), [&](const Rule& rule) {
@@ -263,7 +263,7 @@ tl::expected<OverrideView, std::string> EngineDriver::set_override(
 }
 
 bool EngineDriver::clear_override(const RuntimeOverride& subject, std::string_view by) {
-  return engine_->clear_override(subject, by, Loop::now(), Loop::wall(), *this);
+  return engine_->admin().clear_override(subject, by, Loop::now(), Loop::wall(), *this);
 }
 
 std::string EngineDriver::principal_of(const Request& request, std::string_view rule) const {
@@ -277,7 +277,7 @@ tl::expected<std::size_t, std::string> EngineDriver::correct(const Request& requ
                                                              Hits used, std::string_view by,
                                                              std::optional<std::uint32_t> window_s) {
   const auto corrected =
-      engine_->correct(request, rule, used, by, Loop::now(), Loop::wall(), *this, window_s);
+      engine_->admin().correct(request, rule, used, by, Loop::now(), Loop::wall(), *this, window_s);
   if (!corrected &&
       corrected.error() == Error{ErrorCode::table_full, static_cast<std::uint32_t>(Uncounted::too_much)})
     return tl::unexpected<std::string>(
@@ -312,7 +312,7 @@ tl::expected<std::size_t, std::string> EngineDriver::correct(const Request& requ
 
 tl::expected<bool, std::string> EngineDriver::lift_ban(const Request& request, std::string_view rule,
                                                        std::string_view by) {
-  const auto lifted = engine_->lift_ban(request, rule, by, Loop::now(), Loop::wall(), *this);
+  const auto lifted = engine_->admin().lift_ban(request, rule, by, Loop::now(), Loop::wall(), *this);
   if (!lifted)
     return tl::unexpected<std::string>(
         "the ban cannot be lifted: the table of counters is full, or a value is too long or has control "

@@ -95,14 +95,14 @@ class EngineDriver final : private Effects,
   static constexpr std::uint32_t catch_up_after_min = 4;
   static constexpr std::uint32_t catch_up_after_max = 32;
   std::vector<CounterView> counters(const Request& request) {
-    return engine_->counters(request, Loop::wall());
+    return engine_->admin().counters(request, Loop::wall());
   }
-  TopView top(const TopQuery& query) { return engine_->top(query, Loop::now(), Loop::wall(), *this); }
+  TopView top(const TopQuery& query) { return engine_->admin().top(query, Loop::now(), Loop::wall(), *this); }
   std::vector<Suggestion> suggest(const SuggestQuery& query) {
-    return engine_->suggest(query, Loop::now(), Loop::wall(), *this);
+    return engine_->admin().suggest(query, Loop::now(), Loop::wall(), *this);
   }
   tl::expected<UsagePage, UsageRefusal> usage(const UsageQuery& query) {
-    return engine_->usage(query, Loop::now(), Loop::wall());
+    return engine_->admin().usage(query, Loop::now(), Loop::wall());
   }
   /// Asks all peers how they are doing. A later `status` has their answers.
   void ask_peers() { engine_->vitals().ask_all(Loop::now(), *this); }
@@ -124,7 +124,9 @@ class EngineDriver final : private Effects,
   /// The rules in force; never null.
   std::shared_ptr<const RuleSet> rules() const { return engine_->shared_rules(); }
   /// All runtime overrides in force, sorted by kind, rule and caller.
-  std::vector<OverrideView> runtime_overrides() const { return engine_->runtime_overrides(Loop::wall()); }
+  std::vector<OverrideView> runtime_overrides() const {
+    return engine_->admin().runtime_overrides(Loop::wall());
+  }
   /// Sets or replaces an override on this node and, by gossip, on all others. Error: one line for the client;
   /// nothing has changed.
   tl::expected<OverrideView, std::string> set_override(const RuntimeOverride& what,
@@ -142,7 +144,7 @@ class EngineDriver final : private Effects,
                                            std::string_view by);
   bool is_key(LimitUnit unit) { return engine_->is_key(unit); }
   bool is_key(UsageField field) { return engine_->is_key(field); }
-  std::vector<OverrideView> corrections() const { return engine_->corrections(Loop::wall()); }
+  std::vector<OverrideView> corrections() const { return engine_->admin().corrections(Loop::wall()); }
 
   /// As `SecretCallers::resolve`. Error: one line for the operator.
   tl::expected<std::span<const Entry>, std::string> resolve(std::string_view domain,

@@ -87,17 +87,17 @@ void StateKeeper::read() {
 void StateKeeper::read_file(const std::string& path) {
   SavedRead read = read_saved_file(path, [this](std::span<const std::byte> record) { restore(record); });
   const SavedFolder::Fate fate = conclude(path, read);
-  if (fate == SavedFolder::Fate::superseded) engine_.inherit(take_will(path, read, will_scope()));
+  if (fate == SavedFolder::Fate::superseded) engine_.saver().inherit(take_will(path, read, will_scope()));
   folder_.on_read(path, read.stamp, fate);
 }
 
 void StateKeeper::restore(std::span<const std::byte> record) {
   const WallTime wall = Loop::wall();
-  const Result<void> taken = engine_.restore(record, Loop::now(), wall);
+  const Result<void> taken = engine_.saver().restore(record, Loop::now(), wall);
   if (taken) return;
   if (taken.error().code == ErrorCode::wrong_cluster) refused_.foreign = true;
   if (taken.error().code == ErrorCode::table_full) refused_.full = true;
-  if (engine_.is_from_the_future(record, wall)) refused_.ahead = true;
+  if (engine_.saver().is_from_the_future(record, wall)) refused_.ahead = true;
 }
 
 SavedFolder::Fate StateKeeper::conclude(const std::string& path, const SavedRead& read) {
@@ -181,12 +181,12 @@ void StateKeeper::begin_pass() {
   if (file_ && !has_grown) return;
   file_ = std::make_shared<SavedFile>(path_);
   first_bytes_ = 0;
-  engine_.save_anew();
+  engine_.saver().save_anew();
 }
 
 bool StateKeeper::collect(std::size_t entries_max) {
-  return engine_.save(entries_max,
-                      [this](std::span<const std::byte> record) { append_saved_record(bytes_, record); });
+  return engine_.saver().save(
+      entries_max, [this](std::span<const std::byte> record) { append_saved_record(bytes_, record); });
 }
 
 void StateKeeper::submit(bool commits) {
@@ -251,7 +251,7 @@ void StateKeeper::finish() {
   }
   submit(true);
   job_->is_last = true;
-  job_->will = engine_.will(Loop::now(), Loop::wall());
+  job_->will = engine_.saver().will(Loop::now(), Loop::wall());
   job_->will_scope = will_scope();
   // Not in libuv's threads: a stuck disk may hold all of them.
   try {

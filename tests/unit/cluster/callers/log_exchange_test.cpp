@@ -48,8 +48,8 @@ struct LogNet : Net {
   /// The rows that the node would save.
   std::set<std::uint64_t> rows(std::size_t node) {
     std::set<std::uint64_t> found;
-    sides[node].engine->save_anew();
-    sides[node].engine->save(1'000'000, [&](std::span<const std::byte> bytes) {
+    sides[node].engine->saver().save_anew();
+    sides[node].engine->saver().save(1'000'000, [&](std::span<const std::byte> bytes) {
       if (decoder.open(bytes, Port::sync) != wire::Kind::names) return;
       const wire::Names& names = *decoder.names().value();
       if (!(names.*Pages::field)) return;

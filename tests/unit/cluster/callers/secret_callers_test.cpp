@@ -19,10 +19,10 @@ Net::Side& add_with_secrets(Net& net) {
 std::optional<Hits> used_by_fingerprint(Net& net, Net::Side& side, std::string_view secret) {
   const std::string text = Fingerprint::of(secret).text();
   const Entry entry{"principal", text};
-  const auto resolved = side.engine->resolve({}, std::span(&entry, 1), {}, net.now, net.wall());
+  const auto resolved = side.engine->admin().resolve({}, std::span(&entry, 1), {}, net.now, net.wall());
   if (resolved.unknown != nullptr) return std::nullopt;
   const Descriptor descriptor{resolved.entries};
-  const auto views = side.engine->counters({.descriptors = std::span(&descriptor, 1)}, net.wall());
+  const auto views = side.engine->admin().counters({.descriptors = std::span(&descriptor, 1)}, net.wall());
   return views.empty() ? 0 : views[0].used;
 }
 
@@ -77,9 +77,10 @@ TEST_SUITE("callers.secret_callers") {
       packets.append(reinterpret_cast<const char*>(datagram.bytes.data()), datagram.bytes.size());
     };
     net.ask(first, secret_key);
-    REQUIRE(first.engine->set_override(unlimited_for(net, secret_key), {}, "", net.now, net.wall(), first));
+    REQUIRE(first.engine->admin().set_override(unlimited_for(net, secret_key), {}, "", net.now, net.wall(),
+                                               first));
     net.pass(std::chrono::seconds(1));
-    second.engine->top({}, net.now, net.wall(), second);
+    second.engine->admin().top({}, net.now, net.wall(), second);
     net.deliver();
     CHECK(net.ask(second, secret_key));
     CHECK(packets.find("principal=" + Fingerprint::of(secret_key).text()) != std::string::npos);
@@ -104,25 +105,25 @@ TEST_SUITE("callers.secret_callers") {
     net.settle();
     const RuntimeOverride full = unlimited_for(net, secret_key);
     const RuntimeOverride hidden = unlimited_for(net, Fingerprint::of(secret_key).text());
-    REQUIRE(newer.engine->set_override(full, {}, "", net.now, net.wall(), newer));
+    REQUIRE(newer.engine->admin().set_override(full, {}, "", net.now, net.wall(), newer));
     net.deliver();
-    CHECK(older.engine->runtime_overrides(net.wall()).at(0).what == full);
+    CHECK(older.engine->admin().runtime_overrides(net.wall()).at(0).what == full);
     std::string saved;
-    newer.engine->save(1000, [&](std::span<const std::byte> bytes) {
+    newer.engine->saver().save(1000, [&](std::span<const std::byte> bytes) {
       saved.append(reinterpret_cast<const char*>(bytes.data()), bytes.size());
     });
     CHECK(saved.find(secret_key) == std::string::npos);
-    REQUIRE(newer.engine->restore(std::as_bytes(std::span(saved)), net.now, net.wall()));
-    REQUIRE(newer.engine->runtime_overrides(net.wall()).size() == 1);
-    CHECK(newer.engine->runtime_overrides(net.wall())[0].what == hidden);
+    REQUIRE(newer.engine->saver().restore(std::as_bytes(std::span(saved)), net.now, net.wall()));
+    REQUIRE(newer.engine->admin().runtime_overrides(net.wall()).size() == 1);
+    CHECK(newer.engine->admin().runtime_overrides(net.wall())[0].what == hidden);
     SUBCASE("deleted here") {
-      CHECK(newer.engine->clear_override(hidden, "", net.now, net.wall(), newer));
+      CHECK(newer.engine->admin().clear_override(hidden, "", net.now, net.wall(), newer));
     }
     SUBCASE("deleted there") {
-      CHECK(older.engine->clear_override(full, "", net.now, net.wall(), older));
+      CHECK(older.engine->admin().clear_override(full, "", net.now, net.wall(), older));
     }
     net.pass(std::chrono::seconds(1));
-    for (auto& side : net.sides) CHECK(side.engine->runtime_overrides(net.wall()).empty());
+    for (auto& side : net.sides) CHECK(side.engine->admin().runtime_overrides(net.wall()).empty());
   }
 }
 

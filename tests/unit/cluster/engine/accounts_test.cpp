@@ -40,7 +40,7 @@ struct Accounts : Net {
   }
   Result<std::size_t> set(std::size_t side, Hits used, std::optional<std::uint32_t> window_s = {},
                           std::string_view rule = "plan") {
-    return sides[side].engine->correct(request(), rule, used, "", now, wall(), sides[side], window_s);
+    return sides[side].engine->admin().correct(request(), rule, used, "", now, wall(), sides[side], window_s);
   }
   /// What all nodes agree on soon.
   Hits used(std::size_t limit = 0) {
@@ -55,9 +55,9 @@ struct Accounts : Net {
     return agreed.value_or(0);
   }
   TopView top(std::size_t side) {
-    sides[side].engine->top({.by = TopQuery::By::usage}, now, wall(), sides[side]);
+    sides[side].engine->admin().top({.by = TopQuery::By::usage}, now, wall(), sides[side]);
     deliver();
-    return sides[side].engine->top({.by = TopQuery::By::usage}, now, wall(), sides[side]);
+    return sides[side].engine->admin().top({.by = TopQuery::By::usage}, now, wall(), sides[side]);
   }
 
   Entry entry{"principal", "alice"};
@@ -321,7 +321,7 @@ TEST_SUITE("engine.accounts") {
       CHECK(net.used() == 1000);
       CHECK(net.check(1, 0).tightest->denial == Denial::in_flight);
       CHECK(net.check(1, 0).tightest->reset_ms == 1000);
-      CHECK(net.sides[2].engine->counters(net.request(), net.wall()).at(0).held == 1000);
+      CHECK(net.sides[2].engine->admin().counters(net.request(), net.wall()).at(0).held == 1000);
       CHECK(net.top(2).rows.at(0).used == 1000);
       if (dies) net.sides[0].engine.reset();
       net.pass(seconds(dies ? 5 : 3));

@@ -16,18 +16,19 @@ struct Backup {
     side.engine->finish_leave(net.now + std::chrono::seconds(1));
     while (side.engine->state() != EngineState::left) net.pass(std::chrono::milliseconds(1));
     Backup backup;
-    REQUIRE(side.engine->save(100'000, [&](std::span<const std::byte> record) {
+    REQUIRE(side.engine->saver().save(100'000, [&](std::span<const std::byte> record) {
       backup.records.emplace_back(record.begin(), record.end());
     }));
-    backup.will = side.engine->will(net.now, net.wall());
+    backup.will = side.engine->saver().will(net.now, net.wall());
     side.engine.reset();
     return backup;
   }
 
   Net::Side& start(Net& net) const {
     Net::Side& side = net.add();
-    for (const auto& record : records) CHECK(side.engine->restore(record, net.now, net.wall()).has_value());
-    side.engine->inherit(will);
+    for (const auto& record : records)
+      CHECK(side.engine->saver().restore(record, net.now, net.wall()).has_value());
+    side.engine->saver().inherit(will);
     return side;
   }
 };

@@ -195,8 +195,8 @@ TEST_SUITE("engine.calls") {
       net.pass(seconds(1));
       net.fill(0, rules);
       if (corrects)
-        REQUIRE(net.sides[1].engine->correct(alice, rules.rules[0].name, 200, "", net.now, net.wall(),
-                                             net.sides[1]) == 1U);
+        REQUIRE(net.sides[1].engine->admin().correct(alice, rules.rules[0].name, 200, "", net.now, net.wall(),
+                                                     net.sides[1]) == 1U);
       net.pass(seconds(25));
       net.ask_at(2, 500);
       net.pass(seconds(2));
@@ -402,7 +402,7 @@ TEST_SUITE("engine.calls") {
     CHECK(net.end(1, net.begin(0), 700) == LeaseEnd::ended);
     net.pass(seconds(1));
     for (Net::Side& side : net.sides) {
-      const TopView view = side.engine->top({.by = TopQuery::By::hits}, net.now, net.wall(), side);
+      const TopView view = side.engine->admin().top({.by = TopQuery::By::hits}, net.now, net.wall(), side);
       REQUIRE(view.rows.size() == 1);
       CHECK(view.rows[0].used == 700);
     }

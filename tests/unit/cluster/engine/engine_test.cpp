@@ -100,7 +100,7 @@ struct Pair {
     const Descriptor descriptor{std::span(&entry, 1)};
     Hits sum = 0;
     for (const CounterView& view :
-         side.engine->counters(Request{.descriptors = std::span(&descriptor, 1)}, wall))
+         side.engine->admin().counters(Request{.descriptors = std::span(&descriptor, 1)}, wall))
       sum += view.total;
     return sum;
   }
@@ -185,7 +185,7 @@ TEST_SUITE("engine.engine") {
     const Descriptor descriptor{.entries = std::span(&entry, 1), .hits = 2};
     for (int i = 0; i < 3; ++i) {
       const auto views =
-          pair.a.engine->counters(Request{.descriptors = std::span(&descriptor, 1)}, pair.wall);
+          pair.a.engine->admin().counters(Request{.descriptors = std::span(&descriptor, 1)}, pair.wall);
       REQUIRE(views.size() == 1);
       CHECK(views[0].total == 3);
     }

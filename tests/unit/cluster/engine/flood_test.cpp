@@ -117,7 +117,7 @@ TEST_SUITE("engine.flood") {
     net.rules.rules[2].name = net.rules.rules[2].match[0].key = "address";
     net.start();
     for (const auto& record : backup.records)
-      CHECK(net.at(1).restore(record, net.now, net.wall()).has_value());
+      CHECK(net.at(1).saver().restore(record, net.now, net.wall()).has_value());
     CHECK(net.at(1).counts().table.counters == Flooded::size + Flooded::reserve);
     CHECK(net.check(1, "address", "new").limits[0].counted);
   }
@@ -155,8 +155,8 @@ TEST_SUITE("engine.flood") {
     }
     CHECK(heavy >= 40);
     CHECK(heavy <= 44);
-    REQUIRE(net.at(0).correct(net.about("keys", "heavy"), "keys", 0, "", net.now, net.wall(), net.sides[0]) ==
-            1U);
+    REQUIRE(net.at(0).admin().correct(net.about("keys", "heavy"), "keys", 0, "", net.now, net.wall(),
+                                      net.sides[0]) == 1U);
     net.pass(milliseconds(10));
     CHECK(net.check(1, "keys", "heavy", 20).allowed);
     CHECK_FALSE(net.check(1, "keys", "heavy").allowed);
@@ -192,8 +192,8 @@ TEST_SUITE("engine.flood") {
     net.pass(milliseconds(10));
     for (std::size_t side = 0; side < 3; ++side)
       CHECK(net.at(side).peek(net.about("keys", "alice", 997), net.now, net.wall()).allowed);
-    REQUIRE(net.at(2).correct(net.about("keys", "alice"), "keys", 77, "", net.now, net.wall(),
-                              net.sides[2]) == 1U);
+    REQUIRE(net.at(2).admin().correct(net.about("keys", "alice"), "keys", 77, "", net.now, net.wall(),
+                                      net.sides[2]) == 1U);
     net.pass(milliseconds(10));
     CHECK(net.check(0, "keys", "alice", 0).limits[0].used == 77);
   }
@@ -316,7 +316,7 @@ TEST_SUITE("engine.flood") {
       net.invent(0, Flooded::size);
       net.pass(seconds(1));
     }
-    const TopView top = net.at(0).top({.rule = "login"}, net.now, net.wall(), net.sides[0]);
+    const TopView top = net.at(0).admin().top({.rule = "login"}, net.now, net.wall(), net.sides[0]);
     REQUIRE(top.rows.size() == 1);
     CHECK(top.rows[0].principal == "login=bob");
   }
@@ -327,7 +327,9 @@ TEST_SUITE("engine.flood") {
     net.check(1, "login", "bob");
     for (int i = 0; i < 1000; ++i) net.check(1, "keys", std::to_string(i), 2);
     net.pass(seconds(9));
-    const auto top = [&] { return net.at(0).top({.rule = "login"}, net.now, net.wall(), net.sides[0]); };
+    const auto top = [&] {
+      return net.at(0).admin().top({.rule = "login"}, net.now, net.wall(), net.sides[0]);
+    };
     top();
     net.pass(milliseconds(10));
     CHECK(top().rows.size() == 1);
@@ -348,12 +350,16 @@ TEST_SUITE("engine.flood") {
     net.pass(seconds(9));
     for (const bool is_previous : {false, true}) {
       const UsagePage page =
-          net.at(0).usage({.rule = "login", .is_previous = is_previous}, net.now, net.wall()).value();
+          net.at(0).admin().usage({.rule = "login", .is_previous = is_previous}, net.now, net.wall()).value();
       CHECK(page.gaps.empty());
       REQUIRE(page.rows.size() == 1);
       CHECK(page.rows[0].principal == (is_previous ? "login=alice" : "login=bob"));
     }
-    CHECK(net.at(0).usage({.rule = "keys"}, net.now, net.wall()).value().gaps.contains(UsageGap::uncounted));
+    CHECK(net.at(0)
+              .admin()
+              .usage({.rule = "keys"}, net.now, net.wall())
+              .value()
+              .gaps.contains(UsageGap::uncounted));
   }
 }
 

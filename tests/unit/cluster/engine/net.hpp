@@ -131,7 +131,7 @@ struct Net {
     const Descriptor descriptor{std::span(&entry, 1)};
     Hits sum = 0;
     for (const CounterView& view :
-         side.engine->counters(Request{.descriptors = std::span(&descriptor, 1)}, wall()))
+         side.engine->admin().counters(Request{.descriptors = std::span(&descriptor, 1)}, wall()))
       sum += view.total;
     return sum;
   }

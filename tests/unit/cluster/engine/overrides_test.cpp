@@ -18,12 +18,12 @@ RuntimeOverride limits(Hits requests) {
 }
 
 Result<OverrideView> set(Net& net, std::size_t side, const RuntimeOverride& what) {
-  return net.sides[side].engine->set_override(what, std::nullopt, "alice", net.now, net.wall(),
-                                              net.sides[side]);
+  return net.sides[side].engine->admin().set_override(what, std::nullopt, "alice", net.now, net.wall(),
+                                                      net.sides[side]);
 }
 
 std::vector<OverrideView> live(Net& net, std::size_t side) {
-  return net.sides[side].engine->runtime_overrides(net.wall());
+  return net.sides[side].engine->admin().runtime_overrides(net.wall());
 }
 
 wire::OverrideEntry forged(Net& net) {
@@ -70,10 +70,11 @@ TEST_SUITE("engine.overrides") {
     net.pass(seconds(2));
     CHECK(tap.seen[6] == 2);
     CHECK(tap.seen[7] == 0);
-    CHECK(net.sides[1].engine->clear_override(limits(0), "bob", net.now, net.wall(), net.sides[1]));
+    CHECK(net.sides[1].engine->admin().clear_override(limits(0), "bob", net.now, net.wall(), net.sides[1]));
     net.deliver();
     for (std::size_t side = 0; side < 3; ++side) CHECK(live(net, side).empty());
-    CHECK_FALSE(net.sides[2].engine->clear_override(limits(0), "bob", net.now, net.wall(), net.sides[2]));
+    CHECK_FALSE(
+        net.sides[2].engine->admin().clear_override(limits(0), "bob", net.now, net.wall(), net.sides[2]));
   }
 
   TEST_CASE("only live peers are believed and answered, and only at their proven addresses") {

@@ -64,7 +64,7 @@ TEST_SUITE("engine.refunds") {
     tell(net, 0, "alice", 800, false);
     tell(net, 0, "alice", 500, true);
     for (const TopQuery::By by : {TopQuery::By::usage, TopQuery::By::hits}) {
-      const TopView view = net.sides[0].engine->top({.by = by}, net.now, net.wall(), net.sides[0]);
+      const TopView view = net.sides[0].engine->admin().top({.by = by}, net.now, net.wall(), net.sides[0]);
       REQUIRE(view.rows.size() == 1);
       CHECK(view.rows[0].principal == "principal=alice");
       CHECK(view.rows[0].used == 300);

@@ -32,7 +32,7 @@ TEST_SUITE("engine.sent_limits") {
     CHECK(table.digest() == one.engine->sent_limits().digest());
     CHECK(table.find(table.place(subject(longest))) != nullptr);
     CHECK(table.find(table.place(subject("stale"))) == nullptr);
-    CHECK(other.engine->override_table().size() == 0);
+    CHECK(other.engine->admin().override_table().size() == 0);
   }
 }
 

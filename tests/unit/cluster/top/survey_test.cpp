@@ -23,7 +23,7 @@ struct Surveyed : Net {
     node().engine->on_tick(now, wall(), node());
   }
   Suggestion suggestion() {
-    return node().engine->suggest({.rule = rules.rules[0].name}, now, wall(), node()).at(0);
+    return node().engine->admin().suggest({.rule = rules.rules[0].name}, now, wall(), node()).at(0);
   }
   void finish_window() { tick_after(std::chrono::seconds(suggestion().next_in_s)); }
 };
@@ -96,10 +96,10 @@ TEST_SUITE("top.survey") {
     for (std::uint64_t day = 1; day <= 30; ++day) {
       for (const Hits used : {79U, 80U, 100U}) net.ask(net.node(), std::to_string(used), used);
       net.tick_after(std::chrono::seconds(10));
-      CHECK(net.node().engine->nearness().at(0).budgets.nearly_used == 2);
-      CHECK(net.node().engine->nearness().at(0).budgets.used_up == 1);
+      CHECK(net.node().engine->admin().nearness().at(0).budgets.nearly_used == 2);
+      CHECK(net.node().engine->admin().nearness().at(0).budgets.used_up == 1);
       net.finish_window();
-      CHECK(net.node().engine->nearness().at(0).budgets.nearly_used == 0);
+      CHECK(net.node().engine->admin().nearness().at(0).budgets.nearly_used == 0);
       CHECK(net.suggestion().samples == 3 * day);
       CHECK(net.suggestion().cut_off == day);
       CHECK(net.suggestion().callers == 3);

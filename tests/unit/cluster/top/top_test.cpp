@@ -1,4 +1,4 @@
-/// `Engine::top`: the hottest callers of the cluster, with names that only others have seen.
+/// `EngineAdmin::top`: the hottest callers of the cluster, with names that only others have seen.
 #include <doctest/doctest.h>
 
 #include <algorithm>
@@ -14,7 +14,7 @@ using std::chrono::milliseconds;
 using std::chrono::seconds;
 
 TopView look(Net& net, Net::Side& side, const TopQuery& query = {}) {
-  return side.engine->top(query, net.now, net.wall(), side);
+  return side.engine->admin().top(query, net.now, net.wall(), side);
 }
 
 /// Looks, lets what was asked for arrive, and looks again.

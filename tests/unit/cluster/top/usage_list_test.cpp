@@ -30,7 +30,7 @@ struct Billing : Net {
     List all;
     UsageQuery query{.is_previous = is_previous};
     do {
-      const UsagePage page = side.engine->usage(query, now, wall()).value();
+      const UsagePage page = side.engine->admin().usage(query, now, wall()).value();
       REQUIRE(page.rows.size() <= UsageList::rows_per_page_max);
       for (const UsageRow& row : page.rows) all.used[row.principal.value_or("?")] += row.booked.sum();
       all.rows += page.rows.size();
@@ -60,8 +60,8 @@ struct Billing : Net {
   void correct(Side& side, std::string_view principal, Hits used) {
     const Entry entry{"principal", principal};
     const Descriptor descriptor{std::span(&entry, 1)};
-    REQUIRE(side.engine->correct({.descriptors = std::span(&descriptor, 1)}, rules.rules[0].name, used, "",
-                                 now, wall(), side) == 1U);
+    REQUIRE(side.engine->admin().correct({.descriptors = std::span(&descriptor, 1)}, rules.rules[0].name,
+                                         used, "", now, wall(), side) == 1U);
   }
   Side& add_alone(std::uint32_t counters_max = 1000, bool saves_names = false) {
     EngineOptions options = options_for(OriginId{sides.size() + 1});
@@ -152,7 +152,7 @@ TEST_SUITE("top.usage_list") {
     auto& node = Backup::of_stopped(net, old).start(net);
     net.resolve();
     net.pass(std::chrono::seconds(3));
-    const TopView view = node.engine->top({}, net.now, net.wall(), node);
+    const TopView view = node.engine->admin().top({}, net.now, net.wall(), node);
     REQUIRE(view.rows.size() == 1);
     CHECK(view.rows[0].principal == "principal=bob");
     CHECK(view.rows[0].limit == 1000);
@@ -262,14 +262,16 @@ TEST_SUITE("top.usage_list") {
     auto& node = net.add_alone();
     for (int i = 0; i < 600; ++i) net.ask(node, std::to_string(i));
     net.jump_to(net.period_end_s() - 1);
-    const UsageQuery rest{.after = node.engine->usage({}, net.now, net.wall()).value().next};
+    const UsageQuery rest{.after = node.engine->admin().usage({}, net.now, net.wall()).value().next};
     net.now += std::chrono::seconds(5);
-    CHECK(node.engine->usage(rest, net.now, net.wall()).value().rows.size() == 100);
-    CHECK(net.add().engine->usage(rest, net.now, net.wall()).error() == UsageRefusal::other_node);
+    CHECK(node.engine->admin().usage(rest, net.now, net.wall()).value().rows.size() == 100);
+    CHECK(net.add().engine->admin().usage(rest, net.now, net.wall()).error() == UsageRefusal::other_node);
     net.now += std::chrono::hours(1);
-    CHECK(node.engine->usage(rest, net.now, net.wall()).error() == UsageRefusal::too_late);
-    CHECK(node.engine->usage({.rule = "other"}, net.now, net.wall()).error() == UsageRefusal::unknown_rule);
-    CHECK(node.engine->usage({.rule = net.rules.rules[0].name, .per = Period::day}, net.now, net.wall())
+    CHECK(node.engine->admin().usage(rest, net.now, net.wall()).error() == UsageRefusal::too_late);
+    CHECK(node.engine->admin().usage({.rule = "other"}, net.now, net.wall()).error() ==
+          UsageRefusal::unknown_rule);
+    CHECK(node.engine->admin()
+              .usage({.rule = net.rules.rules[0].name, .per = Period::day}, net.now, net.wall())
               .error() == UsageRefusal::no_calendar);
   }
 }

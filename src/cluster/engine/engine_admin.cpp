@@ -1,0 +1,169 @@
+#include "engine/engine_admin.hpp"
+
+#include <algorithm>
+#include <set>
+
+#include "engine/counter_views.hpp"
+
+namespace starling {
+namespace {
+
+/// The accounts in which a caller has used something, under any limit that the rule or an override can give
+/// it. An override may match a key that the operator does not know, such as the caller's plan.
+std::vector<Account> used_accounts(const Limiter& limiter, const Rule& rule, const Holder& holder,
+                                   const ClusterState& around, const CounterTable& counters) {
+  const LeasedBudget caller{.holder = holder, .slides = Meter(rule.algorithm, LimitKind::fixed).slides()};
+  std::set<std::uint64_t> seen;
+  std::vector<Account> accounts;
+  const auto add = [&](const std::vector<Limit>& limits) {
+    for (const Limit& limit : limits) {
+      if (!seen.insert(limit.burst > 0 ? limit.bucket().digest() : limit.window_s).second) continue;
+      const Account account = caller.account({.requests = limit.requests,
+                                              .window_s = limit.window_s,
+                                              .burst = limit.burst,
+                                              .delay_ms = limit.delay_ms},
+                                             limiter.hash(), around.wall);
+      if (limiter.usage().balance(account, around, counters).counted() > 0) accounts.push_back(account);
+    }
+  };
+  add(rule.limits);
+  for (const Override& other : rule.overrides) add(other.limits);
+  for (const RuntimeOverride& runtime : limiter.runtime_overrides())
+    if (rule.is_named(runtime.rule)) add(runtime.limits);
+  return accounts;
+}
+
+}  // namespace
+
+EngineAdmin::EngineAdmin(OriginId self, std::string node_name, Parts parts)
+    : node_name_(std::move(node_name)),
+      parts_(parts),
+      usage_list_(self, parts.roster, parts.counters, parts.limiter, parts.secrets) {}
+
+// The counts travel in counters (`usage/corrections.hpp`). Who has set them is told in the same way as
+// runtime overrides, in a table of its own.
+Result<std::size_t> EngineAdmin::correct(const Request& request, std::string_view rule, Hits used,
+                                         std::string_view by, Instant now, WallTime wall, Effects& effects,
+                                         std::optional<std::uint32_t> window_s) {
+  parts_.last_wall = wall;
+  parts_.upkeep.make_room(now, wall);
+  parts_.overrides.apply_if_changed(now, wall);
+  OverrideEntry entry{.what = {.kind = RuntimeOverride::Kind::limits, .rule = std::string(rule)},
+                      .stamp = {},
+                      .deleted = false,
+                      .expires_at = wall,
+                      .set_by = std::string(by),
+                      .set_on = node_name_};
+  for (const Descriptor& descriptor : request.descriptors)
+    for (const Entry& each : descriptor.entries)
+      entry.what.match.push_back(Matcher{.key = std::string(each.key),
+                                         .text = parts_.secrets.keys().hides(each)
+                                                     ? Fingerprint::of_value(each).text()
+                                                     : std::string(each.value)});
+  std::sort(entry.what.match.begin(), entry.what.match.end(),
+            [](const Matcher& a, const Matcher& b) { return a.key < b.key; });
+  const CountedDecision found =
+      parts_.limiter.look(request, parts_.live_origins.cluster_state(now, wall), parts_.counters);
+  std::vector<std::size_t> chosen;
+  std::vector<Account> accounts;
+  for (const AppliedLimit& limit : found.applied) {
+    const LimitStatus& status = limit.status;
+    const std::uint32_t length_s = limit.per_s();
+    if (!has_window(status.kind()) || status.rule != rule || length_s != window_s.value_or(length_s))
+      continue;
+    chosen.push_back(limit.position);
+    accounts.push_back(limit.account());
+    entry.what.limits.push_back({.requests = used, .window_s = length_s});
+    entry.expires_at = std::max(*entry.expires_at, WallTime{std::chrono::seconds(end_s_of(status))});
+  }
+  if (chosen.empty()) return 0;
+  if (const OverrideFlaw flaw = flaw_of_subject(entry.what); flaw != OverrideFlaw::none)
+    return fail(ErrorCode::bad_field, static_cast<std::uint32_t>(flaw));
+  parts_.limiter.usage().charges().clear();
+  const Uncounted uncounted = parts_.limiter.usage().correct(
+      accounts, used, parts_.live_origins.cluster_state(now, wall), parts_.counters);
+  for (const std::size_t i : chosen) parts_.top.note(request, found, i);
+  parts_.upkeep.publish(parts_.limiter.usage().charges().all(), now);
+  if (uncounted != Uncounted::none) return fail(ErrorCode::table_full, static_cast<std::uint32_t>(uncounted));
+  for (const Descriptor& descriptor : request.descriptors)
+    parts_.secrets.note(request.domain, descriptor, ms_since_epoch(*entry.expires_at) / 1000);
+  parts_.overrides.record_correction(std::move(entry), now, wall, effects);
+  return chosen.size();
+}
+
+Result<bool> EngineAdmin::lift_ban(const Request& request, std::string_view rule, std::string_view by,
+                                   Instant now, WallTime wall, Effects& effects) {
+  parts_.overrides.apply_if_due(now, wall);
+  parts_.upkeep.make_room(now, wall);
+  const CountedDecision found =
+      parts_.limiter.look(request, parts_.live_origins.cluster_state(now, wall), parts_.counters);
+  const auto banned = std::ranges::find_if(found.applied, [&](const AppliedLimit& limit) {
+    return limit.status.rule == rule && limit.status.denial == Denial::banned;
+  });
+  if (banned == found.applied.end()) return false;
+  const Rule& own = *banned->rule;
+  const Holder holder = banned->account().holder;
+  if (const auto reset = correct(request, rule, 0, by, now, wall, effects); !reset)
+    return tl::unexpected(reset.error());
+  const ClusterState around = parts_.live_origins.cluster_state(now, wall);
+  Usage& usage = parts_.limiter.usage();
+  usage.charges().clear();
+  const bool is_lifted =
+      usage.correct(used_accounts(parts_.limiter, own, holder, around, parts_.counters), 0, around,
+                    parts_.counters) == Uncounted::none &&
+      parts_.limiter.bans().lift(ban_counter(parts_.limiter.hash(), {holder.caller, holder.rule}, wall), wall,
+                                 parts_.counters);
+  parts_.upkeep.publish(usage.charges().all(), now);
+  if (!is_lifted) return fail(ErrorCode::table_full);
+  return true;
+}
+
+std::vector<CounterView> EngineAdmin::counters(const Request& request, WallTime wall) {
+  parts_.overrides.apply_if_changed(std::nullopt, wall);
+  const ClusterState around = parts_.live_origins.cluster_state({}, wall);
+  const CountedDecision decision = parts_.limiter.look(request, around, parts_.counters);
+  std::vector<CounterView> views;
+  for (const AppliedLimit& limit : decision.applied)
+    add_counter_views(limit.status, parts_.top.limit_of(limit.status, limit.counter.key), limit.account(),
+                      {.usage = parts_.limiter.usage(),
+                       .around = around,
+                       .counters = parts_.counters,
+                       .gossip = parts_.gossip},
+                      views);
+  return views;
+}
+
+Hits EngineAdmin::look(const CounterId& id, std::vector<CounterView::Share>& shares) const {
+  shares.clear();
+  parts_.counters.for_each_component(id, [&](const Component& component) {
+    shares.push_back({parts_.gossip.origin_id(component.origin), component.hits});
+  });
+  return parts_.counters.value(id);
+}
+
+bool EngineAdmin::is_in_sync(Instant now) const {
+  // Counts on their way are normal. After this time repair has had its turn, too.
+  constexpr Duration behind_max = std::chrono::seconds(2);
+  if (parts_.lifecycle.state() != EngineState::ready ||
+      parts_.membership.sharing_count() > parts_.membership.nodes_count() ||
+      parts_.gossip.catch_up().lacks_counts())
+    return false;
+  return std::none_of(parts_.membership.peers().begin(), parts_.membership.peers().end(),
+                      [&](const auto& item) {
+                        return item.second.live() && parts_.gossip.lag(item.second, now).behind > behind_max;
+                      });
+}
+
+tl::expected<UsagePage, UsageRefusal> EngineAdmin::usage(const UsageQuery& query, Instant now,
+                                                         WallTime wall) {
+  parts_.roster_writer.note_losses(wall);
+  auto page = usage_list_.page(query, wall);
+  if (!page) return page;
+  page->node = node_name_;
+  if ((parts_.counters.full() || parts_.gossip.waits_for_room()) && usage_list_.is_beyond_reserve())
+    page->gaps.insert(UsageGap::table_full);
+  if (!is_in_sync(now)) page->gaps.insert(UsageGap::not_in_sync);
+  return page;
+}
+
+}  // namespace starling

@@ -1,0 +1,126 @@
+/// What operators do with an engine: they change rules and counts at runtime, and ask who has used what.
+#pragma once
+
+#include <optional>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "engine/live_origins.hpp"
+#include "engine/table_upkeep.hpp"
+#include "engine/view.hpp"
+#include "top/top_board.hpp"
+#include "top/top_view.hpp"
+#include "top/usage_list.hpp"
+
+namespace starling {
+
+class EngineAdmin {
+ public:
+  /// Of the engine. All of them outlive this object.
+  struct Parts {
+    CounterTable& counters;
+    Limiter& limiter;
+    Membership& membership;
+    Gossip& gossip;
+    SecretCallers& secrets;
+    RuntimeOverrides& overrides;
+    LogExchange<CluePages>& clue_exchange;
+    const Roster& roster;
+    RosterWriter& roster_writer;
+    TopBoard& top;
+    const Lifecycle& lifecycle;
+    LiveOrigins& live_origins;
+    TableUpkeep& upkeep;
+    WallTime& last_wall;  ///< of the last input
+  };
+  EngineAdmin(OriginId self, std::string node_name, Parts parts);
+
+  /// Sets a runtime override, here and by gossip on all nodes. It replaces the one with the same
+  /// subject. It may name a rule that this node does not have (yet). Each node compares `expires_at` with its
+  /// own wall clock.
+  /// Errors (state unchanged): table_full; bad_field, detail: the OverrideFlaw.
+  Result<OverrideView> set_override(const RuntimeOverride& what, std::optional<WallTime> expires_at,
+                                    std::string_view set_by, Instant now, WallTime wall, Effects& effects) {
+    parts_.last_wall = wall;
+    return parts_.overrides.set(what, expires_at, set_by, now, wall, effects);
+  }
+  /// Deletes a runtime override. False: none is in force for this subject.
+  bool clear_override(const RuntimeOverride& subject, std::string_view by, Instant now, WallTime wall,
+                      Effects& effects) {
+    parts_.last_wall = wall;
+    return parts_.overrides.clear(subject, by, now, wall, effects);
+  }
+  /// All runtime overrides in force, sorted by kind, rule and caller.
+  std::vector<OverrideView> runtime_overrides(WallTime wall) const {
+    return shown_forms(override_table(), wall, parts_.secrets);
+  }
+
+  /// Sets what a caller has used of the limits of `rule`, or only of the one with this `Limit::window_s`,
+  /// here and by gossip on all nodes. `request` describes the caller. Hits that other nodes have not sent yet
+  /// still count. Returns the number of limits; 0: none applies to the request. Errors: table_full, detail:
+  /// the `Uncounted`, perhaps after some of the limits; bad_field, detail: the OverrideFlaw.
+  Result<std::size_t> correct(const Request& request, std::string_view rule, Hits used, std::string_view by,
+                              Instant now, WallTime wall, Effects& effects,
+                              std::optional<std::uint32_t> window_s = {});
+  /// Ends the ban of a caller under `rule`, forgets its steps, and sets its counts to 0. False: it is not
+  /// banned.
+  /// Errors: as `correct`.
+  Result<bool> lift_ban(const Request& request, std::string_view rule, std::string_view by, Instant now,
+                        WallTime wall, Effects& effects);
+  /// Who has set which counts, until their windows end: `limits` are the counts that were set.
+  std::vector<OverrideView> corrections(WallTime wall) const {
+    return shown_forms(parts_.overrides.corrections().table, wall, parts_.secrets);
+  }
+
+  /// The whole table, with expired overrides and tombstones; for inspection.
+  const OverrideTable& override_table() const { return parts_.overrides.overrides().table; }
+
+  /// As `SecretCallers::resolve`. For all entries that come from an operator, and for no others.
+  SecretCallers::Resolved resolve(std::string_view domain, std::span<const Entry> given,
+                                  std::string_view only_rule, Instant now, WallTime wall) {
+    parts_.overrides.apply_if_changed(now, wall);
+    parts_.overrides.apply_if_due(now, wall);
+    return parts_.secrets.resolve(domain, given, only_rule);
+  }
+
+  /// Verdicts per rule. Views are valid until rules are replaced.
+  std::vector<RuleTally> rule_tallies() const { return parts_.limiter.tallies().list(); }
+  /// The counters that apply to this request, for the current and the previous window, if anything counts in
+  /// them.
+  std::vector<CounterView> counters(const Request& request, WallTime wall);
+
+  /// Returns the merged value of a counter, and fills `shares` with its components, in no particular order.
+  Hits look(const CounterId& id, std::vector<CounterView::Share>& shares) const;
+  /// The callers with the most hits. Asks peers for missing names, so a later call may know more of them.
+  TopView top(const TopQuery& query, Instant now, WallTime wall, Effects& effects) {
+    parts_.clue_exchange.push(now, effects);
+    parts_.overrides.apply_if_changed(now, wall);
+    return parts_.top.top(query, parts_.live_origins.cluster_state(now, wall), effects);
+  }
+  std::vector<Suggestion> suggest(const SuggestQuery& query, Instant now, WallTime wall, Effects& effects) {
+    parts_.overrides.apply_if_changed(now, wall);
+    return parts_.top.suggest(query, parts_.live_origins.cluster_state(now, wall), effects);
+  }
+  std::vector<Nearness> nearness() { return parts_.top.survey().nearness(); }
+  std::vector<RuleFigures> rule_figures(WallTime wall) {
+    parts_.overrides.apply_if_changed(std::nullopt, wall);
+    return parts_.limiter.rule_figures();
+  }
+  /// One page of what the callers of calendar limits have used.
+  tl::expected<UsagePage, UsageRefusal> usage(const UsageQuery& query, Instant now, WallTime wall);
+  /// True if there are limits, and all rules with limits are in learning mode.
+  bool only_learns(Instant now, WallTime wall) {
+    parts_.overrides.apply_if_due(now, wall);
+    return parts_.limiter.only_learns();
+  }
+
+ private:
+  bool is_in_sync(Instant now) const;
+
+  std::string node_name_;
+  Parts parts_;
+  UsageList usage_list_;
+};
+
+}  // namespace starling
