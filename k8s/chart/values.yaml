@@ -25,14 +25,14 @@ validateRules: true         # a Job checks `rules` before each install and upgra
 # Settings of the nodes as environment variables (docs/settings.md), for example STARLING_LOG_FORMAT: json
 env: {}
 
-# Names of Secrets that you create; k8s/README.md says how.
+# Names of Secrets that you create; k8s/README.md and k8s/reference.md say how.
 keysSecret: ""              # encrypts gossip with the key `keys` of this Secret
 adminTokenSecret: ""        # lets clients with the key `token` of this Secret change limits from other machines
 
 # A StatefulSet with a volume for each pod, so that budgets per day or month survive when all pods are gone (docs/saved-counts.md).
 savedCounts:
   enabled: false
-  moving: false             # runs the Deployment and the StatefulSet, to switch a running release; k8s/README.md says how
+  moving: false             # runs the Deployment and the StatefulSet, to switch a running release; k8s/changes.md says how
   size: 1Gi                 # this and the class cannot be changed later
   storageClass: ""          # the cluster's default, if empty
 

@@ -306,7 +306,7 @@ class Chart(ChartCase):
         schema = json.loads((chart / "values.schema.json").read_text(encoding="utf-8"))
         values, = kustomize.load((chart / "values.yaml").read_text(encoding="utf-8"))
         names(schema, values)
-        guide = (tree / "k8s/README.md").read_text(encoding="utf-8")
+        guide = "".join(page.read_text(encoding="utf-8") for page in sorted(tree.glob("k8s/*.md")))
         told = re.findall(r"--set(?:-file)? ([\w.]+)=", guide) + re.findall(r"`(\w+\.enabled)`", guide)
         self.assertGreater(len(told), 5)
         for name in told:

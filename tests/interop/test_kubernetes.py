@@ -290,10 +290,10 @@ class EnvoyGateway(ManifestCase):
 
 
 class Guide(unittest.TestCase):
-    """k8s/README.md and the Dockerfile."""
+    """The pages in k8s/ and the Dockerfile."""
 
     def test_it_tells_of_everything_and_quotes_what_is_said(self):
-        text = (tree / "k8s/README.md").read_text(encoding="utf-8")
+        text = (tree / "k8s/reference.md").read_text(encoding="utf-8")
         for name in overlays() + components():
             self.assertIn(name, text)
         sources = "".join(path.read_text(encoding="utf-8") for path in sorted((tree / "src").rglob("*.cpp")))
@@ -307,7 +307,7 @@ class Guide(unittest.TestCase):
                 self.assertTrue(words in sources, f"expected src to say {words!r}")
 
     def test_its_commands_for_any_pod_name_the_container(self):
-        text = (tree / "k8s/README.md").read_text(encoding="utf-8")
+        text = "".join(page.read_text(encoding="utf-8") for page in sorted(tree.glob("k8s/*.md")))
         self.assertEqual(re.findall(r'kubectl exec "\$pod" (\S+ \S+)', text), ["-c starling"])
 
     def test_its_kustomization_to_copy_builds(self):
@@ -411,7 +411,7 @@ class Pods(Kubelet, ManifestCase):
         wait_until("the new rule", lambda: "changed" in str(node.get("/v1/rules").json()))
 
     def test_a_sealed_deployment_gets_another_key_without_a_restart(self):
-        """The three Secrets of k8s/README.md, one after the other, each on one pod before the next."""
+        """The three Secrets of k8s/changes.md, one after the other, each on one pod before the next."""
         documents = self.sets["base + components/sealed"]
         workload = of_kind(documents, "Deployment")[0]
         old, new = (self.starling("keygen").stdout for _ in range(2))

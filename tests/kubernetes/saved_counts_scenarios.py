@@ -1,4 +1,4 @@
-"""The ways of k8s/README.md from a running installation to saved counts. They must lose nothing, also when all pods go afterwards."""
+"""The ways of k8s/changes.md from a running installation to saved counts. They must lose nothing, also when all pods go afterwards."""
 
 from installation import Installation, workloads
 from load import Load, Tally, under_load
@@ -6,11 +6,11 @@ from pod_scenarios import nodes_count, pass_through_zero
 
 from cluster import deadline_s
 
-handover_s = 40  # the README's `sleep 40`
+handover_s = 40  # the manual's `sleep 40`
 
 
 def move_to_saved_counts(site: Installation, tally: Tally) -> None:
-    """The README's way to saved counts, then three pods, none, three."""
+    """The manual's way to saved counts, then three pods, none, three."""
     site.install()
     with under_load(site, tally) as load:
         way = {"base": _from_deployment, "overlays/statefulset": _from_statefulset, "chart": _with_helm}[site.workload.folder]

@@ -16,7 +16,7 @@ component = tree / "k8s/components/monitoring"
 overlay = tree / "k8s/overlays/monitoring"
 alerts_file = component / "alerts.yaml"
 dashboard_file = component / "dashboard.json"
-manual = tree / "k8s/README.md"
+manual = tree / "k8s/runbook.md"
 alert_tests = pathlib.Path(__file__).resolve().parent / "alerts"
 
 

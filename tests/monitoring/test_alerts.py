@@ -70,13 +70,13 @@ class Rules(unittest.TestCase):
 
     def test_each_says_what_it_means_and_what_to_do(self):
         rows = set(re.findall(r'<a id="(starling\w+)"></a>', manual.read_text(encoding="utf-8")))
-        self.assertEqual(rows, {name.lower() for name in alert_rules()}, "the table in k8s/README.md")
+        self.assertEqual(rows, {name.lower() for name in alert_rules()}, "the table in k8s/runbook.md")
         for name, rule in alert_rules().items():
             with self.subTest(alert=name):
                 notes = rule["annotations"]
                 self.assertEqual(set(notes), {"summary", "description", "runbook"})
                 self.assertIn(rule["labels"]["severity"], ("critical", "warning", "info"))
-                self.assertEqual(notes["runbook"], f"k8s/README.md#{name.lower()}")
+                self.assertEqual(notes["runbook"], f"k8s/runbook.md#{name.lower()}")
                 self.assertRegex(notes["description"], r"Next: \S")
                 self.assertLess(len(notes["summary"]), 150)
 

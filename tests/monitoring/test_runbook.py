@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The runbook in k8s/README.md has the words of the alerts, and its commands work as printed: those of starling and curl at real
+"""The runbook in k8s/runbook.md has the words of the alerts, and its commands work as printed: those of starling and curl at real
 nodes, those of the real kubectl at a stand-in for Kubernetes' API that serves our manifests.
 """
 
@@ -26,7 +26,7 @@ on_the_machine = {"chronyc tracking"}
 
 
 def runbook(alert=None):
-    text = manual.read_text(encoding="utf-8").split("\n## Alerts\n")[1].split("\n## ")[0]
+    text = manual.read_text(encoding="utf-8")
     return re.search(rf'<a id="{alert.lower()}">.*', text).group() if alert else text
 
 
@@ -53,12 +53,23 @@ class Words(unittest.TestCase):
     def test_an_edit_of_the_table_is_reported_and_undone(self):
         with tempfile.TemporaryDirectory(prefix="starling-runbook-") as folder:
             copy = shutil.copytree(tree / "k8s", pathlib.Path(folder) / "k8s")
-            (copy / "README.md").write_bytes(manual.read_bytes().replace(b"| critical |", b"| info |"))
+            (copy / "runbook.md").write_bytes(manual.read_bytes().replace(b"| critical |", b"| info |"))
             result = run(sys.executable, copy / "components/monitoring/generate.py", "--check")
             self.assertEqual(result.returncode, 1)
-            self.assertIn("README.md: out of date", result.stderr)
+            self.assertIn("runbook.md: out of date", result.stderr)
             run(sys.executable, copy / "components/monitoring/generate.py")
-            self.assertEqual((copy / "README.md").read_bytes(), manual.read_bytes())
+            self.assertEqual((copy / "runbook.md").read_bytes(), manual.read_bytes())
+
+    def test_the_links_of_released_alerts_lead_to_their_text(self):
+        guide = (tree / "k8s/README.md").read_text(encoding="utf-8")
+        released = re.findall(r"(?m)^Starling\w+", (tree / "tests/monitoring/released_alerts.txt").read_text(encoding="utf-8"))
+        self.assertTrue(released)
+        for name in released:
+            with self.subTest(alert=name):
+                self.assertIn(f'<a id="{name.lower()}"></a>[{name}](runbook.md#{name.lower()})', guide)
+                self.assertIn(f"`{name}`", runbook(name))
+        # The description of StarlingKeysDiffer names this section.
+        self.assertIn("(changes.md#change-keys)", guide.partition("\n## Keys\n")[2].partition("\n## ")[0])
 
     def test_each_row_has_all_words_of_its_alert(self):
         for group in yaml_here.load(alerts_file.read_text(encoding="utf-8"))["groups"]:

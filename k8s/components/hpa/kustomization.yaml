@@ -1,5 +1,5 @@
 # Adds nodes automatically under high load. Most clusters do not need this: one node answers about 100,000 checks per second on one
-# core, and each further node adds gossip traffic. Before you add it to a running installation, read ../../README.md#size.
+# core, and each further node adds gossip traffic. Before you add it to a running installation, read ../../changes.md#scale.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 resources:

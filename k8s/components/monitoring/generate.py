@@ -2,7 +2,7 @@
 """Usage: generate.py [--check]
 
 Writes prometheusrule.yaml from alerts.yaml, and dashboard.json from panels.py, in the folder of this script. Both results are kept
-as files because kubectl reads only files. Also writes the table of alerts in k8s/README.md from alerts.yaml, which needs PyYAML
+as files because kubectl reads only files. Also writes the alerts into k8s/runbook.md and k8s/README.md, which needs PyYAML
 (python3-yaml). --check writes nothing and reports which files are out of date.
 
 Exit codes: 0 done, 1 out of date, 2 wrong usage.
@@ -169,11 +169,10 @@ def main(arguments):
               file=sys.stdout if wanted_help else sys.stderr)
         return 0 if wanted_help else 2
     verdict = 0
-    manual = folder.parents[1] / "README.md"
     results = {
         folder / "prometheusrule.yaml": prometheus_rule(),
         folder / "dashboard.json": as_lines(dashboard()),
-        manual: runbook.updated(manual.read_text(encoding="utf-8"), (folder / "alerts.yaml").read_text(encoding="utf-8")),
+        **runbook.pages(folder.parents[1], (folder / "alerts.yaml").read_text(encoding="utf-8")),
     }
     for path, text in results.items():
         if not arguments:

@@ -93,7 +93,7 @@ ROWS = [
         stat("Requests", "Requests per second that the whole cluster decides, allowed and denied.", "reqps", (REQUESTS, "requests")),
         stat("Share denied", "Share of all requests that were denied. Rules in learning mode deny none.", "percentunit",
              (total('starling_verdicts_total{result="denied"}') + f" / ({REQUESTS} > 0)", "denied"), thresholds=SHARES),
-        states("Alerts", "Starling alerts that are firing now. k8s/README.md says what to do about each.", "{{alertname}}",
+        states("Alerts", "Starling alerts that are firing now. k8s/runbook.md says what to do about each.", "{{alertname}}",
                [(severity, color, firing(severity)) for severity, color in (("critical", "red"), ("warning", "orange"), ("info", "blue"))],
                listed=True, empty="none", width=7),
         graph("Denied by rule", "Requests that a rule denied, and those of all rules that began a ban. `starling top` shows the callers.",

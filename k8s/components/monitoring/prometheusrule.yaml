@@ -19,7 +19,7 @@ spec:
               get pods -A -l app.kubernetes.io/name=starling` and, with the Prometheus Operator, `kubectl get podmonitors -A -l
               app.kubernetes.io/name=starling -o yaml`. Check the PodMonitor's selector and port name (`admin`), and the
               `podMonitorSelector` and the targets page of Prometheus.
-            runbook: k8s/README.md#starlingnotscraped
+            runbook: k8s/runbook.md#starlingnotscraped
         - alert: StarlingNoNodeReady
           expr: max by (job, namespace) (starling_ready{job=~"starling.*"} or up{job=~"starling.*"} * 0) == 0
           for: 2m
@@ -31,7 +31,7 @@ spec:
               configuration. Next: Run `kubectl -n {{ or $labels.namespace "NAMESPACE" }} get pods -l
               app.kubernetes.io/name=starling`, then `kubectl -n {{ or $labels.namespace "NAMESPACE" }} logs POD -c starling` for one
               of them. If it began with a new version, run `kubectl -n {{ or $labels.namespace "NAMESPACE" }} rollout undo WORKLOAD`.
-            runbook: k8s/README.md#starlingnonodeready
+            runbook: k8s/runbook.md#starlingnonodeready
         - alert: StarlingNoLongerAsked
           # At night, traffic fades, or it ends as it did the day before. A fault cuts it off. Once the busy minutes are out of sight,
           # the alert holds itself: ALERTS_FOR_STATE is the time at which it began. Below 0.02, a few requests by hand do not end it.
@@ -53,7 +53,7 @@ spec:
               pass all requests. The alert ends when requests return, or after a day. Next: Read the gateways' error logs. Check their
               last change, and `kubectl -n {{ or $labels.namespace "NAMESPACE" }} get networkpolicies`. If the traffic was ended on
               purpose, silence the alert.
-            runbook: k8s/README.md#starlingnolongerasked
+            runbook: k8s/runbook.md#starlingnolongerasked
         - alert: StarlingNodeDown
           expr: up{job=~"starling.*"} == 0
           for: 5m
@@ -64,7 +64,7 @@ spec:
               The admin port has not answered for 5 minutes. Next: Run `kubectl -n {{ or $labels.namespace "NAMESPACE" }} describe pod
               {{ or $labels.pod "POD" }}`. If the pod runs and is ready, check whether a NetworkPolicy blocks Prometheus from TCP port
               9090.
-            runbook: k8s/README.md#starlingnodedown
+            runbook: k8s/runbook.md#starlingnodedown
         - alert: StarlingNodeNotReady
           expr: starling_ready{job=~"starling.*"} == 0
           for: 5m
@@ -74,7 +74,7 @@ spec:
             description: >-
               A node normally starts within seconds, and stops within its drain timeout. Next: `{{ with $labels.namespace }}kubectl -n
               {{ . }} exec {{ $labels.pod }} -c starling -- {{ end }}starling status` shows what the node is waiting for.
-            runbook: k8s/README.md#starlingnodenotready
+            runbook: k8s/runbook.md#starlingnodenotready
         - alert: StarlingRestarting
           expr: changes(process_start_time_seconds{job=~"starling.*"}[30m]) > 2
           labels: {severity: warning}
@@ -85,7 +85,7 @@ spec:
               Run `kubectl -n {{ or $labels.namespace "NAMESPACE" }} logs {{ or $labels.pod "POD" }} -c starling --previous`. Check
               `kubectl -n {{ or $labels.namespace "NAMESPACE" }} describe pod {{ or $labels.pod "POD" }}` for a failed liveness probe
               or OOMKilled. If OOMKilled, lower `STARLING_MAX_COUNTERS` or raise the memory limit.
-            runbook: k8s/README.md#starlingrestarting
+            runbook: k8s/runbook.md#starlingrestarting
         - alert: StarlingVersionsMixed
           expr: count by (job, namespace) (count by (job, namespace, version, commit, protocol) (starling_build_info{job=~"starling.*"})) > 1
           for: 1h
@@ -97,7 +97,7 @@ spec:
               -- {{ end }}starling nodes` shows the version of each node. Run `kubectl -n {{ or $labels.namespace "NAMESPACE" }}
               rollout status WORKLOAD --watch=false`. Finish the rollout, or revert it with `kubectl -n
               {{ or $labels.namespace "NAMESPACE" }} rollout undo WORKLOAD`.
-            runbook: k8s/README.md#starlingversionsmixed
+            runbook: k8s/runbook.md#starlingversionsmixed
 
     - name: starling-neighborhood
       rules:
@@ -113,7 +113,7 @@ spec:
               DNS, and that UDP ports 4290 and 4291 are open in both directions between the pods (`kubectl -n
               {{ or $labels.namespace "NAMESPACE" }} get networkpolicies`). `STARLING_CLUSTER` (`--cluster`) and the version must be
               the same on all nodes.
-            runbook: k8s/README.md#starlingisolated
+            runbook: k8s/runbook.md#starlingisolated
         - alert: StarlingPartition
           expr: >-
             min by (job, namespace) (starling_nodes{job=~"starling.*"}) < count by (job, namespace) (starling_nodes{job=~"starling.*"})
@@ -129,7 +129,7 @@ spec:
               enforces the limits separately. Next: Run `{{ with $labels.namespace }}kubectl -n {{ . }} exec POD -c starling --
               {{ end }}starling peers` for each POD. Check the network between the nodes that do not see each other. If nodes without
               `neighborhood.host` run alone on purpose, give each of them its own scrape job.
-            runbook: k8s/README.md#starlingpartition
+            runbook: k8s/runbook.md#starlingpartition
         - alert: StarlingPeersLost
           expr: >-
             (starling_nodes_known{job=~"starling.*"} - starling_nodes{job=~"starling.*"} > 0)
@@ -142,7 +142,7 @@ spec:
               These nodes are listed in DNS or were reached before, but are dead or do not answer. Next:
               `{{ with $labels.namespace }}kubectl -n {{ . }} exec {{ $labels.pod }} -c starling -- {{ end }}starling peers` lists
               them.
-            runbook: k8s/README.md#starlingpeerslost
+            runbook: k8s/runbook.md#starlingpeerslost
         - alert: StarlingPeersFlapping
           expr: avg_over_time(starling_peers{job=~"starling.*", state="suspect"}[10m]) > 0.2
           for: 5m
@@ -154,7 +154,7 @@ spec:
               `{{ with $labels.namespace }}kubectl -n {{ . }} exec {{ $labels.pod }} -c starling -- {{ end }}starling peers`. If one
               peer is affected, check whether it is throttled or lacks CPU (`kubectl -n {{ or $labels.namespace "NAMESPACE" }} top pod
               -l app.kubernetes.io/name=starling`). If all are affected, the network loses packets.
-            runbook: k8s/README.md#starlingpeersflapping
+            runbook: k8s/runbook.md#starlingpeersflapping
         - alert: StarlingPortBlocked
           expr: >-
             max without (code, kind) (starling_advice{job=~"starling.*", kind="to_do", code=~"sync_blocked|one_way|peer_unheard"}) == 1
@@ -168,7 +168,7 @@ spec:
               `{{ with $labels.namespace }}kubectl -n {{ . }} exec {{ $labels.pod }} -c starling -- {{ end }}starling doctor` names
               the peer and the port. Open UDP 4290 and 4291 in both directions: check `kubectl -n
               {{ or $labels.namespace "NAMESPACE" }} get networkpolicies`, the service mesh and the firewalls.
-            runbook: k8s/README.md#starlingportblocked
+            runbook: k8s/runbook.md#starlingportblocked
         - alert: StarlingCountsLate
           expr: starling_peer_lag_seconds_max{job=~"starling.*"} > 2
           for: 5m
@@ -179,7 +179,7 @@ spec:
               Heartbeats arrive but counts do not, so callers can exceed their limits. Next: `{{ with $labels.namespace }}kubectl -n
               {{ . }} exec {{ $labels.pod }} -c starling -- {{ end }}starling peers -o wide` shows the peer. Check UDP port 4290
               between the two nodes, and whether gossip traffic reaches `--egress-limit`.
-            runbook: k8s/README.md#starlingcountslate
+            runbook: k8s/runbook.md#starlingcountslate
         - alert: StarlingClockSkew
           expr: starling_peer_clock_skew_seconds_max{job=~"starling.*"} > starling_window_seconds_min{job=~"starling.*"} / 10
           for: 15m
@@ -191,7 +191,7 @@ spec:
               `{{ with $labels.namespace }}kubectl -n {{ . }} exec {{ $labels.pod }} -c starling -- {{ end }}starling peers -o wide`
               shows the peer, and `kubectl -n {{ or $labels.namespace "NAMESPACE" }} get pods -l app.kubernetes.io/name=starling -o
               wide` the machines. Check time synchronisation on both: run `chronyc tracking` on the machine, not in the pod.
-            runbook: k8s/README.md#starlingclockskew
+            runbook: k8s/runbook.md#starlingclockskew
         - alert: StarlingDnsFailing
           expr: >-
             rate(starling_dns_resolutions_total{job=~"starling.*", result="error"}[5m]) > 0
@@ -205,7 +205,7 @@ spec:
               `{{ with $labels.namespace }}kubectl -n {{ . }} exec {{ $labels.pod }} -c starling -- {{ end }}starling status` shows
               the answer from DNS. Check that the headless Service has `publishNotReadyAddresses`, and that egress to port 53 is open
               for UDP and TCP.
-            runbook: k8s/README.md#starlingdnsfailing
+            runbook: k8s/runbook.md#starlingdnsfailing
 
     - name: starling-gossip
       rules:
@@ -219,7 +219,7 @@ spec:
               Either two clusters share a DNS name, or nodes of one cluster have different names and do not share limits. Next: Run
               `{{ with $labels.namespace }}kubectl -n {{ . }} exec {{ $labels.pod }} -c starling -- {{ end }}starling status`, then
               compare `STARLING_CLUSTER` of the pods.
-            runbook: k8s/README.md#starlingwrongcluster
+            runbook: k8s/runbook.md#starlingwrongcluster
         - alert: StarlingKeysDiffer
           expr: >-
             sum without (reason) (rate(starling_gossip_dropped_total{job=~"starling.*", reason=~"sealed|not_sealed|unknown_key|bad_seal"}[5m])) > 0
@@ -231,8 +231,8 @@ spec:
               Nodes that do not have each other's keys do not share limits. Forged packets are another possible cause. Next:
               `{{ with $labels.namespace }}kubectl -n {{ . }} exec {{ $labels.pod }} -c starling -- {{ end }}starling status` shows
               where the packets come from and which key is missing. Check the Secret, and whether a step of a change of keys missed
-              some pods (k8s/README.md#keys).
-            runbook: k8s/README.md#starlingkeysdiffer
+              some pods (k8s/changes.md#change-keys).
+            runbook: k8s/runbook.md#starlingkeysdiffer
         - alert: StarlingWrongProtocol
           expr: rate(starling_gossip_dropped_total{job=~"starling.*", reason="wrong_protocol"}[5m]) > 0
           for: 15m
@@ -242,7 +242,7 @@ spec:
             description: >-
               Old and new nodes do not share limits until the upgrade is finished. Next: Run `kubectl -n
               {{ or $labels.namespace "NAMESPACE" }} rollout status WORKLOAD --watch=false`, then finish the rollout.
-            runbook: k8s/README.md#starlingwrongprotocol
+            runbook: k8s/runbook.md#starlingwrongprotocol
         - alert: StarlingBadPackets
           expr: >-
             sum without (reason) (rate(starling_gossip_dropped_total{job=~"starling.*",
@@ -256,7 +256,7 @@ spec:
               different versions. Next: `{{ with $labels.namespace }}kubectl -n {{ . }} exec {{ $labels.pod }} -c starling --
               {{ end }}starling status -o json` shows the reasons (`datagrams.dropped`). Allow only the nodes to send to these two
               ports.
-            runbook: k8s/README.md#starlingbadpackets
+            runbook: k8s/runbook.md#starlingbadpackets
         - alert: StarlingGossipLoss
           expr: >-
             rate(starling_gossip_retransmissions_total{job=~"starling.*"}[5m]) > 1
@@ -272,7 +272,7 @@ spec:
               enough CPU (`kubectl -n {{ or $labels.namespace "NAMESPACE" }} top pod -l app.kubernetes.io/name=starling`).
               `{{ with $labels.namespace }}kubectl -n {{ . }} exec {{ $labels.pod }} -c starling -- {{ end }}starling nodes` shows
               which nodes report `packet_loss`, or `receive_dropped` for a full receive buffer.
-            runbook: k8s/README.md#starlinggossiploss
+            runbook: k8s/runbook.md#starlinggossiploss
         - alert: StarlingUdpErrors
           expr: >-
             sum without (reason) (rate(starling_udp_errors_total{job=~"starling.*",
@@ -287,7 +287,7 @@ spec:
               For `send_failed`, check routes and firewalls. For `send_dropped`, the send buffer is full; raise `net.core.wmem_max`.
               For `receive_dropped`, the receive buffer is full; give the node more CPU, or raise `net.core.rmem_max` and restart the
               node.
-            runbook: k8s/README.md#starlingudperrors
+            runbook: k8s/runbook.md#starlingudperrors
 
     - name: starling-limits
       rules:
@@ -303,7 +303,7 @@ spec:
               Next: `{{ with $labels.namespace }}kubectl -n {{ . }} exec {{ $labels.pod }} -c starling -- {{ end }}starling status`
               tells what a larger table takes. If the callers are real, raise `STARLING_MAX_COUNTERS` and the memory limit. If not,
               limit them by their address too.
-            runbook: k8s/README.md#starlinglimitsuncounted
+            runbook: k8s/runbook.md#starlinglimitsuncounted
         - alert: StarlingCountersAlmostFull
           # Nodes of 0.3.0 and before have only the second metric.
           expr: >-
@@ -319,7 +319,7 @@ spec:
               Next: Shorten its windows, or raise `STARLING_MAX_COUNTERS` and the memory limit on all nodes. Twice the counters take about
               {{ printf "2 * starling_counters_full_bytes{instance='%s'} or on () vector(NaN)" $labels.instance | query | first | value | humanize1024 }}B
               on each.
-            runbook: k8s/README.md#starlingcountersalmostfull
+            runbook: k8s/runbook.md#starlingcountersalmostfull
         - alert: StarlingCountersRefused
           expr: >-
             rate(starling_counters_refused_total{job=~"starling.*"}[5m]) > 0
@@ -331,7 +331,7 @@ spec:
             description: >-
               The node drops {{ printf "%.1f" $value }} counters/s that its peers send, so callers can exceed their limits. Next: Set
               the same `STARLING_MAX_COUNTERS` on all nodes, and raise it.
-            runbook: k8s/README.md#starlingcountersrefused
+            runbook: k8s/runbook.md#starlingcountersrefused
         - alert: StarlingDecisionsTruncated
           expr: rate(starling_truncated_decisions_total{job=~"starling.*"}[10m]) > 0
           for: 5m
@@ -342,7 +342,7 @@ spec:
               More limits apply to these requests than a node checks for one request. Next: Run `{{ with $labels.namespace }}kubectl
               -n {{ . }} exec {{ $labels.pod }} -c starling -- {{ end }}starling rules`. Let fewer rules match one request, or let
               gateways send fewer descriptors.
-            runbook: k8s/README.md#starlingdecisionstruncated
+            runbook: k8s/runbook.md#starlingdecisionstruncated
         - alert: StarlingRequestsUnmatched
           expr: >-
             sum by (job, namespace) (rate(starling_unmatched_requests_total{job=~"starling.*", reason=~"domain|keys"}[5m]))
@@ -356,7 +356,7 @@ spec:
               {{ . }} exec POD -c starling -- {{ end }}starling status` lists the keys that gateways send and the keys that rules use.
               Correct the gateway's keys, `STARLING_ATTRIBUTES` or the rules' `match`. If these requests should pass, add a rule with
               `unlimited: true` that matches them; this also ends the alert.
-            runbook: k8s/README.md#starlingrequestsunmatched
+            runbook: k8s/runbook.md#starlingrequestsunmatched
         - alert: StarlingDecisionsFailing
           expr: >-
             sum by (job, namespace) (rate(starling_verdicts_total{job=~"starling.*", result="failed"}[5m]))
@@ -370,7 +370,7 @@ spec:
               {{ or $labels.namespace "NAMESPACE" }} logs -l app.kubernetes.io/name=starling -c starling --since=10m --tail=-1
               --prefix` shows the reason. If the errors began with a new version, run `kubectl -n
               {{ or $labels.namespace "NAMESPACE" }} rollout undo WORKLOAD`. Report the error as a bug.
-            runbook: k8s/README.md#starlingdecisionsfailing
+            runbook: k8s/runbook.md#starlingdecisionsfailing
         - alert: StarlingDecisionFailed
           expr: increase(starling_verdicts_total{job=~"starling.*", result="failed"}[15m]) > 0
           labels: {severity: warning}
@@ -380,7 +380,7 @@ spec:
               At least one request ended in an error. This should never happen. Next: `kubectl -n
               {{ or $labels.namespace "NAMESPACE" }} logs {{ or $labels.pod "POD" }} -c starling --since=30m` shows the reason. Report
               it as a bug.
-            runbook: k8s/README.md#starlingdecisionfailed
+            runbook: k8s/runbook.md#starlingdecisionfailed
         - alert: StarlingDenialsSurge
           expr: >-
             (sum by (job, namespace, domain, rule) (rate(starling_decisions_total{job=~"starling.*", result="denied"}[10m])) > 10
@@ -398,7 +398,7 @@ spec:
               callers. `{{ with $labels.namespace }}kubectl -n {{ . }} exec POD -c starling -- {{ end }}starling override set --rule
               '{{ $labels.rule }}' --limit LIMIT --expires 1h` raises the limit for an hour, to a LIMIT such as 2000/10s. Keep the
               windows of the rule: a limit that LIMIT leaves out is not enforced meanwhile.
-            runbook: k8s/README.md#starlingdenialssurge
+            runbook: k8s/runbook.md#starlingdenialssurge
         - alert: StarlingBudgetsNearEnd
           # Each node counts the callers of the whole cluster.
           expr: max by (job, namespace, domain, rule, per) (starling_budget_callers{job=~"starling.*", used="0.8"}) > 0
@@ -410,7 +410,7 @@ spec:
               At 100%, an enforced rule denies them until the period ends. Next: `{{ with $labels.namespace }}kubectl -n {{ . }} exec
               POD -c starling -- {{ end }}starling top --rule '{{ $labels.rule }}' --by usage` names them. Tell them, or raise their
               limits (docs/overrides.md).
-            runbook: k8s/README.md#starlingbudgetsnearend
+            runbook: k8s/runbook.md#starlingbudgetsnearend
         - alert: StarlingLearningWouldDeny
           expr: sum by (job, namespace, domain, rule) (rate(starling_decisions_total{job=~"starling.*", result="learning_denied"}[15m])) > 0
           for: 15m
@@ -422,7 +422,7 @@ spec:
               {{ end }}starling top` shows the callers that are over the limit, and `{{ with $labels.namespace }}kubectl -n {{ . }}
               exec POD -c starling -- {{ end }}starling suggest --rule '{{ $labels.rule }}'` what other limits would deny. Raise the
               limit, or enforce the rule (`learning: false` in the rules file).
-            runbook: k8s/README.md#starlinglearningwoulddeny
+            runbook: k8s/runbook.md#starlinglearningwoulddeny
         - alert: StarlingLearningLeftOn
           expr: max by (job, namespace) (starling_overrides{job=~"starling.*", kind="learning"}) > 0
           for: 24h
@@ -435,7 +435,7 @@ spec:
               it and when. If it is for all rules, `{{ with $labels.namespace }}kubectl -n {{ . }} exec POD -c starling --
               {{ end }}starling learning clear` removes it. If it is for one, run `{{ with $labels.namespace }}kubectl -n {{ . }} exec
               POD -c starling -- {{ end }}starling learning clear --rule 'RULE'`.
-            runbook: k8s/README.md#starlinglearninglefton
+            runbook: k8s/runbook.md#starlinglearninglefton
 
     - name: starling-configuration
       rules:
@@ -449,7 +449,7 @@ spec:
               The node cannot start with the refused rules, so its next restart will fail. Next: `{{ with $labels.namespace }}kubectl
               -n {{ . }} exec {{ $labels.pod }} -c starling -- {{ end }}starling status` shows the file, line and column. Fix the
               file, and run `starling config validate FILE` on your copy before the next apply.
-            runbook: k8s/README.md#starlingreloadrefused
+            runbook: k8s/runbook.md#starlingreloadrefused
         - alert: StarlingKeyFileRefused
           expr: starling_key_last_reload_successful{job=~"starling.*"} == 0
           for: 5m
@@ -460,7 +460,7 @@ spec:
               The old keys stay in force only until a restart. The node loses contact with its peers when they remove the old keys.
               Next: `{{ with $labels.namespace }}kubectl -n {{ . }} exec {{ $labels.pod }} -c starling -- {{ end }}starling status`
               shows the line and what was expected. Check the Secret, its `defaultMode` and the pod's `fsGroup`.
-            runbook: k8s/README.md#starlingkeyfilerefused
+            runbook: k8s/runbook.md#starlingkeyfilerefused
         - alert: StarlingRulesDiffer
           expr: >-
             (max by (job, namespace) (starling_peers_with_other_rules{job=~"starling.*"}) > 0
@@ -477,7 +477,7 @@ spec:
               rules differ from those of POD. `{{ with $labels.namespace }}kubectl -n {{ . }} exec POD -c starling --
               {{ end }}starling nodes` shows the rules digest of each. Give all nodes the same file. A ConfigMap that is mounted by
               `subPath` is never updated. If a node refused the file, StarlingReloadRefused fires too.
-            runbook: k8s/README.md#starlingrulesdiffer
+            runbook: k8s/runbook.md#starlingrulesdiffer
         - alert: StarlingOverridesDiffer
           expr: >-
             max by (job, namespace, kind) (starling_overrides{job=~"starling.*"}) - min by (job, namespace, kind) (starling_overrides{job=~"starling.*"}) > 0
@@ -492,7 +492,7 @@ spec:
               POD -c starling -- {{ end }}starling override list` for each POD. A node that lacks some of them is disconnected, has no
               space for more, or has a wrong clock; `{{ with $labels.namespace }}kubectl -n {{ . }} exec POD -c starling --
               {{ end }}starling status` says which.
-            runbook: k8s/README.md#starlingoverridesdiffer
+            runbook: k8s/runbook.md#starlingoverridesdiffer
         - alert: StarlingOverridesRefused
           expr: increase(starling_overrides_refused_total{job=~"starling.*"}[15m]) > 0
           for: 5m
@@ -503,7 +503,7 @@ spec:
               These overrides have no effect on this node. Next: `{{ with $labels.namespace }}kubectl -n {{ . }} exec
               {{ $labels.pod }} -c starling -- {{ end }}starling status` says what to do. For `full` (no space), delete some
               overrides. For `clock`, synchronise the clocks. For `flawed` (invalid) or `unknown`, run the same version on all nodes.
-            runbook: k8s/README.md#starlingoverridesrefused
+            runbook: k8s/runbook.md#starlingoverridesrefused
 
     - name: starling-front-ends
       rules:
@@ -519,7 +519,7 @@ spec:
               The node has as many connections open as its file descriptors allow. It closes further ones. Next: Let gateways keep
               their connections open (keepalive, one HTTP/2 connection each). Then raise the limit of open files: `LimitNOFILE` of the
               service or the container runtime, or the ulimit of the shell that starts the node.
-            runbook: k8s/README.md#starlingconnectionsrefused
+            runbook: k8s/runbook.md#starlingconnectionsrefused
         - alert: StarlingRequestsFailing
           expr: >-
             sum by (job, namespace, protocol) (rate(starling_requests_total{job=~"starling.*", code=~"5..|UNKNOWN|INTERNAL|UNAVAILABLE|RESOURCE_EXHAUSTED"}[5m]))
@@ -532,7 +532,7 @@ spec:
               For more than 1% of the requests, gateways receive an error instead of a decision. Next: Run `kubectl -n
               {{ or $labels.namespace "NAMESPACE" }} logs -l app.kubernetes.io/name=starling -c starling --since=10m --tail=-1
               --prefix`, and see the codes in the dashboard's row "Front ends".
-            runbook: k8s/README.md#starlingrequestsfailing
+            runbook: k8s/runbook.md#starlingrequestsfailing
         - alert: StarlingRequestsMalformed
           expr: >-
             sum by (job, namespace, protocol) (rate(starling_requests_total{job=~"starling.*", code=~"400|404|405|413|414|415|431|501|505|INVALID_ARGUMENT|UNIMPLEMENTED"}[5m]))
@@ -546,7 +546,7 @@ spec:
               {{ or $labels.namespace "NAMESPACE" }} port-forward POD 8080` for any POD. In another terminal, send the gateway's
               request and read the answer. A correct request is `curl -i 'http://127.0.0.1:8080/v1/check?principal=test'`. Compare the
               gateway's configuration with the examples in scripts/gateways.
-            runbook: k8s/README.md#starlingrequestsmalformed
+            runbook: k8s/runbook.md#starlingrequestsmalformed
 
     - name: starling-process
       rules:
@@ -564,7 +564,7 @@ spec:
               `replicas` instead: Helm 4 refuses to upgrade what was scaled by hand. Spread the gateways' connections evenly, and set
               no CPU limit below one core (throttling). Beyond ten, more nodes help little: split the callers over several clusters
               (docs/sizing.md).
-            runbook: k8s/README.md#starlingloopsaturated
+            runbook: k8s/runbook.md#starlingloopsaturated
         - alert: StarlingLoopStalls
           expr: >-
             histogram_quantile(0.99, sum by (job, namespace, pod, instance, le) (rate(starling_loop_busy_seconds_bucket{job=~"starling.*"}[5m]))) > 0.05
@@ -576,7 +576,7 @@ spec:
               One loop iteration in a hundred takes at least that long, which is over 50 ms. All requests wait meanwhile. Next: Run
               `kubectl -n {{ or $labels.namespace "NAMESPACE" }} top pod {{ or $labels.pod "POD" }}`. The usual cause is a CPU limit
               that throttles the pod (`container_cpu_cfs_throttled_periods_total`), the second a machine that swaps.
-            runbook: k8s/README.md#starlingloopstalls
+            runbook: k8s/runbook.md#starlingloopstalls
         - alert: StarlingStandsStill
           expr: >-
             increase(starling_stood_still_seconds_total{job=~"starling.*"}[30m])
@@ -591,7 +591,7 @@ spec:
               {{ or $labels.namespace "NAMESPACE" }} describe pod {{ or $labels.pod "POD" }}`, and remove it. If there is none, check
               whether the machine is paused, migrated or swapping. `{{ with $labels.namespace }}kubectl -n {{ . }} exec
               {{ $labels.pod }} -c starling -- {{ end }}starling nodes` shows whether other nodes report `stood_still` now.
-            runbook: k8s/README.md#starlingstandsstill
+            runbook: k8s/runbook.md#starlingstandsstill
         - alert: StarlingFileDescriptorsLow
           expr: process_open_fds{job=~"starling.*"} / process_max_fds{job=~"starling.*"} > 0.85
           for: 5m
@@ -601,7 +601,7 @@ spec:
             description: >-
               More than 85% are in use. The node will soon refuse connections. Next: The dashboard's panel "Connections" shows which
               front end has them open. Let gateways reuse connections, then raise the limit of open files.
-            runbook: k8s/README.md#starlingfiledescriptorslow
+            runbook: k8s/runbook.md#starlingfiledescriptorslow
         - alert: StarlingLogLinesDropped
           expr: increase(starling_log_lines_dropped_total{job=~"starling.*"}[10m]) > 0
           for: 5m
@@ -612,4 +612,4 @@ spec:
               The node's stderr is not read fast enough, or the disk of the log is full. The node does not wait. Next:
               `{{ with $labels.namespace }}kubectl -n {{ . }} exec {{ $labels.pod }} -c starling -- {{ end }}starling status` says
               which. Check the log collector and the free disk space on that machine, or set `--log-level` to a less verbose level.
-            runbook: k8s/README.md#starlingloglinesdropped
+            runbook: k8s/runbook.md#starlingloglinesdropped

@@ -1,5 +1,9 @@
-"""Makes the table of alerts in k8s/README.md from the annotations of alerts.yaml, word for word."""
+"""Makes the table of alerts in k8s/runbook.md from the annotations of alerts.yaml, word for word.
 
+Released alerts link to k8s/README.md, so that page gets an anchor for each alert, with a link to its row.
+"""
+
+import pathlib
 import re
 from typing import Any
 
@@ -35,7 +39,7 @@ def placeholder(template: re.Match[str]) -> str:
 
 def cell(text: str) -> str:
     text = re.sub(r"{{(.*?)}}", placeholder, text)
-    return re.sub(r"k8s/README\.md(#[\w-]+)", r"[\g<0>](\1)", text).replace("|", r"\|")
+    return re.sub(r"k8s/(\w+\.md#[\w-]+)", r"[\g<0>](\1)", text).replace("|", r"\|")
 
 
 def row(rule: dict[str, Any]) -> str:
@@ -47,11 +51,22 @@ def row(rule: dict[str, Any]) -> str:
             f'| {cell(notes["summary"])}. {cell(meaning)} | {cell(action)} |\n')
 
 
-def updated(manual: str, alerts: str) -> str:
-    """The text of the manual, with a new table between its two marks."""
-    before, _, rest = manual.partition(BEGIN)
+def link(rule: dict[str, Any]) -> str:
+    name = rule["alert"]
+    return f'<a id="{name.lower()}"></a>[{name}](runbook.md#{name.lower()})'
+
+
+def updated(page: pathlib.Path, text: str) -> str:
+    """The text of the page, with `text` between its two marks."""
+    before, _, rest = page.read_text(encoding="utf-8").partition(BEGIN)
     _, end, after = rest.partition(END)
     if not end:
-        raise SystemExit(f"k8s/README.md: expected these lines around the table of alerts:\n{BEGIN}{END}")
-    rows = "".join(row(rule) for group in yaml.safe_load(alerts)["groups"] for rule in group["rules"])
-    return f"{before}{BEGIN}\n{HEAD}{rows}\n{END}{after}"
+        raise SystemExit(f"{page}: expected these lines around the alerts:\n{BEGIN}{END}")
+    return f"{before}{BEGIN}\n{text}\n{END}{after}"
+
+
+def pages(k8s: pathlib.Path, alerts: str) -> dict[pathlib.Path, str]:
+    """The new texts of the runbook and the guide in the folder `k8s`."""
+    rules = [rule for group in yaml.safe_load(alerts)["groups"] for rule in group["rules"]]
+    parts = {k8s / "runbook.md": HEAD + "".join(map(row, rules)), k8s / "README.md": ",\n".join(sorted(map(link, rules))) + "\n"}
+    return {page: updated(page, text) for page, text in parts.items()}

@@ -74,7 +74,7 @@ tests:
                 In a full table, each rule has only its reserve for new callers. The rule that takes the most is `keys`.
                 Next: Shorten its windows, or raise `STARLING_MAX_COUNTERS` and the memory limit on all nodes. Twice the counters
                 take about 200MiB on each.
-              runbook: k8s/README.md#starlingcountersalmostfull
+              runbook: k8s/runbook.md#starlingcountersalmostfull
     promql_expr_test:
       - {expr: *firing, eval_time: 11m, exp_samples: [{labels: '{alertname="StarlingCountersAlmostFull"}', value: 1}]}
   - name: StarlingCountersAlmostFull stays silent at eight tenths, and in a short peak

@@ -86,7 +86,7 @@ tests:
               description: >-
                 At 100%, an enforced rule denies them until the period ends. Next: `starling top --rule 'teams' --by usage` names them.
                 Tell them, or raise their limits (docs/overrides.md).
-              runbook: k8s/README.md#starlingbudgetsnearend
+              runbook: k8s/runbook.md#starlingbudgetsnearend
     promql_expr_test:
       - {expr: *firing, eval_time: 9m, exp_samples: []}
       - {expr: *firing, eval_time: 16m, exp_samples: [{labels: '{alertname="StarlingBudgetsNearEnd"}', value: 1}]}
