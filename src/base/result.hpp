@@ -18,7 +18,7 @@ enum class ErrorCode : std::uint8_t {
   unknown_kind,         ///< a kind of message this node does not know; detail: that kind
   wrong_port,           ///< a message that belongs to the other UDP port
   malformed,            ///< FlatBuffers verification failed
-  bad_field,            ///< a field is outside its bounds; detail: its number in protocol/README.md
+  bad_field,            ///< a field is outside its bounds; detail: its number in the protocol's pages
   from_self,            ///< our own packet came back
   unknown_sender,       ///< counts or a pull from an origin that is not a live peer
   table_full,           ///< a full table refused a new entry; what fitted was accepted

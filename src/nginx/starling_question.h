@@ -1,8 +1,8 @@
 /// What the module sends to a node: the `KEY=VALUE` words of a directive, and the HTTP request that they
 /// make.
 ///
-/// A question has memory of its own, because it outlives a client that leaves. `protocol/README.md` describes
-/// the headers.
+/// A question has memory of its own, because it outlives a client that leaves. `protocol/gateways.md`
+/// describes the headers.
 #pragma once
 
 #include <ngx_config.h>

@@ -1,5 +1,5 @@
 /// What holds of every packet that a decoder takes, whoever made it: its message is within the bounds of
-/// protocol/README.md, and written again and read again it is the same message.
+/// the protocol's pages, and written again and read again it is the same message.
 #pragma once
 
 #include <algorithm>

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Five real nodes are broken in one way after the other, and mended: the table of tests/README.md.
+"""Five real nodes are broken in one way after the other, and mended (tests/clusters.md).
 
 `says` demands one thing to do, the same in `status`, `nodes`, `doctor`, the page, the metrics and the log.
 """

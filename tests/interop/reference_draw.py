@@ -1,6 +1,6 @@
 """Draws configurations of envoyproxy/ratelimit, edits of them, and requests. The alphabets are small, so that entries overlap.
 
-What protocol/README.md lists as a difference is not drawn: keys come in one order and have no `_`, a `*` ends its value, no limits
+What protocol/gateways.md lists as a difference is not drawn: keys come in one order and have no `_`, a `*` ends its value, no limits
 replace each other, and there is no `quota_mode`."""
 
 import copy

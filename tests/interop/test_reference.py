@@ -58,7 +58,7 @@ class Asker:
 
 
 def essence(answer, question):
-    """The answer without what protocol/README.md lists."""
+    """The answer without what protocol/gateways.md lists."""
     is_denied, is_alone = answer["overallCode"] != "OK", len(question["descriptors"]) == 1
     limits = [(each["currentLimit"].get("requestsPerUnit", 0), each["currentLimit"]["unit"]) if "currentLimit" in each else None
               for each in answer["statuses"]]

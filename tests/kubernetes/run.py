@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs the manifests of k8s/ on a real Kubernetes, and checks under light load that limits hold. tests/README.md has more.
+"""Runs the manifests of k8s/ on a real Kubernetes, and checks under light load that limits hold. tests/clusters.md has more.
 
 Without --kubeconfig and --context it starts clusters of its own, which needs root:
 

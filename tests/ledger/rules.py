@@ -13,7 +13,7 @@ CALLERS = {
     "eve": {"user": "eve", "team": "blue", "tier": "gold"},
 }
 # Every file has a rule for each of these keys, whose callers fill a table. No other limit has these lengths, so their ended
-# windows must give way (protocol/README.md).
+# windows must give way (protocol/README.md#full-tables).
 FILLERS = {"brief": Window("4s"), "long": Window("1000s")}
 
 

@@ -1,4 +1,4 @@
-/* The claims of `admission: strict` (protocol/README.md, "Claim") for one counter in one fixed window.
+/* The claims of `admission: strict` (protocol/claims.md) for one counter in one fixed window.
  * `scripts/check model` searches all schedules. The names are those of src/cluster/strict.
  *
  * Properties

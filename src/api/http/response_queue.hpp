@@ -2,7 +2,7 @@
 ///
 /// HTTP/1.1 needs them in the order of the requests, so later ones are held back. The nginx module takes them
 /// in any order. Even then the response that closes the connection comes last, because it says that open
-/// requests are not counted (protocol/README.md, "The nginx module and its node").
+/// requests are not counted (protocol/gateways.md, "The nginx module and its node").
 #pragma once
 
 #include <cstddef>

@@ -1,7 +1,7 @@
 /// The last rules of the xDS server in `--state-dir`, for a start while the server and all neighbors are
 /// away.
 ///
-/// protocol/README.md has the format. The functions block.
+/// protocol/succession.md has the format. The functions block.
 #pragma once
 
 #include <string>

@@ -1,6 +1,6 @@
 /// Faults that change the key files of the nodes while the cluster runs.
 ///
-/// `KeyChanges` rotates keys in the steps that protocol/README.md gives to operators: add the new key
+/// `KeyChanges` rotates keys in the steps that docs/securing.md gives to operators: add the new key
 /// behind the old one on all nodes, then move it to the front, then remove the old key. The change from
 /// plain packets to sealed ones has similar steps. The nodes get each key ring one after the other, in
 /// random order; the next step waits until every running node uses the current ring. `ForeignKeys` is an

@@ -96,7 +96,7 @@ class Sender {
 
   /// A forged packet with a high counter makes nodes refuse the real origin's packets until its own counter
   /// is as high. The forger stays within a few packets of the real counter, so that this heals together
-  /// with the faults (protocol/README.md lists what a holder of the key can do).
+  /// with the faults (protocol/attacks.md lists what a holder of the key can do).
   static bool is_far_ahead(const Voice& voice, const std::array<std::uint64_t, 2>& highest) {
     for (std::size_t port = 0; port < highest.size(); ++port)
       if (highest[port] != 0 && voice.counters[port] > highest[port] + ahead_max) return true;

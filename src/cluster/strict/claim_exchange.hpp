@@ -3,7 +3,7 @@
 /// A claim wants hits in some counters, and has a Lamport time. Each peer answers with its *ceiling*: what it
 /// has admitted, plus its allowance, plus what its own earlier claims want. What the ceilings leave of a
 /// limit may be granted. No answer waits for anything, and the earliest claim is held up by no other, so
-/// there is no deadlock. protocol/README.md has the proof.
+/// there is no deadlock. protocol/claims.md has the proof.
 ///
 /// Source: the order of Ricart and Agrawala (1981), for the escrow of O'Neil (1986).
 #pragma once

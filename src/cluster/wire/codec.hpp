@@ -2,7 +2,7 @@
 ///
 /// The decoder trusts no input. It checks the header and unseals a sealed body. Then FlatBuffers verifies the
 /// whole buffer before any field is read. Then every field is checked against the bounds in
-/// protocol/README.md. If any of this fails, the result is an Error and nothing else.
+/// the protocol's pages. If any of this fails, the result is an Error and nothing else.
 #pragma once
 
 #include <flatbuffers/flatbuffers.h>

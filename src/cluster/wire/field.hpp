@@ -9,7 +9,7 @@
 
 namespace starling::wire {
 
-/// Numbers of the fields in protocol/README.md, reported as the detail of bad_field.
+/// Numbers of the fields in the protocol's pages, reported as the detail of bad_field.
 enum class Field : std::uint32_t {
   sender = 1,
   origin = 2,

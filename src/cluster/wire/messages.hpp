@@ -1,4 +1,4 @@
-/// The messages of protocol/README.md as plain structs. Decoded ones are already checked.
+/// The messages of protocol/starling.fbs as plain structs. Decoded ones are already checked.
 #pragma once
 
 #include <array>

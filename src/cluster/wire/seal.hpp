@@ -10,7 +10,7 @@
 /// | 40 | n | the body of a plain packet, encrypted with ChaCha20 |
 /// | 40 + n | 16 | Poly1305 tag over header, cluster name and body |
 ///
-/// All numbers are little endian. The reasons are in `sealer.hpp`, `unsealer.hpp` and protocol/README.md.
+/// All numbers are little endian. The reasons are in `sealer.hpp`, `unsealer.hpp` and protocol/packets.md.
 #pragma once
 
 #include <array>

@@ -1,4 +1,4 @@
-/// A file of saved counts: datagrams as the nodes send them, one after the other. protocol/README.md has
+/// A file of saved counts: datagrams as the nodes send them, one after the other. protocol/succession.md has
 /// the format.
 ///
 /// A file only grows, until a new one replaces it. So whatever stops the writer, everything before is intact.

@@ -1,7 +1,7 @@
 /// Makes the key, the window and the label of each kind of row (`base/row_label.hpp`).
 ///
 /// All versions of a cluster must arrive at the same keys and windows, so no number here may ever change.
-/// protocol/README.md lists them. Keys are hashes, so any constants keep the kinds apart.
+/// protocol/counters.md lists them. Keys are hashes, so any constants keep the kinds apart.
 #pragma once
 
 #include <algorithm>

@@ -1,5 +1,5 @@
 /// Packets that are good FlatBuffers and yet say what must not be said: each is refused with the number of
-/// the field, as in protocol/README.md.
+/// the field, as in the protocol's pages.
 #include <doctest/doctest.h>
 
 #include <tuple>

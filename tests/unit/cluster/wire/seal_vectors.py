@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Seals recorded plain packets without a line of Starling's code, as protocol/README.md says.
+"""Seals recorded plain packets without a line of Starling's code, as protocol/packets.md says.
 
 seal_vectors.py PLAIN_DIR... SEALED_DIR writes SEALED_DIR/NAME.hex for each packet in `packets`; with --check it writes
 nothing and fails if a file says otherwise. Everything but BLAKE2b (hashlib) is written out below and is held to the
