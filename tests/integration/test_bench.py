@@ -292,7 +292,12 @@ class Book(unittest.TestCase):
         old, new = ((top / "docs/benchmarks.md").read_text(encoding="utf-8").splitlines() for top in (tree, copy))
         row, conditions = (line for line, before in zip(new, old, strict=True) if line != before)
         self.assertIn("| 50 % | alone: 25 % |", row)
-        self.assertIn("commit 0123456789", conditions)
+        self.assertIn("For `idle`: a machine, 2 cores; commit 0123456789, built with -O2.", conditions)
+
+    def test_equal_conditions_are_stated_once(self):
+        self.assertEqual(book.stated_once({"a": "X.", "b": "X."}), "For all steps: X.")
+        self.assertEqual(book.stated_once({"a": "Y.", "b": "X.", "c": "X.", "d": "Y.", "e": "X."}),
+                         "For `a`, `d`: Y. For all other steps: X.")
 
     def test_the_flags_are_those_that_the_compiler_got_for_the_program(self):
         folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))

@@ -98,7 +98,7 @@ def extract(record):
         return found
 
     def conditions(step):
-        line = find(step, r"(?s)`scripts/bench .*?(?=\n\n)")[0].replace("\n", " ")
+        line = find(step, r"(?s)`scripts/bench [^`]*`:\s(.*?)\n\n")[0].replace("\n", " ")
         return re.sub(r" of [\d-]+[^,]*(?=, built)|; measured [^.]*", "", line)  # the record keeps the story of the run
     rows = ["| what | Starling | others, in the same run | step |", "|---|---|---|---|"]
     for step, title, pattern in extracted:
@@ -109,7 +109,17 @@ def extract(record):
     costs += [f"| {what} | {ours} | {theirs.partition(': ')[2]} |" for what, ours, theirs in find("cluster", r"(\d+ nodes, (?!idle)[^|]*): CPU" + _cells)]
     steps = dict.fromkeys([step for step, *_ in extracted] + ["cluster", "gateways"])
     return {"node": "\n".join(rows), "cluster": "\n".join(costs),
-            "gateways": "\n".join(ways), "conditions": "\n".join(f"- {conditions(step)}" for step in steps)}
+            "gateways": "\n".join(ways), "conditions": stated_once({step: conditions(step) for step in steps})}
+
+
+def stated_once(conditions):
+    """A paragraph with the conditions that most steps share, and the exceptions. `conditions`: a text for each step."""
+    steps = {}
+    for step, text in conditions.items():
+        steps.setdefault(text, []).append(f"`{step}`")
+    usual = max(steps, key=lambda text: len(steps[text]))
+    exceptions = [f"For {', '.join(names)}: {text}" for text, names in steps.items() if text != usual]
+    return " ".join([*exceptions, f"For all {'other ' if exceptions else ''}steps: {usual}"])
 
 
 def write(tree, step, text):
