@@ -8,7 +8,7 @@
 #include <string_view>
 
 #include "admin/override_reach.hpp"
-#include "health/override_texts.hpp"
+#include "health/logs/override_texts.hpp"
 #include "metrics/page.hpp"
 
 namespace starling {

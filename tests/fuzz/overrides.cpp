@@ -9,7 +9,7 @@
 #include "admin/override_json.hpp"
 #include "engine/engine.hpp"
 #include "engine_service.hpp"
-#include "health/override_texts.hpp"
+#include "health/logs/override_texts.hpp"
 #include "rules_file/config_file.hpp"
 #include "target.hpp"
 

@@ -52,13 +52,13 @@ class Names(ClusterCase):
         self.assert_documented(routes, "asking", "operating")
 
     def test_the_advice_codes_are_those_of_the_product(self):
-        advice, doctor = sources("host/health/*advice*.cpp"), sources("cli/doctor.cpp")
+        advice, doctor = sources("host/health/*/*advice*.cpp"), sources("cli/commands/doctor.cpp")
         codes = re.findall(r'"([a-z]+(?:_[a-z]+)+)"', advice)
         codes += re.findall(r'(?:\.code = |\b(?:add|note|cause)\(\s*)"([a-z]+)"', advice)
         codes += re.findall(r'(?m)^ +"([a-z_]+)"\);', doctor)
         self.assert_documented(codes, "advice")
         listed = re.findall(r"`(\w+)`", " ".join(re.findall(r"(?m)^\| (`.*?) \|", pages["advice"])))
-        everything = sources("host/health/*pp", "base/result.hpp") + doctor
+        everything = sources("host/health/**/*pp", "base/result.hpp") + doctor
         self.assertEqual([code for code in listed if f'"{code}"' not in everything], [])
 
 

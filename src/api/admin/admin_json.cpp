@@ -7,7 +7,7 @@
 
 #include "base/build.hpp"
 #include "config/key_file.hpp"
-#include "health/advice.hpp"
+#include "health/advice/advice.hpp"
 #include "rules/duration_text.hpp"
 
 namespace starling::admin {

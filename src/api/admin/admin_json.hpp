@@ -8,7 +8,7 @@
 
 #include "engine/view.hpp"
 #include "frontend/front_end_status.hpp"
-#include "health/advice.hpp"
+#include "health/advice/advice.hpp"
 #include "health/status.hpp"
 #include "http/response.hpp"
 

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "base/build.hpp"
-#include "health/peer_advice.hpp"
+#include "health/advice/peer_advice.hpp"
 
 namespace starling::admin {
 namespace {

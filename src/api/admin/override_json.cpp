@@ -15,7 +15,7 @@
 #include "base/amount_text.hpp"
 #include "base/shown_text.hpp"
 #include "counter/window.hpp"
-#include "health/override_texts.hpp"
+#include "health/logs/override_texts.hpp"
 #include "rules/duration_text.hpp"
 #include "rules_file/address_advice.hpp"
 

@@ -8,7 +8,7 @@
 
 #include "base/shown_text.hpp"
 #include "callers/name_book.hpp"
-#include "health/differing_rules.hpp"
+#include "health/watches/differing_rules.hpp"
 #include "rules/duration_text.hpp"
 #include "rules/limit_window.hpp"
 

@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "health/differing_rules.hpp"
+#include "health/watches/differing_rules.hpp"
 #include "metrics/families.hpp"
 #include "metrics/label_text.hpp"
 

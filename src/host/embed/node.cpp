@@ -17,7 +17,7 @@
 #include "embed/program_text.hpp"
 #include "embed/public_view.hpp"
 #include "embed/stopper.hpp"
-#include "health/differing_rules.hpp"
+#include "health/watches/differing_rules.hpp"
 
 namespace starling::embed {
 namespace {

@@ -5,8 +5,8 @@
 
 #include "base/build.hpp"
 #include "embed/program_text.hpp"
-#include "health/advice.hpp"
-#include "health/differing_rules.hpp"
+#include "health/advice/advice.hpp"
+#include "health/watches/differing_rules.hpp"
 
 namespace starling::embed {
 

@@ -5,13 +5,13 @@
 #include <algorithm>
 #include <cmath>
 
-#include "health/admission_advice.hpp"
-#include "health/arrival_advice.hpp"
-#include "health/caller_naming.hpp"
-#include "health/incident_texts.hpp"
-#include "health/override_texts.hpp"
-#include "health/rule_advice.hpp"
-#include "health/setup_advice.hpp"
+#include "health/advice/admission_advice.hpp"
+#include "health/advice/arrival_advice.hpp"
+#include "health/advice/caller_naming.hpp"
+#include "health/advice/rule_advice.hpp"
+#include "health/advice/setup_advice.hpp"
+#include "health/logs/incident_texts.hpp"
+#include "health/logs/override_texts.hpp"
 
 namespace starling {
 namespace {

@@ -6,17 +6,17 @@
 
 #include "discovery/resolver.hpp"
 #include "engine/engine.hpp"
-#include "health/advice_log.hpp"
-#include "health/ban_log.hpp"
-#include "health/cost_watch.hpp"
-#include "health/denial_log.hpp"
-#include "health/edit_watch.hpp"
-#include "health/key_standing.hpp"
+#include "health/logs/advice_log.hpp"
+#include "health/logs/ban_log.hpp"
+#include "health/logs/denial_log.hpp"
+#include "health/logs/peer_log.hpp"
 #include "health/node_counts.hpp"
-#include "health/overshoot_watch.hpp"
-#include "health/peer_log.hpp"
-#include "health/standstill.hpp"
-#include "health/unlisted_peers.hpp"
+#include "health/watches/cost_watch.hpp"
+#include "health/watches/edit_watch.hpp"
+#include "health/watches/key_standing.hpp"
+#include "health/watches/overshoot_watch.hpp"
+#include "health/watches/standstill.hpp"
+#include "health/watches/unlisted_peers.hpp"
 
 namespace starling {
 

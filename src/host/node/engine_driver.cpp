@@ -14,7 +14,7 @@
 #include "config/key_file.hpp"
 #include "config/node_name.hpp"
 #include "discovery/own_addresses.hpp"
-#include "health/override_texts.hpp"
+#include "health/logs/override_texts.hpp"
 #include "node/engine_options.hpp"
 
 namespace starling {

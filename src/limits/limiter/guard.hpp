@@ -20,7 +20,7 @@
 ///
 /// The shares and the number of nodes per slot are the best found in simulations. Larger shares (1.5 and 2
 /// times remaining / N) admit 0.1 and 0.4 % too much at 100 times the limit. Half as many nodes per slot deny
-/// twice as much for no gain, and twice as many admit 0.1 % too much. Measurements: protocol/README.md.
+/// twice as much for no gain, and twice as many admit 0.1 % too much. Measurements: protocol/accuracy.md.
 #pragma once
 
 #include <cstddef>

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "../contains.hpp"
-#include "cli/output.hpp"
+#include "cli/terminal/output.hpp"
 
 namespace starling::cli::testing {
 

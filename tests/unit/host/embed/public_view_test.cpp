@@ -3,7 +3,7 @@
 
 #include <doctest/doctest.h>
 
-#include "health/advice.hpp"
+#include "health/advice/advice.hpp"
 
 #include <vector>
 

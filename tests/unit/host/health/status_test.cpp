@@ -1,4 +1,4 @@
-#include "health/advice.hpp"
+#include "health/advice/advice.hpp"
 
 #include <doctest/doctest.h>
 

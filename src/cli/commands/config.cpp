@@ -1,0 +1,156 @@
+#include "cli/commands/config.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <cerrno>
+#include <cstdio>
+#include <cstring>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/shown_text.hpp"
+#include "cli/client/asking.hpp"
+#include "cli/terminal/output.hpp"
+#include "config/config_source.hpp"
+#include "config/settings.hpp"
+
+namespace starling::cli {
+namespace {
+
+constexpr std::array<std::string_view, 2> validate_formats{"text", "json"};
+
+struct Validate {
+  std::vector<std::string> paths;
+  bool json = false;
+};
+
+struct Verdict {
+  std::string path;
+  bool has_rules = false;
+  std::size_t rules_count = 0;
+  std::vector<std::string> errors;
+  std::vector<std::string> warnings;
+  std::vector<std::string> notes;
+};
+
+/// Such a limit is usually meant exactly, as for logins, and parallel requests at several nodes exceed it
+/// most.
+bool is_small(const Limit& limit) {
+  return limit.requests > 0 && limit.requests <= 20 && limit.window_s >= 60 && limit.delay_ms == 0;
+}
+
+/// One line for all rules, because a file may have thousands. Empty if no rule needs it.
+std::string strict_note(const RuleSet& rules) {
+  const Rule* first = nullptr;
+  std::size_t count = 0;
+  for (const Rule& rule : rules.rules) {
+    // The files of envoyproxy/ratelimit cannot say `admission`.
+    if (rule.admission == Admission::strict || rule.unit != LimitUnit::requests || rule.expected_cost > 0 ||
+        !rule.counted_path.empty() || std::ranges::none_of(rule.limits, is_small))
+      continue;
+    if (count++ == 0) first = &rule;
+  }
+  if (first == nullptr) return {};
+  return fmt::format(
+      "{}: note: rule {} {} a small limit. Requests that reach several nodes at once can exceed it. To keep "
+      "it exactly, add `admission: strict` and `when_full: deny`, and let the gateway wait 1 s for an answer",
+      first->from, in_quotes(first->name), count == 1 ? "has" : fmt::format("and {} more have", count - 1));
+}
+
+/// Stops reading once the text is longer than `config_bytes_max`; `understand_config` then reports that.
+tl::expected<ConfigTexts, ConfigProblems> read_standard_input() {
+  std::string text;
+  std::string chunk(std::size_t{64} * 1024, '\0');
+  while (text.size() <= config_bytes_max) {
+    const std::size_t bytes = std::fread(chunk.data(), 1, chunk.size(), stdin);
+    text.append(chunk, 0, bytes);
+    if (bytes == 0) break;
+  }
+  if (std::ferror(stdin) == 0) return ConfigTexts{{"standard input", std::move(text)}};
+  return tl::unexpected(
+      ConfigProblems{.lines = {fmt::format("standard input: expected YAML, found: {}; pipe a file into it",
+                                           std::strerror(errno))}});
+}
+
+/// Checks `path` as a node does that starts with it.
+Verdict judge(const std::string& path) {
+  const bool piped = path == "-";
+  Verdict verdict{.path = piped ? "standard input" : path};
+  const auto texts = piped ? read_standard_input() : read_config_texts(path);
+  const auto config = texts ? understand_config(*texts) : tl::unexpected(texts.error());
+  if (!config) {
+    verdict.errors = config.error().lines;
+    return verdict;
+  }
+  verdict.has_rules = config->has_rules;
+  verdict.rules_count = config->rules.rules.size();
+  verdict.errors = setting_faults(config->settings);
+  for (const ConfigError& warning : config->warnings)
+    verdict.warnings.push_back(warning.to_string("warning: "));
+  if (std::string note = strict_note(config->rules); !note.empty() && verdict.errors.empty())
+    verdict.notes.push_back(std::move(note));
+  return verdict;
+}
+
+Json to_json(const Verdict& verdict) {
+  return {{"path", verdict.path},     {"ok", verdict.errors.empty()}, {"rules", verdict.rules_count},
+          {"errors", verdict.errors}, {"warnings", verdict.warnings}, {"notes", verdict.notes}};
+}
+
+void tell(const Verdict& verdict) {
+  for (const std::string& line : verdict.errors) fmt::print(stderr, "{}\n", line);
+  for (const std::string& line : verdict.warnings) fmt::print(stderr, "{}\n", line);
+  for (const std::string& line : verdict.notes) fmt::print(stderr, "{}\n", line);
+  if (!verdict.errors.empty()) return;
+  fmt::print("{}: ok, {} rule{}{}\n", verdict.path, verdict.rules_count, verdict.rules_count == 1 ? "" : "s",
+             verdict.has_rules ? "" : ", the built-in one, because there is no `rules` key");
+}
+
+int run(const Validate& validate) {
+  int code = 0;
+  Json all = Json::array();
+  for (const std::string& path : validate.paths) {
+    const Verdict verdict = judge(path);
+    if (!verdict.errors.empty()) code = 1;
+    if (validate.json)
+      all.push_back(to_json(verdict));
+    else
+      tell(verdict);
+  }
+  if (validate.json) fmt::print("{}\n", all.dump(2, ' ', false, Json::error_handler_t::replace));
+  return code;
+}
+
+}  // namespace
+
+CLI::App* add_config(CLI::App& app, int& exit_code) {
+  CLI::App* config = app.add_subcommand("config", "Check and convert configuration files; needs no node");
+  config->require_subcommand(1);
+  CLI::App* validate =
+      config->add_subcommand("validate", "Check files or directories of rules and settings for errors");
+  const auto options = std::make_shared<Validate>();  // the callback outlives this function
+  validate
+      ->add_option("paths", options->paths,
+                   "File or directory, as for `starling node --config`; - is standard input")
+      ->type_name("FILE|DIR")
+      ->required();
+  validate
+      ->add_option_function<std::string>(
+          "-o,--output", [options](const std::string& format) { options->json = format == "json"; },
+          "Output format [default: text]")
+      ->type_name("text|json")
+      ->check(expecting_one_of(validate_formats));
+  validate->footer(
+      "Each path is checked on its own, as a node does that starts with it. Errors, warnings and notes go "
+      "to\n"
+      "stderr, one per line, with their place in the file.\n"
+      "Exit codes: 0 no errors (there may be warnings and notes), 1 errors, 2 wrong usage.");
+  validate->callback([options, &exit_code] { exit_code = run(*options); });
+  return config;
+}
+
+}  // namespace starling::cli

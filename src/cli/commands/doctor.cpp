@@ -1,0 +1,260 @@
+#include "cli/commands/doctor.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cmath>
+#include <initializer_list>
+#include <set>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "health/advice/advice_texts.hpp"
+
+namespace starling::cli {
+namespace {
+
+const std::initializer_list<std::string_view> about_matching{"unmatched_domain", "unmatched_keys",
+                                                             "untold_keys",      "forwarded_ignored",
+                                                             "forwarded_short",  "source_missing"};
+
+std::string name_and_address(const Json& node) {
+  const std::string name = text_of(node, "name", "");
+  return name.empty() ? text_of(node, "address") : fmt::format("{} ({})", name, text_of(node, "address"));
+}
+
+/// "All addresses" is nothing that a gateway can connect to.
+std::string as_target(const std::string& listener) {
+  if (!listener.starts_with("[::]:") && !listener.starts_with("0.0.0.0:")) return listener;
+  return fmt::format("port {} of this node", listener.substr(listener.rfind(':') + 1));
+}
+
+class Doctor {
+ public:
+  Doctor(const Json& status, const Json& nodes) : status_(status), nodes_(member_of(nodes, "nodes")) {
+    for (const Json& node : nodes_)
+      if (!flag_of(node, "self") && text_of(node, "state") == "alive") peers_.push_back(&node);
+  }
+
+  Json checks() &&;
+
+ private:
+  void add(std::string_view name, std::string_view result, const std::string& text,
+           const Json& code = nullptr) {
+    checks_.push_back({{"name", name}, {"result", result}, {"code", code}, {"text", text}});
+  }
+  /// Adds the check as failed, and returns true, if the node has something to do with one of these codes.
+  bool fails(std::string_view name, std::initializer_list<std::string_view> codes);
+  /// A check that needs a peer.
+  void compare(std::string_view name, std::initializer_list<std::string_view> codes,
+               const std::string& if_well);
+
+  void check_names();
+  void check_peers();
+  void check_gateway();
+  /// What may be a mistake or intended, and so fails no check.
+  void add_notes();
+  void check_this_node();
+  void check_other_nodes();
+
+  const Json& status_;
+  const Json& nodes_;
+  std::vector<const Json*> peers_;  // alive
+  std::set<std::string> told_;      // codes
+  Json checks_ = Json::array();
+};
+
+bool Doctor::fails(std::string_view name, std::initializer_list<std::string_view> codes) {
+  // Notes for a node that runs, but steps for one that is being set up.
+  const std::set<std::string_view> unfinished{"rules_changing",     "mixed_versions",
+                                              "built_in_rule",      "only_learning",
+                                              "peers_unlisted",     "callers_named_differently",
+                                              "unlimited_override", "month_in_memory"};
+  for (const Json& item : member_of(status_, "advice_items")) {
+    const std::string code = text_of(item, "code");
+    if (text_of(item, "kind") == "note" && !unfinished.contains(code)) continue;
+    if (std::find(codes.begin(), codes.end(), code) == codes.end() || !told_.insert(code).second) continue;
+    add(name, "failed", text_of(item, "text"), code);
+    return true;
+  }
+  return false;
+}
+
+void Doctor::compare(std::string_view name, std::initializer_list<std::string_view> codes,
+                     const std::string& if_well) {
+  if (fails(name, codes)) return;
+  add(name, peers_.empty() ? "skipped" : "ok", peers_.empty() ? "no peer answers" : if_well);
+}
+
+void Doctor::check_names() {
+  if (fails("dns", {"dns_not_found", "dns_no_addresses", "dns_timed_out", "dns_refused", "dns_failed",
+                    "peers_unlisted"}))
+    return;
+  const Json& neighborhood = member_of(status_, "neighborhood");
+  const std::string host = text_of(neighborhood, "host", "");
+  if (host.empty()) return add("dns", "skipped", "no --neighborhood-host: a cluster of one");
+  SomeOf listed;
+  for (const Json& each : member_of(neighborhood, "addresses"))
+    listed.add([&] {
+      std::string endpoint = each.is_string() ? printable(each.get<std::string>()) : "?";
+      for (const Json& node : nodes_)
+        if (const std::string address = text_of(node, "address");
+            endpoint.starts_with(address + ":") || endpoint.starts_with("[" + address + "]"))
+          return name_and_address(node);
+      return endpoint;
+    });
+  if (listed.empty()) return add("dns", "skipped", host + " is not resolved yet");
+  add("dns", "ok", fmt::format("{} lists {}", host, listed.text()));
+}
+
+void Doctor::check_peers() {
+  std::size_t answering = 0;
+  std::size_t with_rules = 0;
+  double skew_ms = 0;
+  for (const Json* peer : peers_) {
+    if (!member_of(*peer, "to_do").is_null() || text_of(*peer, "sync_port") == "answers") ++answering;
+    if (!member_of(*peer, "rules_digest").is_null()) ++with_rules;
+    skew_ms = std::max(skew_ms, std::abs(static_cast<double>(number_of(*peer, "clock_skew_ms"))));
+  }
+  const auto of_peers = [&](std::size_t count) {
+    return count == peers_.size()
+               ? fmt::format("{} peer(s)", count)
+               : fmt::format("{} of {} peers (the others do not tell)", count, peers_.size());
+  };
+  const Json& node = member_of(status_, "node");
+  const std::string same = "the same on " + of_peers(peers_.size());
+  compare("cluster name", {"wrong_cluster"}, fmt::format("{}: {}", same, text_of(node, "cluster")));
+  compare("keys", {"sealed", "not_sealed", "unknown_key", "bad_seal", "key_file_refused", "key_unused"},
+          text_of(member_of(status_, "keys"), "ring", "none: gossip is not encrypted"));
+  compare(
+      "heartbeat port",
+      {"send_failed", "one_way", "peer_unheard", "isolated", "never_answered", "peers_dead", "packet_loss"},
+      "answers from " + of_peers(peers_.size()));
+  compare("sync port", {"sync_blocked", "peer_lag"}, "answers from " + of_peers(answering));
+  compare("clocks", {"clock_skew"}, fmt::format("within {:.0f} ms of this node's", skew_ms));
+  if (!fails("rules", {"reload_refused", "config_vanished", "file_not_read", "xds_unreachable", "xds_refused",
+                       "xds_silent", "rules_differ", "rules_changing"}))
+    add("rules", "ok",
+        fmt::format("{} from {}{}", text_of(status_, "rules_count"), text_of(status_, "rules_from"),
+                    peers_.empty() ? "" : "; the same on " + of_peers(with_rules)));
+}
+
+void Doctor::check_gateway() {
+  const Json& request = member_of(status_, "last_request");
+  if (request.is_null()) {
+    SomeOf asked;
+    for (const Json* peer : peers_)
+      if (number_of(*peer, "requests") > 0) asked.add([&] { return name_and_address(*peer); });
+    const Json& listeners = member_of(status_, "listeners");
+    if (asked.empty())
+      add("gateway", "failed",
+          fmt::format("No gateway has asked since this node started. Send a request through the gateway. If "
+                      "this stays, "
+                      "point the gateway at {} (HTTP) or {} (gRPC), and read its error log.",
+                      as_target(text_of(listeners, "http")), as_target(text_of(listeners, "grpc"))),
+          "no_gateway");
+    else
+      add("gateway", "ok", fmt::format("asks {}, but not this node", asked.text()));
+    return add("matching", "skipped", "no request to look at");
+  }
+  const std::string keys = text_of(request, "keys", "no keys");
+  if (!fails("gateway", {"no_longer_asked"}))
+    add("gateway", "ok",
+        fmt::format("asked {} ago with {} (domain {})", render_age(number_of(request, "ms_ago")), keys,
+                    text_of(request, "domain")));
+  if (fails("matching", about_matching)) return;
+  if (const std::string rules = list_of(request, "rules"); !rules.empty())
+    return add("matching", "ok", "that request matched " + rules);
+  if (number_of(member_of(status_, "counters"), "used") > 0)
+    return add("matching", "ok", "that request matched no rule, but others are counted");
+  add("matching", "failed",
+      fmt::format(
+          "That request ({}) matched no rule, and nothing is counted. Compare it with `starling rules`.",
+          keys),
+      "no_match");
+}
+
+void Doctor::add_notes() {
+  for (const Json& item : member_of(status_, "advice_items"))
+    if (const std::string code = text_of(item, "code");
+        code == "source_unused" || code == "one_private_address" || code == "rule_never_matched")
+      add("matching", "note", text_of(item, "text"), code);
+}
+
+void Doctor::check_this_node() {
+  const std::size_t before = checks_.size();
+  for (const Json& item : member_of(status_, "advice_items")) {
+    const std::string code = text_of(item, "code");
+    // `check_gateway` comes later, because a sick node matters more than a silent gateway.
+    const bool is_later = std::ranges::find(about_matching, code) != about_matching.end();
+    if (text_of(item, "kind") != "note" && !is_later) fails("this node", {code});
+  }
+  if (!flag_of(status_, "ready"))
+    add("this node", "failed",
+        fmt::format("This node is not ready ({}). Ask again in a few seconds.", text_of(status_, "reason")),
+        "not_ready");
+  if (checks_.size() == before) add("this node", "ok", "ready");
+}
+
+void Doctor::check_other_nodes() {
+  for (const Json* peer : peers_)
+    for (const Json& code : member_of(*peer, "to_do"))
+      if (code.is_string() && !told_.contains(code.get<std::string>())) {
+        const std::string address = text_of(*peer, "address");
+        return add("other nodes", "failed",
+                   fmt::format("{} has something to do: {}. Run `starling doctor --server {}`.",
+                               name_and_address(*peer), list_of(*peer, "to_do"),
+                               address.find(':') == std::string::npos ? address : "[" + address + "]"),
+                   "other_node");
+      }
+  compare("other nodes", {}, "they report nothing else");
+}
+
+Json Doctor::checks() && {
+  check_names();
+  check_peers();
+  check_this_node();
+  check_gateway();
+  add_notes();
+  check_other_nodes();
+  compare("versions", {"mixed_versions"}, "all " + text_of(member_of(status_, "node"), "version"));
+  if (!fails("enforcing", {"built_in_rule", "only_learning", "unlimited_override",
+                           "callers_named_differently", "month_in_memory"}))
+    add("enforcing", "ok", "requests above a limit are denied");
+  return std::move(checks_);
+}
+
+}  // namespace
+
+Json diagnose(const Json& status, const Json& nodes) {
+  const Json checks = Doctor(status, nodes).checks();
+  const auto next = std::find_if(checks.begin(), checks.end(),
+                                 [](const Json& check) { return text_of(check, "result") == "failed"; });
+  return {{"node", member_of(nodes, "node")},
+          {"checks", checks},
+          {"next", next == checks.end() ? Json(nullptr) : *next}};
+}
+
+std::string render_diagnosis(const Json& diagnosis, const Paint& paint) {
+  std::vector<std::vector<std::string>> rows;
+  std::string notes;
+  for (const Json& check : member_of(diagnosis, "checks")) {
+    const std::string text = text_of(check, "text");  // its first sentence is the finding
+    const std::string result = text_of(check, "result");
+    const bool has_remedy = result == "failed" || result == "note";
+    rows.push_back(
+        {text_of(check, "name"), result, text.substr(0, has_remedy ? text.find(". ") : text.size())});
+    if (result == "note") notes += fmt::format("\nNote: {}\n", text);
+  }
+  const std::string table = render_table(
+      {"CHECK", "RESULT", "FOUND BY " + text_of(diagnosis, "node")}, rows, paint,
+      [](std::size_t column, std::string_view cell) {
+        return column != 1 ? Hue::plain : cell == "ok" ? Hue::good : cell == "failed" ? Hue::bad : Hue::faint;
+      });
+  const Json& next = member_of(diagnosis, "next");
+  return next.is_null() ? table + notes + "\nAll is well: nothing to do.\n"
+                        : fmt::format("{}{}\nNext: {}\n", table, notes, text_of(next, "text"));
+}
+
+}  // namespace starling::cli

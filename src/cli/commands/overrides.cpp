@@ -1,0 +1,329 @@
+#include "cli/commands/overrides.hpp"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <memory>
+#include <string>
+
+#include "cli/client/asking.hpp"
+#include "cli/client/override_body.hpp"
+#include "cli/client/whoami.hpp"
+#include "cli/commands/rules.hpp"
+#include "cli/views/override_view.hpp"
+#include "cli/views/rules_view.hpp"
+#include "rules/runtime_override.hpp"
+
+namespace starling::cli {
+namespace {
+
+constexpr const char* overrides_target = "/v1/overrides";
+constexpr std::size_t warnings_max = 20;
+/// Ten times the maximum of a node. It ends the loop of `all_overrides` if a node answers without end.
+constexpr std::size_t overrides_max = 200'000;
+
+/// The flags of one command. The callback of the command owns them.
+struct OverrideCall {
+  Asking asking;
+  OverrideFlags flags;
+  std::string kind;
+  bool all = false;
+};
+using Flags = std::shared_ptr<OverrideCall>;
+
+// --- commands
+
+/// Gets all overrides. A node sends a long list in parts.
+tl::expected<Json, std::string> all_overrides(const Asking& asking) {
+  Json all = Json::array();
+  for (;;) {
+    auto part = ask(asking, fmt::format("{}?offset={}", overrides_target, all.size()));
+    if (!part) return part;
+    const Json& overrides = member_of(*part, "overrides");
+    for (const Json& entry : overrides) all.push_back(entry);
+    if (overrides.empty() || number_of(*part, "more") <= 0 || all.size() >= overrides_max) break;
+  }
+  return Json{{"overrides", std::move(all)}};
+}
+
+/// Sets an override and prints its effect.
+int set(const OverrideCall& call, const Json& body) {
+  const auto entry = tell(call.asking, "PUT", overrides_target, body);
+  if (!entry) return complain(entry.error());
+  if (member_of(*entry, "kind") != member_of(body, "kind"))
+    return complain(
+        fmt::format("{} answered without the override; is it the admin port of a node?", call.asking.server));
+  const int shown = show(call.asking, *entry, [&](const Json& document) {
+    return what_holds(document, call.flags.expires) + "\n";
+  });
+  const std::string note = text_of(*entry, "note", "");
+  if (!flag_of(*entry, "applies"))
+    warn(fmt::format("this override has no effect on {}: {}", call.asking.server, note));
+  else if (!note.empty())
+    warn(note);
+  return shown;
+}
+
+int clear(const OverrideCall& call, const Json& body, const std::string& done) {
+  const auto answer = tell(call.asking, "DELETE", overrides_target, body);
+  if (!answer) return complain(answer.error());
+  return show(call.asking, *answer, [&](const Json&) { return done + "\n"; });
+}
+
+/// Deletes all runtime overrides of the rule's limits.
+int clear_all(const OverrideCall& call) {
+  const auto document = all_overrides(call.asking);
+  if (!document) return complain(document.error());
+  const Json chosen = select_overrides(*document, "limits", call.flags.rule);
+  std::size_t count = 0;
+  for (const Json& entry : member_of(chosen, "overrides")) {
+    Json body = {{"kind", "limits"}, {"rule", call.flags.rule}, {"match", member_of(entry, "match")}};
+    if (!call.flags.as.empty()) body["set_by"] = call.flags.as;
+    const auto answer = tell(call.asking, "DELETE", overrides_target, body);
+    if (!answer) return complain(fmt::format("{} ({} deleted before this error)", answer.error(), count));
+    ++count;
+  }
+  if (count == 0)
+    return complain(
+        fmt::format("rule {} has no overrides of its limits to delete", printable(call.flags.rule)));
+  return show(call.asking, Json{{"deleted", count}}, [&](const Json&) {
+    return fmt::format("{} override(s) of rule {} deleted\n", count, printable(call.flags.rule));
+  });
+}
+
+int list(const OverrideCall& call) {
+  return run(
+      call.asking,
+      [&]() -> tl::expected<Json, std::string> {
+        auto document = all_overrides(call.asking);
+        if (!document) return document;
+        return select_overrides(*document, call.kind, call.flags.rule);
+      },
+      [&](const Json& document) {
+        return render_overrides(document, call.asking.wide(), call.asking.paint());
+      },
+      [](const Json&) { return 0; });
+}
+
+/// Turns learning mode on or off, and warns of rules and callers that it does not apply to.
+int set_learning(const OverrideCall& call, bool learning) {
+  if (const int code = set(call, learning_body(call.flags, learning)); code != 0) return code;
+  const auto rules = ask(call.asking, rules_target(call.flags.rule));
+  if (!rules) return call.flags.rule.empty() ? complain(rules.error()) : 0;  // only other nodes have the rule
+  const auto lines = against_learning(*rules, learning);
+  if (lines.empty()) return 0;
+  warn(learning ? "these can still deny requests; `starling rules` shows why:"
+                : "these still allow requests above the limit; `starling rules` shows why:");
+  for (std::size_t i = 0; i < lines.size() && i < warnings_max; ++i) fmt::print(stderr, "  {}\n", lines[i]);
+  if (lines.size() > warnings_max) fmt::print(stderr, "  and {} more\n", lines.size() - warnings_max);
+  return 0;
+}
+
+// --- flags
+
+CLI::App* add_leaf(CLI::App* parent, const char* name, const char* help, const Flags& call) {
+  CLI::App* command = parent->add_subcommand(name, help);
+  call->flags.as = whoami();
+  return command;
+}
+
+void add_rule(CLI::App* command, const Flags& call, bool required) {
+  command
+      ->add_option("--rule", call->flags.rule,
+                   required ? "Name of the rule" : "Name of the rule [default: all rules]")
+      ->type_name("NAME")
+      ->required(required)
+      ->check(expecting([](const std::string& text) {
+        return text.empty() ? std::string("expected the name of a rule, found nothing") : std::string();
+      }));
+}
+
+void add_match(CLI::App* command, const Flags& call, const char* help) {
+  command->add_option("--match", call->flags.match, help)
+      ->type_name("KEY=VALUE")
+      ->allow_extra_args(false)
+      ->check(expecting_entry());
+}
+
+void add_as(CLI::App* command, const Flags& call) {
+  // The help names the variables, not their values: the manual page is built from it.
+  command->add_option("--as", call->flags.as, "Your name, shown with the override [default: $USER@HOSTNAME]")
+      ->type_name("NAME");
+}
+
+void add_expires(CLI::App* command, const Flags& call) {
+  command
+      ->add_option("--expires", call->flags.expires, "Expires after this time, such as 1h [default: never]")
+      ->type_name("DURATION")
+      ->check(expecting(wrong_expires));
+}
+
+std::string twice(const std::vector<std::string>& match) {
+  for (std::size_t i = 0; i < match.size(); ++i)
+    for (std::size_t j = 0; j < i; ++j)
+      if (match[i].substr(0, match[i].find('=')) == match[j].substr(0, match[j].find('=')))
+        return fmt::format("--match: expected each key once, found {} and {}", printable(match[j]),
+                           printable(match[i]));
+  return {};
+}
+
+/// Checks a condition across several flags, which CLI11 cannot express. Throws CLI11's error, which
+/// `parse_command_line` reports as wrong usage.
+void require(bool holds, const std::string& message) {
+  if (!holds) throw CLI::ValidationError(message);
+}
+
+void add_override(CLI::App& app, int& exit_code) {
+  CLI::App* parent =
+      app.add_subcommand("override", "Change limits while the cluster runs: set, list, delete");
+  parent->require_subcommand(1);
+
+  const auto setting = std::make_shared<OverrideCall>();
+  CLI::App* set_command =
+      add_leaf(parent, "set", "Set the limits of a rule, or of some of its callers", setting);
+  add_change_options(*set_command, setting->asking);
+  add_rule(set_command, setting, true);
+  add_match(set_command, setting,
+            "Callers that it applies to, such as principal=alice or area=eu-* [default: all callers]");
+  CLI::Option* limit =
+      set_command
+          ->add_option("--limit", setting->flags.limits,
+                       "New limit, such as 2000/10s, 50usd/month or 10GB/day; may be repeated")
+          ->type_name("AMOUNT/WINDOW")
+          ->allow_extra_args(false)
+          ->check(expecting(wrong_limit));
+  set_command->add_flag("--unlimited", setting->flags.unlimited, "Remove all limits")->excludes(limit);
+  add_expires(set_command, setting);
+  add_as(set_command, setting);
+  set_command->callback([setting, &exit_code] {
+    const OverrideFlags& flags = setting->flags;
+    require(flags.unlimited || !flags.limits.empty(),
+            "expected --limit AMOUNT/WINDOW or --unlimited, found neither");
+    require(twice(flags.match).empty(), twice(flags.match));
+    exit_code = set(*setting, limits_body(flags));
+  });
+
+  const auto listing = std::make_shared<OverrideCall>();
+  CLI::App* list_command = add_leaf(parent, "list", "List all overrides that were set at runtime", listing);
+  add_asking(*list_command, listing->asking, AsksFor::watching);
+  add_rule(list_command, listing, false);
+  list_command->add_option("--kind", listing->kind, "Only overrides of this kind [default: all]")
+      ->type_name(fmt::format("{}", fmt::join(override_kind_names, "|")))
+      ->check(expecting_one_of(override_kind_names));
+  list_command->callback([listing, &exit_code] { exit_code = list(*listing); });
+
+  const auto deleting = std::make_shared<OverrideCall>();
+  CLI::App* delete_command =
+      add_leaf(parent, "delete", "Delete overrides that `override set` has created", deleting);
+  add_change_options(*delete_command, deleting->asking);
+  add_rule(delete_command, deleting, true);
+  add_match(delete_command, deleting,
+            "The same as in `override set` [default: the override for all callers]");
+  delete_command->add_flag("--all", deleting->all, "Delete all overrides of the rule's limits");
+  add_as(delete_command, deleting);
+  delete_command->callback([deleting, &exit_code] {
+    const OverrideFlags& flags = deleting->flags;
+    require(!deleting->all || flags.match.empty(), "expected either --all or --match, found both");
+    require(twice(flags.match).empty(), twice(flags.match));
+    exit_code =
+        deleting->all
+            ? clear_all(*deleting)
+            : clear(*deleting, subject_body("limits", flags),
+                    fmt::format("the override of rule {}{} is deleted", printable(flags.rule),
+                                flags.match.empty()
+                                    ? ""
+                                    : printable(fmt::format(" for {}", fmt::join(flags.match, ", ")))));
+  });
+}
+
+void add_learning(CLI::App& app, int& exit_code) {
+  CLI::App* parent = app.add_subcommand(
+      "learning", "Learning mode, in which rules count but never deny: on, off, clear, status");
+  parent->require_subcommand(1);
+  for (const bool on : {true, false}) {
+    const auto call = std::make_shared<OverrideCall>();
+    CLI::App* command = add_leaf(
+        parent, on ? "on" : "off",
+        on ? "Turn learning mode on, for all rules or for one: count and report, never deny"
+           : "Turn learning mode off, for one rule or for all that the file does not set to learning",
+        call);
+    add_change_options(*command, call->asking);
+    add_rule(command, call, false);
+    add_expires(command, call);
+    add_as(command, call);
+    command->callback([call, on, &exit_code] { exit_code = set_learning(*call, on); });
+  }
+  const auto clearing = std::make_shared<OverrideCall>();
+  CLI::App* clear_command = add_leaf(parent, "clear", "Undo `on` or `off`: the file decides again", clearing);
+  add_change_options(*clear_command, clearing->asking);
+  add_rule(clear_command, clearing, false);
+  add_as(clear_command, clearing);
+  clear_command->callback([clearing, &exit_code] {
+    const std::string& rule = clearing->flags.rule;
+    exit_code = clear(
+        *clearing, subject_body("learning", clearing->flags),
+        rule.empty() ? "the file decides again which rules learn, except rules with an override of their own"
+                     : fmt::format("rule {} has no override of its own; the setting for all rules or the "
+                                   "file decides if it learns",
+                                   printable(rule)));
+  });
+  const auto showing = std::make_shared<OverrideCall>();
+  CLI::App* status =
+      add_leaf(parent, "status", "Show which rules are in learning mode, and where that is set", showing);
+  add_asking(*status, showing->asking, AsksFor::watching);
+  add_rule(status, showing, false);
+  status->callback([showing, &exit_code] {
+    exit_code = run(showing->asking, rules_target(showing->flags.rule), [showing](const Json& document) {
+      return render_learning(document, showing->asking.paint());
+    });
+  });
+}
+
+/// Adds `enforce` or `ignore`, which differ only in the list that they change.
+void add_callers(CLI::App& app, int& exit_code, const char* name, const char* help, const char* kind) {
+  CLI::App* parent = app.add_subcommand(name, help);
+  parent->require_subcommand(1);
+  for (const bool adding : {true, false}) {
+    const auto call = std::make_shared<OverrideCall>();
+    CLI::App* command = add_leaf(parent, adding ? "add" : "remove",
+                                 adding ? "Add a caller to the list" : "Remove a caller from the list", call);
+    add_change_options(*command, call->asking);
+    command
+        ->add_option("principal", call->flags.principal,
+                     "Value by which the rules distinguish the caller, such as alice")
+        ->type_name("PRINCIPAL");
+    add_rule(command, call, false);
+    add_match(command, call,
+              "Instead of a principal: callers whose requests have this value, such as tier=free");
+    if (adding) add_expires(command, call);
+    add_as(command, call);
+    command->callback([call, adding, kind, &exit_code] {
+      const OverrideFlags& flags = call->flags;
+      require(flags.principal.empty() != flags.match.empty(),
+              fmt::format("expected either PRINCIPAL or --match, found {}",
+                          flags.match.empty() ? "neither" : "both"));
+      require(twice(flags.match).empty(), twice(flags.match));
+      exit_code =
+          adding ? set(*call, caller_body(kind, flags))
+                 : clear(*call, subject_body(kind, flags), fmt::format("removed from the {} list", kind));
+    });
+  }
+  const auto listing = std::make_shared<OverrideCall>();
+  listing->kind = kind;
+  CLI::App* list_command = add_leaf(parent, "list", "Show the list", listing);
+  add_asking(*list_command, listing->asking, AsksFor::watching);
+  add_rule(list_command, listing, false);
+  list_command->callback([listing, &exit_code] { exit_code = list(*listing); });
+}
+
+}  // namespace
+
+void add_runtime(CLI::App& app, int& exit_code) {
+  add_override(app, exit_code);
+  add_learning(app, exit_code);
+  add_callers(app, exit_code, "enforce", "Callers that are denied even in learning mode: add, remove, list",
+              "enforcing");
+  add_callers(app, exit_code, "ignore", "Callers that are never denied: add, remove, list", "ignoring");
+}
+
+}  // namespace starling::cli

@@ -1,0 +1,91 @@
+#include "cli/commands/usage.hpp"
+
+#include <fmt/format.h>
+
+#include <array>
+#include <memory>
+#include <string_view>
+
+#include "cli/client/asking.hpp"
+#include "cli/terminal/standard_output.hpp"
+#include "cli/views/usage_view.hpp"
+#include "http/query.hpp"
+
+namespace starling::cli {
+namespace {
+
+constexpr std::array<std::string_view, 5> usage_formats{"table", "wide", "json", "yaml", "csv"};
+constexpr std::array<std::string_view, 2> usage_periods{"current", "previous"};
+constexpr std::array<std::string_view, 4> usage_pers{"day", "week", "month", "year"};
+
+struct UsageFlags {
+  Asking asking;
+  std::string rule;
+  std::string period = "current";
+  std::string per;
+  std::string format = "table";
+};
+
+tl::expected<UsageView, std::string> read_usage(const UsageFlags& flags) {
+  std::string first = "/v1/usage";
+  if (!flags.rule.empty()) http::append_query_parameter(first, "rule", flags.rule);
+  if (!flags.per.empty()) http::append_query_parameter(first, "per", flags.per);
+  http::append_query_parameter(first, "period", flags.period);
+  UsageView view;
+  for (std::string after;;) {
+    std::string target = first;
+    if (!after.empty()) http::append_query_parameter(target, "after", after);
+    const auto page = ask(flags.asking, target);
+    if (!page && page.error().find("/v1/top") != std::string::npos)  // the list of the node's paths
+      return tl::unexpected<std::string>(
+          "--server: expected a node that knows `usage`, found one of version 0.2.0 or older; ask a newer "
+          "one");
+    if (!page) return tl::unexpected(page.error());
+    const std::string next = text_of(*page, "next", "");
+    if (!member_of(*page, "rows").is_array() || (!next.empty() && next == after))
+      return tl::unexpected<std::string>(
+          "--server: expected the next page of /v1/usage, found something else; is it the admin port of a "
+          "node?");
+    view.add(*page);
+    if (next.empty()) return view;
+    after = next;
+  }
+}
+
+int run_usage(const UsageFlags& flags) {
+  auto view = read_usage(flags);
+  if (!view) return complain(view.error());
+  view->sort();
+  const bool is_written = flags.format == "csv"    ? view->write_csv(put)
+                          : flags.format == "json" ? view->write_json(put)
+                          : flags.format == "yaml" ? view->write_yaml(put)
+                                                   : put(view->table(flags.format == "wide"));
+  if (!is_written) return exit_failed;
+  for (const std::string& line : view->warnings()) warn(line);
+  return view->is_complete() ? 0 : exit_denied;
+}
+
+}  // namespace
+
+void add_usage(CLI::App& app, int& exit_code) {
+  CLI::App* command = app.add_subcommand(
+      "usage", "List what each caller of calendar limits has used; exit 3 if the list is incomplete");
+  const auto flags = std::make_shared<UsageFlags>();  // the callback outlives this function
+  add_asking(*command, flags->asking, AsksFor::once);
+  command->remove_option(command->get_option("--output"));  // only this command has CSV
+  command->add_option("-o,--output", flags->format, "Output format [default: table]")
+      ->type_name("table|wide|json|yaml|csv")
+      ->check(expecting_one_of(usage_formats));
+  command->add_option("--rule", flags->rule, "Only callers of this rule")->type_name("NAME");
+  command
+      ->add_option("--period", flags->period,
+                   "The period that runs now, or the one before it [default: current]")
+      ->type_name("current|previous")
+      ->check(expecting_one_of(usage_periods));
+  command->add_option("--per", flags->per, "Only limits with this kind of period")
+      ->type_name("day|week|month|year")
+      ->check(expecting_one_of(usage_pers));
+  command->callback([flags, &exit_code] { exit_code = run_usage(*flags); });
+}
+
+}  // namespace starling::cli

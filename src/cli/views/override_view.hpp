@@ -1,0 +1,21 @@
+/// Renders runtime overrides as a table, and the effect of a new one as a sentence. Pure functions of the
+/// JSON, as in views.hpp.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "cli/terminal/output.hpp"
+
+namespace starling::cli {
+
+/// The overrides in a document of `/v1/overrides` that have this `kind` and `rule`. Empty: any.
+Json select_overrides(const Json& document, std::string_view kind, std::string_view rule);
+
+std::string render_overrides(const Json& document, bool wide, const Paint& paint = {});
+
+/// "rule login allows principal=alice 2000 per 10s, for 1h (until 2026-05-04T12:00:00Z)". `expires` is the
+/// value of --expires: "1h", or empty.
+std::string what_holds(const Json& entry, std::string_view expires);
+
+}  // namespace starling::cli

@@ -1,0 +1,158 @@
+#include "health/advice/admission_advice.hpp"
+
+#include <algorithm>
+
+#include "base/shown_text.hpp"
+#include "health/advice/advice_texts.hpp"
+#include "limiter/guard.hpp"
+
+namespace starling {
+namespace {
+
+void advise_on_strict_wait(const NodeStatus& status, AdviceList& out) {
+  constexpr int round_trips_min = 4;
+  const PeerView* farthest = nullptr;
+  for (const PeerView& peer : status.peers)
+    if (is_live(peer) && (farthest == nullptr || peer.rtt_us > farthest->rtt_us)) farthest = &peer;
+  if (farthest == nullptr || status.is_waking) return;
+  const std::int64_t needed_ms = round_trips_min * farthest->rtt_us.value_or(0) / 1000;
+  const std::int64_t wait_ms = status.admission.strict_wait / std::chrono::milliseconds(1);
+  if (wait_ms < needed_ms)
+    out.add("strict_wait_short",
+            "--strict-wait is {}, but four round trips to {} take {}. Strict rules may then decide without a "
+            "proof. Raise --strict-wait above that, and the gateway's timeout above --strict-wait.",
+            time_text(wait_ms), named(*farthest), time_text(needed_ms));
+}
+
+void advise_on_shaping(const NodeStatus& status, AdviceList& out) {
+  if (status.admission.needs_new_nodes.empty()) return;
+  if (status.peer_without_labels)
+    out.add("rule_needs_upgrade",
+            "Rule {} has `burst`, `ban` or `count_statuses` or is sent with requests, which node {} is too "
+            "old for. That node does "
+            "not enforce the rule, and refuses its leases. Finish the upgrade.",
+            in_quotes(status.admission.needs_new_nodes), shown(*status.peer_without_labels));
+  constexpr std::uint64_t unknown_min = 5;  // clients that hang up have no status either
+  if (const CallTotals& calls = status.counts.calls;
+      calls.statuses_known == 0 && calls.statuses_unknown >= unknown_min)
+    out.add("statuses_missing",
+            "{} calls under `count_statuses` have ended, and none with a status, so all of them count. Let "
+            "the gateway report `status=` with the lease.",
+            calls.statuses_unknown);
+  if (status.counts.bans.without_room > 0)
+    out.note("bans_full",
+             "{} denial(s) since the start began no ban, because bans had their eighth of --max-counters. "
+             "The limit still applies to these callers.",
+             status.counts.bans.without_room);
+}
+
+void advise_on_unproved(const NodeStatus& status, AdviceList& out) {
+  // Notes, because the node that is missing has an item of its own.
+  if (const std::uint64_t count = status[Incident::strict_passed].recent; count != 0)
+    out.note("strict_passed_unproved",
+             "{} request(s) {} passed a strict limit without a proof, because a node {}. More than the limit "
+             "may have passed. {}",
+             count, lately,
+             status.older_peer ? "is too old to answer" : "did not answer, or its counts were missing",
+             status.older_peer ? "Finish the upgrade."
+                               : "`when_isolated: deny` refuses requests while a node is missing.");
+  if (const std::uint64_t count = status[Incident::strict_missing].recent; count != 0)
+    out.note("strict_node_missing",
+             "{} request(s) {} were denied below a strict limit, because a node or its counts were missing "
+             "and the rule has `when_isolated: deny`.",
+             count, lately);
+  const auto denied = [&](std::string_view code, Incident incident, std::string_view why,
+                          const char* remedy) {
+    if (const Incidents::View& view = status[incident]; view.recent != 0)
+      out.event({.code = code,
+                 .quiet_for = view.quiet_for,
+                 .over_after = AdviceList::over_later,
+                 .fact = fmt::format("{} request(s) {} were denied below a strict limit, because {}.",
+                                     view.recent, lately, why),
+                 .remedy = remedy});
+  };
+  denied("strict_denied_unproved", Incident::strict_late, "the peers' answers did not come in time",
+         status[Incident::egress_limited].recent != 0 ? "Raise --egress-limit."
+                                                      : "Raise --strict-wait and the gateway's timeout. In a "
+                                                        "program that embeds the node, use `decide_then`.");
+  denied("strict_crowded", Incident::strict_crowded, "too many others were waiting",
+         "Use `admission: strict` for fewer requests, or split the callers over several clusters "
+         "(docs/sizing.md).");
+}
+
+}  // namespace
+
+AdmissionFacts admission_facts(const RuleSet& rules, Duration strict_wait) {
+  AdmissionFacts facts{.strict_wait = strict_wait};
+  for (const Rule& rule : rules.rules) {
+    if (rule.is_sent || rule.has_bucket() || !rule.ban_s.empty() || !rule.count_statuses.empty())
+      facts.needs_new_nodes = rule.name;
+    if (rule.admission == Admission::strict) {
+      facts.has_strict = true;
+      if (rule.when_isolated == WhenIsolated::deny) facts.needs_all_nodes = true;
+      if (rule.expected_cost > 0 && !rule.at_once) facts.strict_in_vain = rule.name;
+    }
+    if (rule.admission != Admission::guarded) continue;
+    for (const Limit& limit : rule.limits)
+      if (limit.requests > 0 && (!facts.smallest_guarded || limit.requests < facts.smallest_guarded->limit))
+        facts.smallest_guarded = AdmissionFacts::Guarded{.rule = rule.name, .limit = limit.requests};
+  }
+  return facts;
+}
+
+void advise_on_admission(const NodeStatus& status, AdviceList& out) {
+  if (status.admission.has_strict) {
+    if (status.older_peer)
+      out.add("not_yet_strict",
+              "Rules with `admission: strict` are not yet strict: {} has version 0.2.0 or older, and admits "
+              "requests without asking. Finish the upgrade.",
+              shown(*status.older_peer));
+    else if (status.peer_without_labels)
+      out.note(
+          "strict_incomplete",
+          "Node {} has version 0.3.0. Until it is upgraded, strict rules are not exact across a broken link, "
+          "after a slow start of that node, or just after a refund.",
+          shown(*status.peer_without_labels));
+    advise_on_strict_wait(status, out);
+  }
+  if (status.admission.needs_all_nodes && status.counts.known_count > status.counts.nodes_count)
+    out.note("strict_needs_all",
+             "Strict rules with `when_isolated: deny` need all {} listed nodes, and only {} answer. They "
+             "deny all requests. Start the missing nodes, or take them out of the neighborhood.",
+             status.counts.known_count, status.counts.nodes_count);
+  else if (status.admission.needs_all_nodes && status.counts.lost_count > 0)
+    out.note(
+        "strict_needs_all",
+        "Strict rules with `when_isolated: deny` deny all requests, because {} peer(s) that the neighborhood "
+        "does not list have stopped answering. This ends when they answer, or after a minute.",
+        status.counts.lost_count);
+  else if (status.admission.needs_all_nodes && status.counts.strict.silent_peers > 0)
+    out.note("strict_needs_all",
+             "Strict rules with `when_isolated: deny` deny what needs a proof, because {} peer(s) do not "
+             "answer on UDP {}.",
+             status.counts.strict.silent_peers, status.listeners.sync.port);
+  if (!status.admission.strict_in_vain.empty())
+    out.note("strict_without_effect",
+             "`admission: strict` has no effect on rule {}: with `expected_cost`, costs are known only after "
+             "the call. Add `at_once` to bound the calls that run.",
+             in_quotes(status.admission.strict_in_vain));
+  advise_on_unproved(status, out);
+  advise_on_shaping(status, out);
+  if (const auto& over = status.admission.overshoot)
+    out.note(
+        "above_limit",
+        "Rule {} has let {} requests of one caller pass, with a limit of {}. Several nodes have decided "
+        "before they heard of each other. `admission: strict` keeps the limit also for parallel requests.",
+        in_quotes(over->rule), over->passed, over->limit);
+  const auto nodes_count =
+      static_cast<Hits>(1 + std::count_if(status.peers.begin(), status.peers.end(),
+                                          [](const PeerView& peer) { return is_live(peer); }));
+  const auto& guarded = status.admission.smallest_guarded;
+  if (guarded && nodes_count > 1 && guarded->limit / nodes_count < guarded_share_min)
+    out.note("guarded_off",
+             "`admission: guarded` is off for limits below {} on {} nodes, such as the {} of rule {}: they "
+             "work like `optimistic`. Use `admission: strict` for small limits.",
+             guarded_share_min * nodes_count, nodes_count, guarded->limit, in_quotes(guarded->rule));
+}
+
+}  // namespace starling

@@ -1,0 +1,86 @@
+#include "health/advice/table_advice.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cmath>
+
+#include "base/shown_text.hpp"
+#include "health/advice/advice_texts.hpp"
+
+namespace starling {
+namespace {
+
+constexpr double nearly_full_from = 0.9;
+
+/// "950 of 1000 counters", or the same of the numbers if they are what fills up.
+std::string filled_text(const TableUse& table) {
+  if (table.numbers * table.counters_max <= table.counters * table.numbers_max)
+    return fmt::format("{} of {} counters{}", table.counters, table.counters_max,
+                       table.counters > table.counters_max ? ", with the reserves" : "");
+  return fmt::format("{} of {} numbers; a counter has one for each node that has counted in it",
+                     table.numbers, table.numbers_max);
+}
+
+std::string fullest_text(const EngineCounts& counts) {
+  if (!counts.fullest_rule.empty()) return fmt::format("rule '{}'", shown(counts.fullest_rule));
+  if (counts.table.fullest == request_limits_tag) return "limits that come with requests";
+  if (counts.table.fullest == cluster_rows_tag) return "counts that were set by hand";
+  if (counts.table.fullest == unknown_rule_tag) return "counts from an older version, which name no rule";
+  return "a rule that this node does not have (any more)";
+}
+
+std::string larger_table_text(const TableUse& table) {
+  constexpr std::uint64_t mib = 1U << 20U;
+  return fmt::format("raise --max-counters on all nodes and restart: {} take about {} MiB on each",
+                     2 * table.counters_max, std::max<std::uint64_t>(1, 2 * table.bytes_when_full() / mib));
+}
+
+void advise_on_fill(const NodeStatus& status, AdviceList& out) {
+  const TableUse& table = status.counts.table;
+  const Incidents::View& uncounted = status[Incident::uncounted];
+  const bool is_nearly_full = table.fill >= nearly_full_from;
+  if (!is_nearly_full && uncounted.recent == 0) return;
+  const std::string remedy = fmt::format(
+      "The largest part, {} counters, is for {}. Other rules keep a reserve of {} counters each. If these "
+      "callers are real, {}. If they are invented, limit them by their address too.",
+      table.fullest_counters, fullest_text(status.counts), table.reserve, larger_table_text(table));
+  if (uncounted.recent != 0)
+    out.event({.code = "uncounted",
+               .quiet_for = uncounted.quiet_for,
+               .over_after = is_nearly_full ? Duration::max() : AdviceList::over_later,
+               .fact = fmt::format("Limits were not enforced {} time(s) {} because the table of counters was "
+                                   "full. Only heavy callers were still limited, on each node by itself.",
+                                   uncounted.recent, lately),
+               .remedy = remedy});
+  else if (table.fill >= 1)
+    out.add("table_full",
+            "The table of counters is full ({}). New callers without room follow `when_full`. {}",
+            filled_text(table), remedy);
+  else
+    out.add("table_nearly_full", "The table of counters is {} % full ({}). {}", std::floor(100 * table.fill),
+            filled_text(table), remedy);
+}
+
+}  // namespace
+
+void advise_on_table(const NodeStatus& status, AdviceList& out) {
+  advise_on_fill(status, out);
+  if (const Incidents::View& evicted = status[Incident::marks_evicted]; evicted.recent != 0)
+    out.event({.code = "leases_forgotten",
+               .quiet_for = evicted.quiet_for,
+               .over_after = AdviceList::over_later,
+               .fact = fmt::format("So many calls have ended {} that the oldest were forgotten early. If a "
+                                   "gateway reports one of these again, its cost counts twice.",
+                                   lately),
+               .remedy = fmt::format("Shorten the `lease` of the busiest rule, or raise --max-counters (now "
+                                     "{}) on all nodes and restart.",
+                                     status.counts.table.counters_max)});
+  if (status.peer_without_labels)
+    out.note("reserves_incomplete",
+             "Node {} has an older version, whose counts name no rule. Until it is upgraded, a flood of one "
+             "rule can keep that node's counts of other rules out.",
+             shown(*status.peer_without_labels));
+}
+
+}  // namespace starling
