@@ -80,9 +80,10 @@ absl_hash_map_dep = dependency('absl_flat_hash_map', static: is_static)
 absl_time_dep = dependency('absl_time', static: is_static)
 flatbuffers_dep = dependency('flatbuffers', version: '>=2.0').partial_dependency(compile_args: true, includes: true)
 threads_dep = dependency('threads')
-# fmt from its headers: distributions have no archive of it. Need compile-time checked format strings.
-fmt_dep = declare_dependency(compile_args: '-DFMT_HEADER_ONLY',
-  dependencies: dependency('fmt', version: '>=9').partial_dependency(compile_args: true, includes: true))
+# Distributions have no archive of fmt. src/base/format.cpp compiles the versions that it knows; others are compiled into each file.
+fmt_headers = dependency('fmt', version: '>=9')  # need compile-time checked format strings
+fmt_dep = declare_dependency(compile_args: fmt_headers.version().version_compare('<11') ? [] : '-DFMT_HEADER_ONLY',
+  dependencies: fmt_headers.partial_dependency(compile_args: true, includes: true))
 if not cpp.has_header('tl/expected.hpp')
   error('tl/expected.hpp not found: install libexpected-dev')
 endif

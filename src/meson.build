@@ -7,6 +7,10 @@ if meson.is_subproject()
   whole_folder += ['unity=on', 'werror=false']  # our default of the first does not reach that far, the parent's second does
 endif
 
+# Code whose speed does not matter compiles in about half the time. The linker keeps the first copy of each inline function, so these
+# libraries go last.
+lightly_optimised = whole_folder + (get_option('optimization') == '2' ? ['optimization=g'] : [])
+
 # What a program can embed, and then the rest of the binary.
 groups = [
   ['', ['base']],

@@ -10,3 +10,8 @@ subdir('interop')
 subdir('package')
 subdir('monitoring')
 subdir('fuzz')
+
+# What scripts/test builds when it leaves out the suite `long`.
+if not get_option('fuzz')
+  alias_target('short-tests', installed, starling_dynamic, starling_load, unit_programs, load_tests, ledger_engines, fuzz_replay)
+endif

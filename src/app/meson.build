@@ -1,4 +1,4 @@
-starling_deps = [cli_dep, xds_dep, grpc_dep, http_dep, check_dep, spoe_dep, admin_dep, metrics_dep, node_dep, sodium_dep]
+starling_deps = [grpc_dep, http_dep, check_dep, spoe_dep, metrics_dep, node_dep, sodium_dep, admin_dep, xds_dep, cli_dep]
 # Meson's `pie: true` would also pass -pie, which clang warns of beside -static-pie.
 static_pie_dep = not is_static ? [] : declare_dependency(
   compile_args: '-fPIE', link_args: static_args + cpp.get_supported_link_arguments('-Wl,--no-warnings'))

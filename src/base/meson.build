@@ -9,6 +9,7 @@ build_lib = static_library('starling_build', build_cpp, include_directories: [in
 
 base_lib = static_library('starling_base', 'amount_text.cpp', 'base64.cpp', 'check.cpp', 'endpoint.cpp', 'json_text.cpp', 'keyed_hash.cpp', 'shown_text.cpp',
   'fingerprint.cpp',
+  'format.cpp',
   'attribute_map.cpp',
   'header_families.cpp',
   'rule_room.cpp',

@@ -1,11 +1,10 @@
 #include "base/visible_text.hpp"
 
-#include <fmt/format.h>
-
 #include <array>
 #include <iterator>
 
 #include "base/code_points.hpp"
+#include "base/format.hpp"
 #include "base/json_text.hpp"
 #include "base/utf8.hpp"
 

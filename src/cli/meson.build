@@ -22,6 +22,7 @@ cli_lib = static_library('starling_cli',
   'commands/top.cpp',
   'commands/usage.cpp',
   'commands/version.cpp',
+  'program.cpp',
   'syntax/command_line.cpp',
   'syntax/command_tree.cpp',
   'syntax/completion_bash.cpp',
@@ -46,5 +47,5 @@ cli_lib = static_library('starling_cli',
   'views/top_view.cpp',
   'views/usage_view.cpp',
   'views/views.cpp',
-  dependencies: [admin_dep, import_dep, sim_dep, cli11_dep, json_dep, yaml_cpp_dep], override_options: whole_folder)
+  dependencies: [admin_dep, import_dep, sim_dep, cli11_dep, json_dep, yaml_cpp_dep], override_options: lightly_optimised)
 cli_dep = declare_dependency(link_with: cli_lib, dependencies: [admin_dep, import_dep, sim_dep, cli11_dep, json_dep])

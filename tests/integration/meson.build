@@ -67,6 +67,7 @@ foreach theme : [
     depends: [starling_exe, starling_load],
     suite: 'integration',
     timeout: 120,
+    priority: theme == 'regions' ? 2 : 0,
     is_parallel: theme != 'regions')  # waiting for a CPU adds to the 40 ms that its bound is meant for
 endforeach
 
@@ -87,9 +88,9 @@ foreach part : ['Settings', 'Wires', 'Machines', 'Overload']
     args: [files('test_breakages.py'), part],
     env: integration_env + {'STARLING_DYNAMIC': starling_dynamic.full_path()},
     depends: [starling_exe, starling_dynamic],
-    suite: 'integration',
+    suite: ['integration'] + (part == 'Settings' ? [] : ['long']),
     timeout: 400,
-    priority: part == 'Overload' ? 1 : 0,  # what runs alone goes first, where it waits for no long test to end
+    priority: part == 'Overload' ? 2 : 0,  # what runs alone goes first, where it waits for no long test to end
     is_parallel: part != 'Overload')  # a node that has to share its CPU is starved, not overloaded
 endforeach
 
@@ -108,7 +109,7 @@ foreach name, part : {
     args: [files('test_bounds.py'), part],
     env: integration_env,
     depends: starling_exe,
-    suite: 'integration',
+    suite: ['integration'] + (part in ['ManyCallers', 'RollingRestart'] ? ['long'] : []),
     timeout: 240,
     is_parallel: true)
 endforeach
@@ -122,7 +123,7 @@ foreach name, part : {
     args: [files('test_cluster.py'), part],
     env: integration_env,
     depends: starling_exe,
-    suite: 'integration',
+    suite: ['integration', 'long'],
     timeout: 120,
     is_parallel: true)
 endforeach
@@ -133,7 +134,7 @@ foreach part : ['Round', 'Finds']
     args: [files('test_chaos.py'), part],
     env: integration_env,
     depends: [starling_exe, starling_load, chaos_programs],
-    suite: 'integration',
+    suite: ['integration', 'long'],
     timeout: 180,
     is_parallel: true)
 endforeach
@@ -151,7 +152,7 @@ foreach name, part : {
     args: [files('test_scripts.py'), part],
     env: integration_env,
     depends: [starling_exe, bench_programs],
-    suite: 'scripts',
+    suite: ['scripts'] + (part == 'Bench' ? ['long'] : []),
     timeout: 240,
     is_parallel: true)
 endforeach
@@ -165,7 +166,7 @@ foreach name, parts : {
     args: [files('test_bench.py'), parts],
     env: integration_env,
     depends: [starling_exe, bench_programs],
-    suite: 'scripts',
+    suite: ['scripts', 'long'],
     timeout: 240,
     is_parallel: true)
 endforeach
@@ -175,7 +176,7 @@ test('count delay',
   args: files('test_count_delay.py'),
   env: integration_env,
   depends: [starling_exe, bench_programs],
-  suite: 'scripts',
+  suite: ['scripts', 'long'],
   timeout: 120,
   is_parallel: true)
 
@@ -194,7 +195,7 @@ foreach part : ['Refuses', 'Runs', 'Invented', 'Arithmetic']
     args: [files('test_loadtest.py'), part],
     env: integration_env,
     depends: [starling_exe, starling_load],
-    suite: 'scripts',
+    suite: ['scripts'] + (part == 'Runs' ? ['long'] : []),
     timeout: 120,
     is_parallel: true)
 endforeach
@@ -207,5 +208,5 @@ test('install',
   depends: [starling_exe, starling_lib],
   suite: 'integration',
   timeout: 240,
-  priority: 1,
+  priority: 2,
   is_parallel: false)

@@ -98,8 +98,8 @@ class Settings(ClusterCase):
         """Flags, variables and defaults, in both directions. `none` may be said in other words there."""
         shown = self.starling("node", "--help").stdout
         told = {}
-        for option in re.split(r"\n  (?=--)", shown)[1:]:     # "--flag[,--other name] VALUE  what it does [env: A or B; default: D]"
-            variables, default = re.search(r"\[env: (.*); default: (.*)\]", option).groups()
+        for option in re.split(r"\n {2,10}(?=--)", shown)[1:]:     # "--flag[,--other name] VALUE  what it does [env: A or B; default: D]"
+            variables, default = re.search(r"\[env: (.*); default: (.*)\]", " ".join(option.split())).groups()
             told[re.match(r"--[a-z0-9-]+", option).group()] = (variables.replace(" or ", ", "), default)
         rows = re.findall(r"^\| `(--\S+)` \| (.*?) \| (.*?) \| ", manual.read_text(encoding="utf-8"), re.M)
         written = {flag: (variables.replace("`", ""), "none" if told.get(flag, ("", ""))[1] == "none" else default.strip("`"))
@@ -107,7 +107,7 @@ class Settings(ClusterCase):
         self.assertEqual(written, told)
 
     def test_help_and_manual_have_the_same_groups_with_the_common_flags_first(self):
-        told = re.findall(r"^(?:([A-Z][\w ]+):$|  (--[a-z0-9-]+))", self.starling("node", "--help").stdout, re.MULTILINE)
+        told = re.findall(r"^(?:([A-Z][\w ]+):$| {2,10}(--[a-z0-9-]+))", self.starling("node", "--help").stdout, re.MULTILINE)
         written = re.findall(r"^(?:## (.+)\n\n\| flag|\| `(--\S+)`)", manual.read_text(encoding="utf-8"), re.MULTILINE)
         self.assertEqual(written[:2], [("Common", ""), ("", "--config")])
         self.assertEqual(told[told.index(written[0]):], written)

@@ -43,10 +43,14 @@ foreach theme : [
     args: files('test_@0@.py'.format(theme)),
     env: integration_env,
     depends: starling_exe,
-    suite: 'interop',
+    suite: ['interop'] + (theme == 'sites' ? ['long'] : []),
     timeout: theme in ['applications', 'descriptions', 'sites', 'models', 'llama', 'litellm', 'kong', 'kong_drawn'] ? 600 : 240,
     is_parallel: true)
 endforeach
+
+# One site of the whole matrix, with every way to ask.
+test('sites plain', python, args: [files('test_sites.py'), '-k', '_on_plain'], env: integration_env, depends: starling_exe,
+  suite: 'interop', timeout: 240)
 
 # Debian's python3 finds Debian's selenium and grpc; another python3 in PATH may not.
 foreach theme : ['page', 'xds', 'envoy_gateway', 'recipes']
@@ -74,4 +78,4 @@ test('embed', python, args: files('test_embed.py'), env: embed_env, depends: [st
   suite: 'interop', timeout: 300, is_parallel: true)
 
 # Compiles the library once more, as a subproject of a program.
-test('subproject', python, args: files('test_subproject.py'), env: embed_env, suite: 'interop', timeout: 600, is_parallel: true)
+test('subproject', python, args: files('test_subproject.py'), env: embed_env, suite: ['interop', 'long'], timeout: 600, is_parallel: true)

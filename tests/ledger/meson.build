@@ -1,5 +1,5 @@
 ledger_engines = executable('ledger-engines', 'engines_main.cpp', 'virtual_cluster.cpp',
-  dependencies: [engine_dep, rules_file_dep, fmt_dep])
+  dependencies: [engine_dep, rules_file_dep, fmt_dep], override_options: ['optimization=g'])
 
 test('ledger',
   python,

@@ -5,7 +5,6 @@ load_parts = static_library('load_parts', 'ledger.cpp', 'limit_told.cpp', 'plan.
 starling_load = executable('starling-load', 'main.cpp', 'load.cpp', 'options.cpp', 'report.cpp', 'talk.cpp', 'talk_grpc.cpp',
   link_with: load_parts, dependencies: nghttp2_dep)
 
-test('load',
-  executable('load_tests', 'histogram_test.cpp', 'ledger_test.cpp', 'limit_told_test.cpp', 'plan_test.cpp',
-    link_with: load_parts, link_whole: doctest_main, override_options: ['optimization=0']),
-  suite: 'unit', timeout: 120)
+load_tests = executable('load_tests', 'histogram_test.cpp', 'ledger_test.cpp', 'limit_told_test.cpp', 'plan_test.cpp',
+  link_with: load_parts, dependencies: doctest_dep, override_options: ['optimization=0'])
+test('load', load_tests, suite: 'unit', timeout: 120)

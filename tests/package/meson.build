@@ -4,6 +4,6 @@ test('package',
   args: files('test_package.py'),
   env: integration_env,
   depends: [starling_exe, starling_lib],
-  suite: 'package',
+  suite: ['package', 'long'],
   timeout: 240,
   is_parallel: true)

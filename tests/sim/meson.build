@@ -25,10 +25,14 @@ sim_tests = executable('sim_tests',
   'strict_edges_test.cpp',
   'strict_seeds_test.cpp',
   'strict_test.cpp',
-  dependencies: [sim_dep, fmt_dep], link_whole: doctest_main, override_options: sim_tests_options)
+  dependencies: [sim_dep, fmt_dep, doctest_dep], override_options: sim_tests_options)
 
 # In parts, so that they can run at the same time.
-test('sim', sim_tests, args: '-tse=sim.strict,sim.joins,sim.bucket,sim.large', suite: 'sim', timeout: 400)
-test('sim bucket', sim_tests, args: '-ts=sim.bucket', suite: 'sim', timeout: 300)
-test('sim large', sim_tests, args: '-ts=sim.large', suite: 'sim', timeout: 300)
-test('sim strict', sim_tests, args: '-ts=sim.strict,sim.joins', suite: 'sim', timeout: 300)
+test('sim', sim_tests, args: '-tse=sim.strict,sim.joins,sim.bucket,sim.large', suite: ['sim', 'long'], priority: 1, timeout: 400)
+test('sim bucket', sim_tests, args: '-ts=sim.bucket', suite: ['sim', 'long'], priority: 1, timeout: 300)
+test('sim large', sim_tests, args: '-ts=sim.large', suite: ['sim', 'long'], priority: 1, timeout: 300)
+test('sim strict', sim_tests, args: '-ts=sim.strict,sim.joins', suite: ['sim', 'long'], priority: 1, timeout: 300)
+
+# A sample for the plain run. Each seed checks the guarantees after every step.
+test('sim chaos', starling_exe, args: ['simulate', '--chaos', '--seeds', '1:10'], suite: 'sim', timeout: 300)
+test('sim restarts', starling_exe, args: ['simulate', '--restarts', '--seeds', '1:50'], suite: 'sim', timeout: 300)

@@ -39,18 +39,26 @@ unit_layers = {
   'cli': cli_dep,
 }
 
+# With clang 22, doctest names tests by their lines, which collide when files are compiled as one.
+doctest_args = ['-DDOCTEST_CONFIG_SUPER_FAST_ASSERTS', '-DDOCTEST_COUNTER=__COUNTER__']
+if cpp.get_id() == 'clang'
+  doctest_args += cpp.get_supported_arguments('-Wno-c2y-extensions')
+endif
+
 # doctest's own code is compiled only once. Test code is not optimised, because compiling takes longer than running.
 doctest_main = static_library('doctest_main', 'main.cpp', override_options: ['optimization=0'])
+doctest_dep = declare_dependency(link_whole: doctest_main, compile_args: doctest_args)
 
+unit_programs = []
 foreach folder, layer_dep : unit_layers
   layer = fs.name(folder)
   unit_sources = []
   unit_args = []
   subdir(folder)
   if unit_sources.length() > 0
-    test('unit_' + layer,
-      executable('unit_' + layer, unit_sources, dependencies: [layer_dep], link_whole: doctest_main,
-        cpp_args: unit_args, override_options: whole_folder + ['optimization=0']),
-      suite: 'unit', timeout: 300)
+    unit_program = executable('unit_' + layer, unit_sources, dependencies: [layer_dep, doctest_dep],
+      cpp_args: unit_args, override_options: whole_folder + ['optimization=0'])
+    test('unit_' + layer, unit_program, suite: 'unit', timeout: 300)
+    unit_programs += unit_program
   endif
 endforeach

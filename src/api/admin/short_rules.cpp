@@ -1,7 +1,5 @@
 #include "admin/short_rules.hpp"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <chrono>
 #include <iterator>
@@ -9,6 +7,7 @@
 
 #include "base/amount_text.hpp"
 #include "base/check.hpp"
+#include "base/format.hpp"
 #include "base/json_text.hpp"
 #include "rules/duration_text.hpp"
 #include "rules_file/calendar_reader.hpp"

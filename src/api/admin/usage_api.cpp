@@ -1,7 +1,6 @@
 #include "admin/usage_api.hpp"
 
 #include <fmt/chrono.h>
-#include <fmt/format.h>
 
 #include <algorithm>
 #include <array>
@@ -11,6 +10,7 @@
 
 #include "admin/admin_json.hpp"
 #include "base/amount_text.hpp"
+#include "base/format.hpp"
 #include "base/json_text.hpp"
 #include "base/shown_text.hpp"
 #include "callers/name_book.hpp"

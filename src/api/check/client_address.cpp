@@ -1,10 +1,9 @@
 #include "check/client_address.hpp"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <span>
 
+#include "base/format.hpp"
 #include "check/header_list.hpp"
 
 namespace starling::check {

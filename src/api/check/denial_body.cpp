@@ -1,11 +1,10 @@
 #include "check/denial_body.hpp"
 
-#include <fmt/format.h>
-
 #include <array>
 #include <iterator>
 #include <string>
 
+#include "base/format.hpp"
 #include "base/json_text.hpp"
 #include "check/accept.hpp"
 #include "frontend/denial_reason.hpp"

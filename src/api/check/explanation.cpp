@@ -1,10 +1,9 @@
 #include "check/explanation.hpp"
 
-#include <fmt/format.h>
-
 #include <iterator>
 #include <utility>
 
+#include "base/format.hpp"
 #include "base/json_text.hpp"
 
 namespace starling::check {

@@ -1,7 +1,5 @@
 #include "check/rls_json.hpp"
 
-#include <fmt/format.h>
-
 #include <array>
 #include <charconv>
 #include <cmath>
@@ -12,6 +10,7 @@
 #include <optional>
 
 #include "base/base64.hpp"
+#include "base/format.hpp"
 #include "base/json_text.hpp"
 #include "base/shown_text.hpp"
 #include "frontend/rls_unit.hpp"

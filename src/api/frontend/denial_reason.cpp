@@ -1,13 +1,12 @@
 #include "frontend/denial_reason.hpp"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <array>
 #include <cstring>
 #include <iterator>
 
 #include "base/amount_text.hpp"
+#include "base/format.hpp"
 #include "base/json_text.hpp"
 #include "frontend/ranked_limits.hpp"
 

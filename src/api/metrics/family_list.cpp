@@ -1,10 +1,10 @@
 #include "metrics/family_list.hpp"
 
-#include <fmt/format.h>
-
 #include <chrono>
 #include <cmath>
 #include <iterator>
+
+#include "base/format.hpp"
 
 namespace starling::metrics {
 namespace {

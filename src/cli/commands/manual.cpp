@@ -68,7 +68,7 @@ std::string words_of(const OptionSpec& option, bool all_names) {
   return option.value.empty() ? out : fmt::format("{} Ar {}", out, argument(option.value));
 }
 
-std::string list_of(const std::vector<OptionSpec>& options) {
+std::string option_list_of(const std::vector<OptionSpec>& options) {
   if (options.empty()) return {};
   std::string out = ".Bl -tag -width Ds\n";
   for (const OptionSpec& option : options) {
@@ -91,7 +91,7 @@ class Page {
       for (const OptionSpec& option : command->options)
         if (is_common(option) && std::find(found.begin(), found.end(), option) == found.end())
           found.push_back(option);
-    return list_of(found);
+    return option_list_of(found);
   }
 
   std::string commands(const std::vector<std::string>& except) const {
@@ -106,7 +106,7 @@ class Page {
         std::find_if(all_.begin(), all_.end(), [&](const auto* each) { return each->path == path; });
     if (found == all_.end())
       return tl::unexpected(fmt::format("@options {}: expected the name of a command", path));
-    return list_of((*found)->options);
+    return option_list_of((*found)->options);
   }
 
  private:
@@ -138,7 +138,7 @@ class Page {
     out += fmt::format(".Pp\n{}.\n", sentences(command.help));
     for (const ArgumentSpec& each : command.arguments)
       out += fmt::format(".Ar {} :\n{}.\n", argument(each.value), sentences(each.help));
-    out += list_of(own);
+    out += option_list_of(own);
     return command.footer.empty() ? out : fmt::format("{}.Pp\n{}", out, paragraphs(command.footer));
   }
 

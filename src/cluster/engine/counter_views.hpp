@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "engine/view.hpp"
+#include "gossip/gossip.hpp"
 #include "usage/usage.hpp"
 
 namespace starling {

@@ -109,6 +109,8 @@ Engine::Engine(EngineOptions options, RuleSet rules, Instant now)
   options_.keys = {};  // the sealer and the unsealer have copies; this one is wiped
 }
 
+Engine::~Engine() = default;
+
 Result<void> Engine::on_datagram(const Endpoint& from, Port port, std::span<const std::byte> bytes,
                                  Instant now, WallTime wall, Effects& effects) {
   ++counts_.datagrams_received;

@@ -97,6 +97,7 @@ struct EngineOptions {
 class Engine {
  public:
   Engine(EngineOptions options, RuleSet rules, Instant now);
+  ~Engine();  // not inline: every user would compile the destructors of all parts
 
   EngineAdmin& admin() { return admin_; }
   const EngineAdmin& admin() const { return admin_; }

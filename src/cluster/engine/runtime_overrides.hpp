@@ -4,6 +4,7 @@
 #pragma once
 
 #include "engine/secret_overrides.hpp"
+#include "gossip/gossip.hpp"
 #include "overrides/override_sync.hpp"
 
 namespace starling {

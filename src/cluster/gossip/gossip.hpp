@@ -42,6 +42,7 @@
 #include "gossip/delta_pager.hpp"
 #include "gossip/flush_pace.hpp"
 #include "gossip/flush_rule.hpp"
+#include "gossip/gossip_counts.hpp"
 #include "gossip/origin_table.hpp"
 #include "gossip/outbox.hpp"
 #include "gossip/publish_queue.hpp"
@@ -52,23 +53,6 @@
 #include "membership/membership.hpp"
 
 namespace starling {
-
-/// How full the queues are.
-struct GossipSizes {
-  std::size_t streams = 0;
-  std::size_t in_flight_most = 0;  ///< unacknowledged deltas of the peer that has most of them
-  std::size_t waiting = 0;         ///< entries in the publish queue
-};
-
-/// What was sent and received, and why, since the start.
-struct GossipCounts {
-  std::uint64_t entries_sent = 0;  ///< entries in deltas, repeated ones included
-  std::uint64_t entries_received = 0;
-  /// Flushes because a limit was near.
-  std::uint64_t urgent_flushes = 0;
-  std::uint64_t lazy_flushes = 0;  ///< periodic flushes
-  std::uint64_t refetches = 0;     ///< attempts to get what a full table has refused
-};
 
 class Gossip {
  public:

@@ -17,6 +17,8 @@
 /// clock goes back. For such a window the ledger no longer checks growth on that node.
 #pragma once
 
+#include <absl/hash/hash.h>
+
 #include <cstdint>
 #include <deque>
 #include <span>

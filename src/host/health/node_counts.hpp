@@ -13,7 +13,7 @@
 #include "health/status.hpp"
 #include "health/watches/unmatched_requests.hpp"
 #include "io/udp_socket.hpp"
-#include "limiter/limiter.hpp"
+#include "limiter/rule_figures.hpp"
 #include "limiter/rule_tallies.hpp"
 #include "log/log_stats.hpp"
 #include "top/survey_view.hpp"

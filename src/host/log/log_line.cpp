@@ -1,11 +1,11 @@
 #include "log/log_line.hpp"
 
 #include <fmt/chrono.h>
-#include <fmt/format.h>
 
 #include <array>
 #include <iterator>
 
+#include "base/format.hpp"
 #include "base/visible_text.hpp"
 
 namespace starling {

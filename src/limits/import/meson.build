@@ -14,5 +14,5 @@ import_lib = static_library('starling_import',
   'report.cpp',
   'rule_names.cpp',
   'spinnaker.cpp',
-  dependencies: [rules_file_dep, fmt_dep], override_options: whole_folder)
+  dependencies: [rules_file_dep, fmt_dep], override_options: lightly_optimised)
 import_dep = declare_dependency(link_with: import_lib, dependencies: [rules_file_dep, fmt_dep])

@@ -1,13 +1,12 @@
 #include "import/native_text.hpp"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <array>
 #include <chrono>
 #include <iterator>
 #include <optional>
 
+#include "base/format.hpp"
 #include "base/visible_text.hpp"
 #include "rules/duration_text.hpp"
 

@@ -33,6 +33,7 @@
 #include "limiter/bans.hpp"
 #include "limiter/guard.hpp"
 #include "limiter/limit_finder.hpp"
+#include "limiter/rule_figures.hpp"
 #include "limiter/rule_tallies.hpp"
 #include "limiter/turns.hpp"
 #include "rules/indexed_rules.hpp"
@@ -56,11 +57,6 @@ struct CountedDecision : Decision {
   /// Above 0: there is no decision yet, and nothing else has a meaning. The request waits under this number.
   std::uint64_t waiting = 0;
   bool has_banned = false;  ///< a limit has `Denial::banned`
-};
-
-struct RuleFigures {
-  Terms terms;  ///< of callers without an override of their own
-  Spending::Totals spent;
 };
 
 /// `no` is for a request whose end no gateway will report.
