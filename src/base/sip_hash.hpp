@@ -32,8 +32,8 @@ class SipHash {
   }
 
   /// The hash of everything that was added, followed by `rest`. The object must not be used afterwards.
-  /// Inlined, so that the state stays in registers.
-  std::uint64_t finish(std::string_view rest) {
+  /// Inlined, so that the state stays in registers. A call costs a check 53 instructions more (g++ 12).
+  [[gnu::always_inline]] std::uint64_t finish(std::string_view rest) {
     bytes_ += rest.size();
     const char* at = rest.data();
     std::size_t left = rest.size();

@@ -201,7 +201,6 @@ void append_go_duration(TextBuffer& out, std::uint64_t ms) {
   out += 's';
 }
 
-/// Not inlined, because it would take registers from the usual families.
 void add_openai(const Decision& decision, std::span<const LimitStatus* const> limits, HeaderSink& headers) {
   if (!decision.allowed && is_quota_spent(decision)) headers.add(header::should_retry, "false");
   for (const OpenAiHeaders& names : openai_headers) {

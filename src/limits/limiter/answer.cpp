@@ -54,17 +54,21 @@ void excuse_alternatives(AppliedLimits& applied) {
 }
 
 /// Only a limit that is used up lasts until its reset. Other reasons can end at any moment.
-std::uint64_t shortened(std::uint64_t wait_ms, Denial denial) {
-  using enum Denial;
-  if (denial == in_flight || denial == held_back || denial == unproved)
-    return std::min<std::uint64_t>(wait_ms, 1000);
-  if (denial == isolated || denial == share || denial == full) return std::min<std::uint64_t>(wait_ms, 5000);
-  return wait_ms;
+std::uint64_t retry_ms_max(const AppliedLimit& limit) {
+  constexpr std::uint64_t for_other_requests_ms = 1000;
+  constexpr std::uint64_t for_a_repair_ms = 5000;
+  const Denial why = limit.status.denial;
+  // Under a strict limit, others have taken the room that the request waited for. There is new room already.
+  const bool was_overtaken = limit.veto == Denial::limit && why != Denial::banned && !limit.meter.is_bucket();
+  if (why == Denial::in_flight || why == Denial::held_back || why == Denial::unproved || was_overtaken)
+    return for_other_requests_ms;
+  return why == Denial::isolated || why == Denial::share || why == Denial::full ? for_a_repair_ms
+                                                                                : UINT64_MAX;
 }
 
-/// A denied client will try again. So the status must say what the limit answers then, and from when.
-void look_ahead(AppliedLimit& limit, const Usage& usage, const ClusterState& around,
-                const CounterTable& counters) {
+/// A denied client will try again. So this changes the status to what the limit would answer next.
+void judge_retry(AppliedLimit& limit, const Usage& usage, const ClusterState& around,
+                 const CounterTable& counters) {
   LimitStatus& status = limit.status;
   // With `count_denied: all` this very request may have used the limit up.
   if (limit.incurred > 0 && status.denial != Denial::cost && status.used + limit.needed() > status.limit) {
@@ -74,9 +78,6 @@ void look_ahead(AppliedLimit& limit, const Usage& usage, const ClusterState& aro
                                             limit.used_max(status.limit), around.wall);
   }
   status.allowed = status.denial == Denial::none;  // alternatives are excused anew
-  // Under a strict limit, others have taken the room that the request waited for. There is new room already.
-  const bool was_overtaken = limit.veto == Denial::limit && limit.ban_ms == 0 && !limit.meter.is_bucket();
-  status.reset_ms = shortened(status.reset_ms, was_overtaken ? Denial::unproved : status.denial);
 }
 
 /// Of the limits that deny the request, the one that it has to wait for.
@@ -106,8 +107,7 @@ void combine_verdicts(AppliedLimits& applied, Decision& decision) {
 std::uint64_t reset_ms_of(const AppliedLimit& limit, WallTime wall) {
   // A banned client that came back while the limit is still spent would get the next ban.
   if (limit.ban_ms > 0 && limit.judged.denial != Denial::limit) return limit.ban_ms;
-  const std::uint64_t reset_ms = std::max(limit.meter.reset_ms(limit, wall), limit.ban_ms);
-  return limit.meter.is_bucket() ? shortened(reset_ms, limit.judged.denial) : reset_ms;
+  return std::max(limit.meter.reset_ms(limit, wall), limit.ban_ms);
 }
 
 void explain(AppliedLimits& applied, const Usage& usage, const ClusterState& around,
@@ -117,13 +117,14 @@ void explain(AppliedLimits& applied, const Usage& usage, const ClusterState& aro
     if (status.unlimited) continue;
     status.remaining = limit.remaining();
     status.reset_ms = reset_ms_of(limit, around.wall);
-    if (decision.allowed) {
-      if (decision.tightest == nullptr || has_less_left(status, *decision.tightest))
-        decision.tightest = &status;
-      if (status.enforced) decision.delay_ms = std::max(decision.delay_ms, limit.judged.sleep_ms);
-    } else if (status.enforced && !limit.has_cost) {
-      look_ahead(limit, usage, around, counters);
-    }
+    const bool will_retry = !decision.allowed && status.enforced && !limit.has_cost;
+    if (will_retry) judge_retry(limit, usage, around, counters);
+    if (will_retry || limit.meter.is_bucket())
+      status.reset_ms = std::min(status.reset_ms, retry_ms_max(limit));
+    if (!decision.allowed) continue;
+    if (decision.tightest == nullptr || has_less_left(status, *decision.tightest))
+      decision.tightest = &status;
+    if (status.enforced) decision.delay_ms = std::max(decision.delay_ms, limit.judged.sleep_ms);
   }
   if (decision.allowed) return;
   excuse_alternatives(applied);

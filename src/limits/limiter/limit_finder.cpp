@@ -154,7 +154,7 @@ inline LimitStatus& LimitFinder::begin_limit(const RuleMatch& match, std::uint32
                   .enforced = !terms.learning,
                   .enforced_by = terms.enforced_by,
                   .contradiction = terms.contradiction,
-                  .exceeded = match.has_cost && match.incurred > 0,
+                  .exceeded = match.has_cost && match.incurred > 0,  // cleared if the cost fits
                   .unit = rule.unit,
                   .retry_after_max_s = rule.retry_after_max_s.value_or(0)};
 }

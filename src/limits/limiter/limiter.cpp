@@ -22,6 +22,29 @@ bool only_refunds(const AppliedLimit& limit) {
   return limit.status.hits == 0 && limit.given_back > 0;
 }
 
+/// A call whose end nobody reports must not take a slot.
+bool is_countable(LimitKind kind, BeginsCall begins) {
+  return has_window(kind) || (kind == LimitKind::at_once && begins == BeginsCall::yes);
+}
+
+struct Credit {
+  Hits hits = 0;
+  std::uint32_t sleep_ms = 0;
+};
+
+/// An empty bucket lends what it lacks to a request that sleeps until there is room, or whose node has a
+/// turn.
+Credit credit_of(const AppliedLimit& limit, const Balance& balance, std::uint32_t delay_ms_max,
+                 const Turns& turns, const ClusterState& around) {
+  const Hits used_max = limit.used_max(limit.status.limit);
+  if (!limit.meter.is_bucket() || balance.counted() <= used_max) return {};
+  const std::uint64_t wait_ms = limit.meter.wait_ms(limit.account(), balance, used_max, around.wall);
+  const auto sleep_ms = std::min<std::uint64_t>({wait_ms, limit.meter.bucket().delay_ms, delay_ms_max});
+  const bool is_lent = sleep_ms == wait_ms || turns.has_turn(limit, balance, around);
+  return {.hits = is_lent ? balance.counted() - used_max : 0,
+          .sleep_ms = static_cast<std::uint32_t>(sleep_ms)};
+}
+
 /// Copies the judgement into the part of the limit that the decision hands out.
 void write_status(const AppliedLimit& limit, const ClusterState& around, LimitStatus& status) {
   status.used = limit.judged.balance.used();
@@ -54,8 +77,7 @@ CountedDecision Limiter::decide(const Request& request, AppliedLimits& applied, 
 
   usage_.charges().clear();
   for (AppliedLimit& limit : applied.all)
-    if (begins == BeginsCall::yes ? !limit.status.unlimited : has_window(limit.status.kind()))
-      count(limit, decision.allowed, around, counters);
+    if (is_countable(limit.status.kind(), begins)) count(limit, decision.allowed, around, counters);
   if (applied.traits.has_calls || request.is_report || !request.lease.empty())
     count_calls_and_refunds(request, applied, begins, around, counters, decision);
   if (!decision.allowed && applied.traits.has_bans && request.hits > 0)  // `hits=0` only looks
@@ -106,22 +128,17 @@ CountedDecision Limiter::judge_all(AppliedLimits& applied, const ClusterState& a
   return decision;
 }
 
-Judgement Limiter::judge(const AppliedLimit& limit, std::uint32_t delay_ms_max, const ClusterState& around,
-                         const CounterTable& counters) {
+inline Judgement Limiter::judge(const AppliedLimit& limit, std::uint32_t delay_ms_max,
+                                const ClusterState& around, const CounterTable& counters) {
   const LimitStatus& status = limit.status;
   Judgement judged{.balance = usage_.balance(limit, around, counters), .budget = budget_of(limit, around)};
   const Balance& balance = judged.balance;
   judged.spent_at = balance.level(judged.budget);
   if (only_refunds(limit)) return judged;
 
-  // An empty bucket gives credit to a request that sleeps until there is room, or whose node has a turn.
-  Hits counted = balance.counted();
-  if (const Hits used_max = limit.used_max(judged.budget); limit.meter.is_bucket() && counted > used_max) {
-    const std::uint64_t wait_ms = limit.meter.wait_ms(limit.account(), balance, used_max, around.wall);
-    const std::uint32_t sleep_ms_max = std::min(limit.meter.bucket().delay_ms, delay_ms_max);
-    judged.sleep_ms = static_cast<std::uint32_t>(std::min<std::uint64_t>(wait_ms, sleep_ms_max));
-    if (wait_ms <= sleep_ms_max || turns_.has_turn(limit, balance, around)) counted = used_max;
-  }
+  const Credit credit = credit_of(limit, balance, delay_ms_max, turns_, around);
+  judged.sleep_ms = credit.sleep_ms;
+  const Hits counted = balance.counted() - credit.hits;
 
   // The reasons that last longest come first.
   if (counted + limit.needed() > status.limit)
@@ -145,8 +162,8 @@ Judgement Limiter::judge(const AppliedLimit& limit, std::uint32_t delay_ms_max, 
 void Limiter::count(AppliedLimit& limit, bool passes, const ClusterState& around, CounterTable& counters) {
   LimitStatus& status = limit.status;
   turns_.on_decided(limit, around, counters);
-  const Hits hits = passes && limit.counts_passed() ? status.hits : limit.incurred;
-  if (hits == 0) return count_nothing(limit, around, counters);
+  const Hits hits = passes && limit.is_charged_if_passed() ? status.hits : limit.incurred;
+  if (hits == 0) return on_not_counted(limit, around, counters);
   const std::uint64_t unsent_ms_max = limit.meter.reads_previous() ? 0 : reset_ms_of(limit, around.wall);
   status.counted = limit.meter.count(limit, hits, unsent_ms_max, around, counters, usage_.charges());
   if (!status.counted) return count_overflow(limit, hits, counters);
@@ -155,7 +172,7 @@ void Limiter::count(AppliedLimit& limit, bool passes, const ClusterState& around
   guard_.on_counted(limit, around, counters);
 }
 
-void Limiter::count_nothing(AppliedLimit& limit, const ClusterState& around, const CounterTable& counters) {
+void Limiter::on_not_counted(AppliedLimit& limit, const ClusterState& around, const CounterTable& counters) {
   // A heavy caller keeps its place in the overflow by its requests, also by denied ones.
   if (!usage_.overflow().empty() &&
       (limit.meter.is_bucket() ? usage_.overflow().hits(limit.counter) > 0

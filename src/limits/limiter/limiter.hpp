@@ -152,7 +152,7 @@ class Limiter {
                   const CounterTable& counters);
   /// `passes`: the verdict of all limits together.
   void count(AppliedLimit& limit, bool passes, const ClusterState& around, CounterTable& counters);
-  void count_nothing(AppliedLimit& limit, const ClusterState& around, const CounterTable& counters);
+  void on_not_counted(AppliedLimit& limit, const ClusterState& around, const CounterTable& counters);
   /// For a caller that has no room in the counter table. Only this node knows such counts.
   void count_overflow(AppliedLimit& limit, Hits hits, const CounterTable& counters);
   void count_calls_and_refunds(const Request& request, AppliedLimits& applied, BeginsCall begins,

@@ -50,7 +50,7 @@ struct Booked {
 
 struct Balance {
   Hits stored = 0;    ///< the value of the counter, which is all that gossip knows of it
-  Hits current = 0;   ///< `Booked::sum` of the window; with `at_once`, the calls that run
+  Hits current = 0;   ///< `Booked::sum` of the window, the calls that run, or the hits missing in a bucket
   Hits previous = 0;  ///< the same of the window before, if the account slides
   Hits slid_in = 0;
   Hits held = 0;

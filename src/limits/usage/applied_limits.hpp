@@ -55,7 +55,7 @@ struct AppliedLimit : RuleMatch {
   Hits remaining() const { return ban_ms > 0 ? 0 : saturating_sub(judged.budget, status.used); }
   bool denies() const { return !status.allowed && status.enforced; }
   /// False if a request that passes is not counted here: a bucket in learning mode would never fill again.
-  bool counts_passed() const { return status.allowed || !meter.is_bucket(); }
+  bool is_charged_if_passed() const { return status.allowed || !meter.is_bucket(); }
   /// The time in the limit's `per`.
   std::uint32_t per_s() const { return meter.is_bucket() ? status.per_s : counter.window.length_s; }
   Account account() const {

@@ -77,7 +77,8 @@ void Leases::list_budgets(const AppliedLimits& applied, const CounterTable& coun
         budgets.push_back(
             {.holder = account.holder, .unit = status.unit, .count_statuses = limit.rule->count_statuses});
       budgets.back().slides = budgets.back().slides || account.meter.slides();
-      const bool is_charged = status.counted && account.holder.expected_cost == 0 && limit.counts_passed();
+      const bool is_charged =
+          status.counted && account.holder.expected_cost == 0 && limit.is_charged_if_passed();
       const Bucket& bucket = account.meter.bucket();
       budgets.back().limits.push_back({.requests = bucket.burst > 0 ? bucket.rate : status.limit,
                                        .window_s = limit.per_s(),

@@ -53,16 +53,16 @@ void Meter::measure(const Account& account, WallTime wall, const CounterTable& c
     balance.slid_in = weighted_previous(balance.previous, account.counter.window, wall, account.limit);
 }
 
-std::uint64_t Meter::wait_ms(const Account& account, const Balance& balance, Hits wanted,
+std::uint64_t Meter::wait_ms(const Account& account, const Balance& balance, Hits used_max,
                              WallTime wall) const {
   const Window& window = account.counter.window;
   // A debt is forgotten after a whole window in which nothing has counted.
   if (is_bucket())
-    return std::clamp<std::uint64_t>(TokenBucket::wait_ms(bucket_, balance, wanted), 1,
+    return std::clamp<std::uint64_t>(TokenBucket::wait_ms(bucket_, balance, used_max), 1,
                                      window.remaining_ms(wall) + window.length_ms());
   if (!slides_) return window.remaining_ms(wall);
   return sliding_wait_ms({.previous = balance.previous, .current = balance.current, .limit = account.limit},
-                         wanted, window, wall);
+                         used_max, window, wall);
 }
 
 std::uint64_t Meter::reset_ms(const AppliedLimit& limit, WallTime wall) const {
@@ -77,13 +77,18 @@ std::uint64_t Meter::reset_ms(const AppliedLimit& limit, WallTime wall) const {
 std::uint64_t Meter::bucket_reset_ms(const AppliedLimit& limit, WallTime wall) const {
   const Judgement& judged = limit.judged;
   if (limit.full_in_ms > 0) return limit.full_in_ms;
-  if (judged.denial == Denial::none || judged.denial == Denial::cost)
-    return wait_ms(limit.account(), judged.balance, 0, wall);
-  if (judged.denial != Denial::limit) return limit.counter.window.length_ms();
+  const auto ms_until = [&](Hits used) { return wait_ms(limit.account(), judged.balance, used, wall); };
   const Hits used_max = limit.used_max(judged.budget);
-  // There was room, but strict admission has given it to another request.
-  if (judged.balance.current <= used_max) return bucket_.ms_for(limit.needed());
-  return wait_ms(limit.account(), judged.balance, used_max, wall) - judged.sleep_ms;
+  switch (judged.denial) {
+    case Denial::none:
+    case Denial::cost:  // no wait is needed, or none helps: tell when the bucket is full
+      return ms_until(0);
+    case Denial::limit:
+      if (judged.balance.current > used_max) return ms_until(used_max) - judged.sleep_ms;
+      return bucket_.ms_for(limit.needed());  // strict admission has given the room to another request
+    default:                                  // the level is not the reason, so this is only an upper bound
+      return limit.counter.window.length_ms();
+  }
 }
 
 bool Meter::count(AppliedLimit& limit, Hits hits, std::uint64_t unsent_ms_max, const ClusterState& around,

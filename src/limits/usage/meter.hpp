@@ -2,7 +2,8 @@
 ///
 /// Each answers the same questions: what is used (`measure`), when there is room (`wait_ms`, `reset_ms`), and
 /// how hits are counted (`count`). A new algorithm answers them here, with its arithmetic in a file of its
-/// own, and `LimitFinder::add_limits` gives it its counter.
+/// own, and `LimitFinder::add_limits` gives it its counter. If it counts in other ways than a window,
+/// `Usage` needs that for costs and refunds, and `lease.hpp` its parameters.
 #pragma once
 
 #include <cstdint>
@@ -38,8 +39,8 @@ class Meter {
 
   /// Turns what is booked in the two windows of `balance` into what is used at `wall`.
   void measure(const Account& account, WallTime wall, const CounterTable& counters, Balance& balance) const;
-  /// Milliseconds, at least 1, until at most `wanted` hits are used, if none are added meanwhile.
-  std::uint64_t wait_ms(const Account& account, const Balance& balance, Hits wanted, WallTime wall) const;
+  /// Milliseconds, at least 1, until at most `used_max` hits are used, if none are added meanwhile.
+  std::uint64_t wait_ms(const Account& account, const Balance& balance, Hits used_max, WallTime wall) const;
   /// Of a judged limit: until its counts leave room for a request that they deny, else until all is free
   /// again.
   std::uint64_t reset_ms(const AppliedLimit& limit, WallTime wall) const;

@@ -41,8 +41,8 @@ void TokenBucket::assume(const Floors& floors) {
 }
 
 Ticks TokenBucket::start() const {
-  const Ticks left = Ticks{floors_.previous} * grain_ + previous_net_ - length_;
-  return std::max(Ticks{floors_.current} * grain_, std::min(left, debt_windows_max * length_));
+  const Ticks carried = Ticks{floors_.previous} * grain_ + previous_net_ - length_;
+  return std::max(Ticks{floors_.current} * grain_, std::min(carried, debt_windows_max * length_));
 }
 
 Balance TokenBucket::balance() const {

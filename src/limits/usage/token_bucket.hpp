@@ -6,6 +6,8 @@
 ///
 ///     level = max(floor, what the previous window has left) + hits - refunds - time since the window began
 ///
+/// All terms are in `Ticks`: a millisecond is `rate` of them, and a hit `hit_ticks()`.
+///
 /// On one node this is the GCRA: raising the floor is TAT = max(TAT, now). Nodes that shared only the TAT
 /// would lose parallel hits.
 ///

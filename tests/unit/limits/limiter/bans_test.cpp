@@ -53,6 +53,17 @@ TEST_SUITE("limiter.bans") {
     CHECK(world.limiter.bans().totals().begun == 0);
   }
 
+  TEST_CASE("a banned caller has nothing left, also when it reports the cost of a running call") {
+    WrittenWorld world(WrittenWorld::each("limits: [{tokens: 9, per: 1s}], expected_cost: 1, ban: 5m"));
+    CHECK(world.passing(3) == 3);
+    world.send({}, {.entries = alice, .hits = 9});
+    CHECK(world.passing(1) == 0);
+    world.pass_ms(2000);
+    const LimitStatus status = world.send({}, {.entries = alice, .hits = 1}).limits.front();
+    CHECK(status.denial == Denial::banned);
+    CHECK(status.remaining == 0);
+  }
+
   TEST_CASE("a lift beats a longer ban that arrives late, and the next ban is a first one") {
     WrittenWorld world(banning());
     world.passing(3);
