@@ -125,7 +125,9 @@ TEST_SUITE("grpc.http2") {
                               headers_frame(3) +
                               frame(NGHTTP2_DATA, NGHTTP2_FLAG_END_STREAM, 3, message_of("x")));
     if (is_nghttp2_harsh()) {
+      socket->end_output();
       fixture.read_to_end(*socket);
+      CHECK(pump(fixture.loop, [&] { return fixture.open() == 0; }));
       CHECK(fixture.errors(ErrorReason::protocol_violated) == 1);
     } else {
       CHECK(pump(fixture.loop, [&] { return fixture.asked.size() == 1; }));

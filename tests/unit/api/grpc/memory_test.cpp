@@ -37,8 +37,10 @@ TEST_SUITE("grpc.memory") {
 
   TEST_CASE("a client that does not finish its headers is closed, however it dribbles") {
     Fixture fixture({.call_timeout = shortly, .keepalive_timeout = shortly});
-    const std::string block = header_block(headers_for(echo_path)) + std::string("\0\x7f\x80\x7f", 4);
     const auto unfinished = [&](std::string_view before) {
+      // Pseudo-headers would make trailers malformed, which some versions of nghttp2 refuse at once.
+      const std::string block =
+          (before.empty() ? header_block(headers_for(echo_path)) : "") + std::string("\0\x7f\x80\x7f", 4);
       const auto socket = fixture.connect_raw();
       fixture.send(*socket, std::string(preface) + frame(NGHTTP2_SETTINGS, 0, 0, "") + std::string(before) +
                                 frame(NGHTTP2_HEADERS, 0, 3, block + std::string(10'000, 'n')));
