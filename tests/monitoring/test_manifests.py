@@ -11,7 +11,15 @@ import tempfile
 import unittest
 
 import yaml_here
-from product import alerts_file, component, dashboard_file, overlay, run, run_tests, tree
+from product import (
+    alerts_file,
+    component,
+    dashboard_file,
+    overlay,
+    run,
+    run_tests,
+    tree,
+)
 
 
 class Overlay(unittest.TestCase):

@@ -19,7 +19,6 @@ from .nginx_conf import nginx_conf
 from .process import Process, lua_modules, program
 
 
-
 class _Gateway:
     file = None
     domain = "default"
