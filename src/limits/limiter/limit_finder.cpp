@@ -123,8 +123,9 @@ inline RuleMatch LimitFinder::match_of(const Rule& rule, std::uint64_t caller, c
           .has_cost = asked.has_cost};
 }
 
-inline bool LimitFinder::keep(const CounterId& id, const RuleMatch& match, const Meter& meter,
-                              AppliedLimits& applied) {
+// As calls, `keep` and `add_limits` cost a check about 40 instructions more (g++ 12).
+[[gnu::always_inline]] inline bool LimitFinder::keep(const CounterId& id, const RuleMatch& match,
+                                                     const Meter& meter, AppliedLimits& applied) {
   const std::size_t position = applied.all.size();
   LimitStatus& status = applied.statuses[position];
   applied.traits.has_calls |= match.given_back > 0;
@@ -159,8 +160,8 @@ inline LimitStatus& LimitFinder::begin_limit(const RuleMatch& match, std::uint32
                   .retry_after_max_s = rule.retry_after_max_s.value_or(0)};
 }
 
-inline bool LimitFinder::add_limits(const RuleMatch& match, std::uint32_t rule_index, const Asked& asked,
-                                    const Terms& terms) {
+[[gnu::always_inline]] inline bool LimitFinder::add_limits(const RuleMatch& match, std::uint32_t rule_index,
+                                                           const Asked& asked, const Terms& terms) {
   if (terms.unlimited) {
     begin_limit(match, rule_index, asked, terms);
     return keep(no_counter(rule_index, terms.source), {.rule = match.rule}, {}, asked.applied);

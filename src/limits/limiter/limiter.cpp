@@ -27,6 +27,13 @@ bool is_countable(LimitKind kind, BeginsCall begins) {
   return has_window(kind) || (kind == LimitKind::at_once && begins == BeginsCall::yes);
 }
 
+/// While the limit is far, hits may stay unsent until its reset, unless they still count after that.
+std::uint64_t unsent_ms_max(const AppliedLimit& limit, WallTime wall) {
+  if (limit.meter.reads_previous()) return 0;
+  const bool is_plain = limit.status.kind() == LimitKind::fixed && limit.ban_ms == 0;
+  return is_plain ? limit.counter.window.remaining_ms(wall) : reset_ms_of(limit, wall);
+}
+
 struct Credit {
   Hits hits = 0;
   std::uint32_t sleep_ms = 0;
@@ -128,8 +135,10 @@ CountedDecision Limiter::judge_all(AppliedLimits& applied, const ClusterState& a
   return decision;
 }
 
-inline Judgement Limiter::judge(const AppliedLimit& limit, std::uint32_t delay_ms_max,
-                                const ClusterState& around, const CounterTable& counters) {
+// As a call, it costs a check about 40 instructions more (g++ 12).
+[[gnu::always_inline]] inline Judgement Limiter::judge(const AppliedLimit& limit, std::uint32_t delay_ms_max,
+                                                       const ClusterState& around,
+                                                       const CounterTable& counters) {
   const LimitStatus& status = limit.status;
   Judgement judged{.balance = usage_.balance(limit, around, counters), .budget = budget_of(limit, around)};
   const Balance& balance = judged.balance;
@@ -164,8 +173,8 @@ void Limiter::count(AppliedLimit& limit, bool passes, const ClusterState& around
   turns_.on_decided(limit, around, counters);
   const Hits hits = passes && limit.is_charged_if_passed() ? status.hits : limit.incurred;
   if (hits == 0) return on_not_counted(limit, around, counters);
-  const std::uint64_t unsent_ms_max = limit.meter.reads_previous() ? 0 : reset_ms_of(limit, around.wall);
-  status.counted = limit.meter.count(limit, hits, unsent_ms_max, around, counters, usage_.charges());
+  status.counted =
+      limit.meter.count(limit, hits, unsent_ms_max(limit, around.wall), around, counters, usage_.charges());
   if (!status.counted) return count_overflow(limit, hits, counters);
   status.used += hits;
   if (status.unit != LimitUnit::requests) usage_.spending().on_charge(limit.account(), hits);
