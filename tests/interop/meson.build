@@ -43,7 +43,7 @@ foreach theme : [
     args: files('test_@0@.py'.format(theme)),
     env: integration_env,
     depends: starling_exe,
-    suite: ['interop'] + (theme == 'sites' ? ['long'] : []),
+    suite: ['interop'] + (theme in ['calls', 'delays', 'sites'] ? ['long'] : []),
     timeout: theme in ['applications', 'descriptions', 'sites', 'models', 'llama', 'litellm', 'kong', 'kong_drawn'] ? 600 : 240,
     is_parallel: true)
 endforeach
@@ -75,7 +75,7 @@ embed_env = {
 }
 
 test('embed', python, args: files('test_embed.py'), env: embed_env, depends: [starling_exe, starling_lib],
-  suite: 'interop', timeout: 300, is_parallel: true)
+  suite: ['interop', 'long'], timeout: 300, is_parallel: true)
 
 # Compiles the library once more, as a subproject of a program.
 test('subproject', python, args: files('test_subproject.py'), env: embed_env, suite: ['interop', 'long'], timeout: 600, is_parallel: true)
