@@ -252,9 +252,11 @@ int Session::on_data(std::int32_t id, std::string_view bytes) {
   const auto state = call->reader.take(bytes, bytes_max);
   switch (state) {
     case MessageReader::State::compressed:
-      refuse(*call, ErrorReason::message_compressed, Code::unimplemented,
-             fmt::format("expected an uncompressed message, found grpc-encoding {}",
-                         call->head.message_encoding.empty() ? "(not named)" : call->head.message_encoding));
+      refuse(
+          *call, ErrorReason::message_compressed, Code::unimplemented,
+          fmt::format("expected an uncompressed message, found grpc-encoding {}",
+                      call->head.message_encoding.empty() ? "(not named)"
+                                                          : std::string_view(call->head.message_encoding)));
       break;
     case MessageReader::State::too_large:
       refuse_for_room(
