@@ -38,6 +38,7 @@ over_admission_percent_max = 5
 settle_s_max = 20  # for one node to find its peers and become ready
 stop_s_max = 12    # a node drains for at most 10 s
 gateway_port, backend_port = 8000, 9000  # as scripts/gateways/nginx/site.conf has them
+curl = "curl --noproxy '*'" if "http_proxy" in os.environ else "curl"
 logins_limit, logins_count = 5, 60
 caller, caller_limit, caller_window = "alice", 5, "10s"  # a low limit, so that a denial comes soon
 
@@ -109,7 +110,7 @@ def burst(ports: Ports, query: str) -> int:
         links = [cleanup.enter_context(socket.create_connection((addresses[number % 3], ports.http), settle_s_max))
                  for number in range(logins_count)]
         for link in links:
-            link.sendall(f"GET /v1/check?{query} HTTP/1.1\r\nHost: demo\r\n\r\n".encode())
+            link.sendall(f"GET /v1/check?{query} HTTP/1.1\r\nHost: demo\r\nX-Forwarded-For: 192.0.2.1\r\n\r\n".encode())
         return sum(link.recv(4096).startswith(b"HTTP/1.1 200") for link in links)
 
 
@@ -229,21 +230,21 @@ class Demo:
 
     def _tell_how_to_talk(self) -> None:
         check, admin = self._ports.check_urls, self._ports.admin_urls
-        is_standard = (self._ports.http, self._ports.admin) == (HTTP_PORT, ADMIN_PORT)
-        nodes = "" if is_standard else " ".join(["", *check, "--admin", *admin])
+        (self._state / "nodes").write_text(f"{' '.join(check)}\n{' '.join(admin)}\n")  # for scripts/loadtest
+        build = "" if (self._build / "tests/load/starling-load").exists() else "scripts/install-deps --for build && scripts/build --only-binary && "
         print(f"""
 The cluster runs on. Next steps:
   look at it            {admin[0]}/ in a browser
   watch the nodes       {self._starling} peers --server {admin[0]} --watch
-  load it, with a plot  scripts/loadtest{nodes} --pattern even,burst --plot load.png
+  load it, with a plot  {build}scripts/loadtest --pattern even,burst --plot load.png
 Talk to it:
-  curl -i '{check[0]}/v1/check?principal=alice'
-  curl -s '{check[1]}/v1/check?principal=alice&explain=1'
+  {curl} -i '{check[0]}/v1/check?principal=alice'
+  {curl} -s '{check[1]}/v1/check?principal=alice&explain=1'
   {self._starling} status --server {admin[2]}
   {self._starling} check --server {admin[1]} principal=alice""")
         if self._gateway:
             print(f"Ask through nginx ({caller} may {caller_limit} times per {caller_window}, others as often as the limit says):\n"
-                  f"  curl -i -H 'X-Api-Key: {caller}' {self._ports.gateway_url}")
+                  f"  {curl} -i -H 'X-Api-Key: {caller}' {self._ports.gateway_url}")
         print(f"Logs: {self._state}/node-1.log, node-2.log, node-3.log{', nginx.log' if self._gateway else ''}\nStop it: scripts/demo --stop")
 
     def _next_step(self, text: str) -> None:
