@@ -59,6 +59,7 @@ local signs_of_absence = {
 
 -- Kong replaces ngx.timer.at by a scheduler that runs nothing in an exiting worker. Calls that end after a reload need the original.
 local timer_at = rawget(_G, "native_timer_at") or ngx.timer.at
+local set_errno = require("ffi").errno
 
 local nodes = {} -- what this worker knows of each address; see `node_at`
 
@@ -158,6 +159,8 @@ local function try(request, options)
   local socket = ngx.socket.tcp()
   socket:settimeouts(options.timeout_ms, options.timeout_ms, options.timeout_ms)
   local connected, problem
+  -- When nginx has no connection left, newer Lua modules report an old errno, which may look like a missing node.
+  set_errno(0)
   if options.port then
     connected, problem = socket:connect(options.address, options.port)
   else
