@@ -3,7 +3,8 @@ fs = import('fs')
 build_cpp = vcs_tag(
   input: 'build.cpp.in', output: 'build.cpp', replace_string: '@COMMIT@', fallback: '',
   command: ['env', 'GIT_CEILING_DIRECTORIES=' + fs.parent(meson.project_source_root()),
-            'git', '-c', 'safe.directory=*', 'describe', '--always', '--dirty', '--exclude=*', '--abbrev=12'])
+            # It never fails, because newer Mesons replace an empty fallback with the version.
+            'sh', '-c', 'git -c "safe.directory=*" describe --always --dirty "--exclude=*" --abbrev=12 2>/dev/null || true'])
 build_lib = static_library('starling_build', build_cpp, include_directories: [include_dir, src_dir],
   cpp_args: '-DSTARLING_VERSION="@0@"'.format(meson.project_version()))
 

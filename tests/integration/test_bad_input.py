@@ -1,7 +1,6 @@
 #!/usr/bin/env python3
 """What a person gets wrong at the start: one line that names the thing, and an exit code."""
 
-import os
 import re
 import subprocess
 
@@ -60,7 +59,7 @@ class BadInput(ClusterCase):
         self.refused(["node", "--bind", "300.1.1.1"], usage, "--bind", "300.1.1.1")
 
     def test_more_counters_than_there_is_memory_for(self):
-        if {"ASAN_OPTIONS", "TSAN_OPTIONS"} & os.environ.keys():
+        if self.is_sanitized():
             self.skipTest("a sanitizer's shadow needs terabytes of addresses")
         command = 'ulimit -v "$1"; shift; exec "$@"'
         for kilobytes in ("400000", "800000"):

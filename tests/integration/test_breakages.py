@@ -189,7 +189,7 @@ class Machines(BreakageCase):
 
     def test_a_wrong_clock(self):
         library = glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1")
-        if not library or {"ASAN_OPTIONS", "TSAN_OPTIONS"} & os.environ.keys():
+        if not library or self.is_sanitized():
             self.skipTest("needs libfaketime, and no sanitizer")
         self.five_nodes()
         dynamic = os.environ.get("STARLING_DYNAMIC", binary().replace("src/app/starling", "tests/integration/starling-dynamic"))

@@ -161,7 +161,7 @@ class Floods(HostileCase):
                 self.connect(node).sendall(opening + b" " * 1_000_000)
         wait_until("refusals of both kinds", lambda: {"headers_too_large", "body_too_large"} <= self.errors(node).keys())
         self.assertEqual(node.check(principal="a" * 10_000).status, 200)
-        if "ASAN_OPTIONS" not in os.environ:
+        if not self.is_sanitized():
             self.assertLess(self.memory(node) - before, 160 << 20)
 
     def test_pipelining_without_reading_stops_at_the_bound(self):

@@ -113,7 +113,7 @@ class Usage(UsageCase):
 
     def test_last_month_is_there_until_this_one_ends_also_after_all_nodes_were_killed(self):
         library = glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1")
-        if not library or {"ASAN_OPTIONS", "TSAN_OPTIONS"} & os.environ.keys():
+        if not library or self.is_sanitized():
             self.skipTest("needs libfaketime, and no sanitizer")
 
         def set_clock(*date):

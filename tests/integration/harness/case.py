@@ -59,9 +59,14 @@ class ClusterCase(unittest.TestCase):
             self._scratch.cleanup()
         return result
 
+    def is_sanitized(self):
+        """By the binary, because newer Mesons set ASAN_OPTIONS for every test."""
+        program = pathlib.Path(binary()).read_bytes()
+        return b"__asan_init" in program or b"__tsan_init" in program
+
     def assert_memory_below(self, found, limit):
         """For resident memory, or a ratio of it. Sanitizers pad what is held and keep what is freed: beside them this asserts nothing."""
-        if not {"ASAN_OPTIONS", "TSAN_OPTIONS"} & os.environ.keys():
+        if not self.is_sanitized():
             self.assertLess(found, limit)
 
     # --- making things

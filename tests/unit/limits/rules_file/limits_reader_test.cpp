@@ -55,7 +55,10 @@ TEST_SUITE("rules_file.limits_reader") {
     for (std::string file :
          {budget_file("eur: 25, per: 1d"), "# plans\n" + budget_file("eur: 25, per: 1d")}) {
       std::replace(file.begin(), file.end(), '\n', '\r');
-      check_first_says(errors_of(file), "(CR)");
+      if (const auto read = parse_config(file, "rules.yaml"))  // yaml-cpp 0.8 takes them as ends of lines
+        CHECK(read->rules.rules.at(0).limits.at(0).requests == 25'000'000);
+      else
+        check_first_says(errors_of(file), "(CR)");
     }
   }
 
