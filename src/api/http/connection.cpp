@@ -185,7 +185,7 @@ std::size_t Connection::serve(std::string_view input) {
       check_request_line(rest);
       break;
     }
-    on_head(rest.substr(0, scanner_.head_bytes()));
+    on_head(rest.substr(0, scanner_.head_bytes()), rest.substr(scanner_.head_bytes()));
     used += scanner_.head_bytes();
     scanner_.reset();
     line_checked_ = false;
@@ -218,13 +218,13 @@ void Connection::check_request_line(std::string_view head) {
   if (!line) refuse(line.error());
 }
 
-void Connection::on_head(std::string_view head) {
+void Connection::on_head(std::string_view head, std::string_view rest) {
   RequestView request;
   if (const auto error = parse_head(head, context_.headers, request)) return refuse(*error);
   context_.header_cache.keep(head, request);
   request.from = from_;
   if (request.body_owed && begin_body(head, request)) return;
-  answer(request);
+  answer(request, rest);
 }
 
 std::size_t Connection::serve_known(std::string_view input) {
@@ -233,7 +233,7 @@ std::size_t Connection::serve_known(std::string_view input) {
   const std::size_t bytes = context_.header_cache.recall(input, request);
   if (bytes == 0 || bytes > context_.options.header_bytes_max) return 0;
   request.from = from_;
-  answer(request);
+  answer(request, input.substr(bytes));
   renewed_ = true;
   spared_ = false;
   return bytes;
@@ -300,13 +300,13 @@ std::size_t Connection::take_body(std::string_view input) {
     request.from = from_;
     request.body = reader.body();
     request.body_owed = false;
-    answer(request);
+    answer(request, input.substr(used));
   }
   renewed_ = true;
   return used;
 }
 
-void Connection::answer(const RequestView& request) {
+void Connection::answer(const RequestView& request, std::string_view rest) {
   Response& response = context_.response;
   response.clear();
   ++context_.counters.requests;
@@ -321,7 +321,9 @@ void Connection::answer(const RequestView& request) {
     response.set_message(500, "the request could not be handled").close_after();
   }
   bound_answer(request);
-  last_ = !request.keep_alive || request.body_owed || response.closes() || context_.draining;
+  // A client that pipelines would have to send all its further requests again.
+  const bool is_drained = context_.draining && rest.find("\r\n\r\n") == std::string_view::npos;
+  last_ = !request.keep_alive || request.body_owed || response.closes() || is_drained;
   respond({.head_only = request.method == "HEAD", .keep_alive = !last_, .http_1_0 = request.http_1_0});
   charge();
   if (timed) context_.turn_spent_ns += uv_hrtime() - began_ns;

@@ -136,7 +136,7 @@ class Connection : private StreamConnection<Connection, TextBuffer> {
   void serve_pending();
   /// Refuses an invalid request line as soon as it is complete, without waiting for the headers.
   void check_request_line(std::string_view head);
-  void on_head(std::string_view head);
+  void on_head(std::string_view head, std::string_view rest);
   /// Answers a request whose headers are in the cache. Returns its size in bytes, or 0 if they are not.
   std::size_t serve_known(std::string_view input);
   /// Starts to read the body of `request`, or refuses the request. False: the handler does not want the body.
@@ -144,7 +144,8 @@ class Connection : private StreamConnection<Connection, TextBuffer> {
   /// Reads the body from `input`, and answers or refuses the request when the body is complete or invalid.
   /// Returns how many bytes were processed.
   std::size_t take_body(std::string_view input);
-  void answer(const RequestView& request);
+  /// `rest`: what has been read after the request.
+  void answer(const RequestView& request, std::string_view rest);
   /// Sends `ConnectionContext::response` when it is its turn.
   void respond(const Response::Framing& framing);
   void enqueue(const Response::Framing& framing);

@@ -55,6 +55,19 @@ TEST_SUITE("http.drain") {
     }
   }
 
+  TEST_CASE("all pipelined requests that were read are answered, and only the last answer closes") {
+    DrainFixture fixture(false, {.drain_idle_timeout = never_here});
+    const auto client = fixture.connect();
+    CHECK(fixture.ask(*client, get("/before")).size() == 1);
+    fixture.server->drain();
+    client->send_some(get("/a") + get("/b") + get("/c") + "GET /incomplete");
+    CHECK(fixture.wait(*client, [&] { return client->ended(); }));
+    const auto all = answers(client->received());
+    REQUIRE(all.size() == 4);
+    CHECK_FALSE(all[2].has("Connection: close"));
+    CHECK(all[3].has("Connection: close"));
+  }
+
   TEST_CASE("silent connections are closed, and then no new ones are accepted") {
     for (const bool over_unix : {false, true}) {
       CAPTURE(over_unix);
