@@ -270,7 +270,7 @@ struct LimitStatus {
   /// passed. With a sliding window, a weighted part of the previous window is included.
   std::uint64_t used = 0;
   std::uint64_t remaining = 0;  ///< hits that are left, as far as this node knows
-  /// Time until the window ends, in milliseconds, at least 1. If a sliding window denies: time until enough
+  /// Time until the window ends, in milliseconds, at least 1. If a sliding window is spent: time until enough
   /// old hits have left the window. If the request is denied while hits are left: a short time to wait.
   std::uint64_t reset_ms = 0;
   bool allowed = true;  ///< false: this limit does not allow the request
@@ -296,8 +296,12 @@ struct LimitStatus {
   /// request fits.
   std::uint64_t rate = 0;
   std::uint32_t per_s = 0;  ///< in seconds; only with `rate`
-  std::uint32_t begins_ban =
-      0;  ///< above 0: this denial has begun a ban; 1 for the first time in the rule's `ban`
+  /// Above 0: this denial has begun a ban; 1 for the first time in the rule's `ban`.
+  std::uint32_t begins_ban = 0;
+  /// Above 0: `limit` is 0 by a runtime override, which ends in so many milliseconds.
+  std::uint64_t paused_ms = 0;
+  /// True: another rule with `quota_mode` has more room, so a client need not heed this limit.
+  bool is_bypassed = false;
 
   /// What `unlimited`, `window_s` and `period` say together.
   constexpr LimitKind kind() const {

@@ -32,10 +32,15 @@ enum class RowKind : std::uint8_t {
   lease_mark,      ///< these leases have come back
   relayed_refund,  ///< a refund with a lease of format 1
   // Of one caller under one rule again.
-  bucket_hits,     ///< taken from a token bucket
-  bucket_refunds,  ///< given back to it
-  bucket_floor,    ///< what it has lost by being full; the largest share applies
-  ban,             ///< the largest share applies
+  bucket_hits,        ///< taken from a token bucket
+  bucket_refunds,     ///< given back to it
+  bucket_floor,       ///< what it has lost by being full; the largest share applies
+  ban,                ///< the largest share applies
+  outcomes,           ///< the hits under `count_statuses` whose requests have failed, or have got no status
+  bucket_outcomes,    ///< the same of a token bucket
+  provisional_floor,  ///< the floor of a node that may lack hits of others
+  // Of one window again.
+  late_mark,  ///< a node has counted requests in it that had piled up
 };
 
 /// Stands for a rule in 24 bits, the same on all nodes. Rules with the same tag share their room in tables.

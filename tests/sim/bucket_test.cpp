@@ -269,7 +269,19 @@ TEST_SUITE("sim.bucket") {
         cluster.offer(cluster.random().below(5), {.lease = lease.value_or(""), .status = 200},
                       [](const CountedDecision&) {});
       }
-      CHECK(cluster.burst(cluster.all(), 12, "bad") == 5);
+      std::vector<std::string> leases;
+      for (NodeIndex i = 0; i < 60; ++i)
+        cluster.send(i % 5, {{.key = "principal", .value = "bad"}}, {}, [&](const CountedDecision& decision) {
+          if (decision.allowed) leases.emplace_back(decision.lease);
+          CHECK_FALSE(decision.has_banned);
+        });
+      cluster.pass(milliseconds(600));
+      CHECK(leases.size() == 5);
+      for (const std::string& lease : leases)
+        cluster.offer(cluster.random().below(5), {.lease = lease, .status = 401},
+                      [](const CountedDecision&) {});
+      cluster.pass(milliseconds(600));
+      CHECK(cluster.burst({0}, 1, "bad") == 0);
       for (const NodeIndex node : cluster.all())
         cluster.send(node, {{.key = "principal", .value = "bad"}}, {}, [](const CountedDecision& decision) {
           CHECK(decision.tightest->denial == Denial::banned);

@@ -4,6 +4,7 @@ sim_tests_options = whole_folder + ['optimization=2']
 sim_tests = executable('sim_tests',
   'bucket_test.cpp',
   'chaos_test.cpp',
+  'clients_test.cpp',
   'config_skew_test.cpp',
   'convergence_test.cpp',
   'experiment_test.cpp',
@@ -25,11 +26,12 @@ sim_tests = executable('sim_tests',
   'strict_edges_test.cpp',
   'strict_seeds_test.cpp',
   'strict_test.cpp',
-  dependencies: [sim_dep, fmt_dep, doctest_dep], override_options: sim_tests_options)
+  dependencies: [sim_dep, rules_file_dep, fmt_dep, doctest_dep], override_options: sim_tests_options)
 
 # In parts, so that they can run at the same time.
-test('sim', sim_tests, args: '-tse=sim.strict,sim.joins,sim.bucket,sim.large', suite: ['sim', 'long'], priority: 1, timeout: 400)
+test('sim', sim_tests, args: '-tse=sim.strict,sim.joins,sim.bucket,sim.large,sim.clients', suite: ['sim', 'long'], priority: 1, timeout: 400)
 test('sim bucket', sim_tests, args: '-ts=sim.bucket', suite: ['sim', 'long'], priority: 1, timeout: 300)
+test('sim clients', sim_tests, args: '-ts=sim.clients', suite: ['sim', 'long'], priority: 1, timeout: 300)
 test('sim large', sim_tests, args: '-ts=sim.large', suite: ['sim', 'long'], priority: 1, timeout: 300)
 test('sim strict', sim_tests, args: '-ts=sim.strict,sim.joins', suite: ['sim', 'long'], priority: 1, timeout: 300)
 

@@ -73,6 +73,13 @@ void append_denial_reason(std::string& out, const Decision& decision, const Limi
                    tightest->limit);
     return;
   }
+  if (tightest->limit == 0) {
+    out +=
+        tightest->paused_ms == 0
+            ? "rate limit exceeded: this caller is blocked; a retry cannot pass"
+            : fmt::format("rate limit exceeded: this caller is blocked; retry in {} s", reset_s(*tightest));
+    return;
+  }
   if (denies_for_ever(*tightest)) {
     fmt::format_to(std::back_inserter(out),
                    "rate limit exceeded: a cost of {} is more than the limit allows, {}; a retry cannot pass",

@@ -5,13 +5,17 @@
 namespace starling {
 
 RankedLimits::RankedLimits(const Decision& decision) {
-  for (const LimitStatus& limit : decision.limits)
-    if (!limit.unlimited && count_ < limits_.size()) limits_[count_++] = &limit;
+  for (const LimitStatus& limit : decision.limits) {
+    if (limit.unlimited || count_ == limits_.size()) continue;
+    limits_[count_++] = &limit;
+    if (!limit.is_bypassed) ++heeded_count_;
+  }
   const auto before = [&](const LimitStatus* a, const LimitStatus* b) {
     if ((a == decision.tightest) != (b == decision.tightest)) return a == decision.tightest;
+    if (a->is_bypassed != b->is_bypassed) return b->is_bypassed;
     if (denies(*a) != denies(*b)) return denies(*a);
     if (denies_for_ever(*a) != denies_for_ever(*b)) return denies_for_ever(*a);
-    if (denies(*a)) return a->reset_ms > b->reset_ms;
+    if (denies(*a) || (a->remaining == 0 && b->remaining == 0)) return a->reset_ms > b->reset_ms;
     return a->remaining < b->remaining;
   };
   // Insertion sort: it is stable and allocates nothing, and there are rarely more than three limits.

@@ -18,12 +18,15 @@ class RankedLimits {
   explicit RankedLimits(const Decision& decision);
 
   std::span<const LimitStatus* const> all() const { return std::span(limits_).first(count_); }
+  /// Those that a client has to heed. The bypassed ones come after them.
+  std::span<const LimitStatus* const> heeded() const { return std::span(limits_).first(heeded_count_); }
   /// The limit for header families that report only one; null if there is none.
-  const LimitStatus* tightest() const { return count_ == 0 ? nullptr : limits_[0]; }
+  const LimitStatus* tightest() const { return heeded_count_ == 0 ? nullptr : limits_[0]; }
 
  private:
   std::array<const LimitStatus*, limits_per_request_max> limits_;  ///< the first `count_` are set
   std::size_t count_ = 0;
+  std::size_t heeded_count_ = 0;
 };
 
 /// True if this limit is a reason for the denial of a request.
@@ -33,8 +36,8 @@ constexpr bool denies(const LimitStatus& limit) {
 
 /// True if the limit denies the request and would deny it in every other window too.
 constexpr bool denies_for_ever(const LimitStatus& limit) {
-  return denies(limit) &&
-         (limit.denial == Denial::cost || (limit.denial == Denial::limit && limit.limit == 0));
+  return denies(limit) && (limit.denial == Denial::cost ||
+                           (limit.denial == Denial::limit && limit.limit == 0 && limit.paused_ms == 0));
 }
 
 /// The limit that has denied the request, or would have without learning mode; null if there is none.

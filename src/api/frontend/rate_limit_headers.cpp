@@ -317,13 +317,13 @@ void RateLimitHeaders::add(const Decision& decision, const RankedLimits& ranked,
       add_only(*tightest, names, headers);
     } else {
       only_ = nullptr;
-      if (families_.has(HeaderFamily::ietf)) add_ietf(ranked.all(), names, headers);
+      if (families_.has(HeaderFamily::ietf)) add_ietf(ranked.heeded(), names, headers);
       if (families_.has(HeaderFamily::x_ratelimit)) add_x_ratelimit(*tightest, headers);
     }
     if (families_.has(HeaderFamily::spinnaker))
       add_spinnaker(*tightest, decision.learned || !tightest->enforced, decided_at, headers);
-    if (families_.has(HeaderFamily::kong)) add_kong(ranked.all(), headers);
-    if (families_.has(HeaderFamily::openai)) add_openai(decision, ranked.all(), headers);
+    if (families_.has(HeaderFamily::kong)) add_kong(ranked.heeded(), headers);
+    if (families_.has(HeaderFamily::openai)) add_openai(decision, ranked.heeded(), headers);
   }
   if (decision.learned) headers.add(header::learning, "true");
   if (decision.allowed) return;

@@ -27,7 +27,7 @@ void add_config(const NodeCounts& node, FamilyList& out) {
   out.gauge("starling_rules", "Rules in force.", static_cast<double>(node.rules_count));
   out.gauge("starling_window_seconds_min",
             "Smallest window of the rules in force; clocks should differ by less than a tenth of it.",
-            static_cast<double>(node.window_s_smallest));
+            static_cast<double>(node.span_ms_smallest) / 1000);
 }
 
 void add_overrides(const OverrideCounts& overrides, FamilyList& out) {

@@ -63,7 +63,8 @@ tl::expected<Json, std::string> get(const Check& check, std::chrono::millisecond
 /// When to ask again after this denial; nothing if no retry can pass.
 std::optional<std::chrono::milliseconds> retry_in(const Json& denial) {
   for (const Json& limit : member_of(denial, "limits"))
-    if (flag_of(limit, "decides") && text_of(limit, "denial") != "cost" && number_of(limit, "limit") > 0)
+    if (flag_of(limit, "decides") && text_of(limit, "denial") != "cost" &&
+        (number_of(limit, "limit") > 0 || flag_of(limit, "paused")))
       return std::chrono::milliseconds(std::max<std::int64_t>(number_of(limit, "reset_ms"), 1));
   return std::nullopt;
 }

@@ -52,6 +52,7 @@ void add_rule(Rows& rows, const Json& rule, bool wide) {
       text.append(text.empty() ? "" : ", ").append(text_of(Json{{"v", item}}, "v"));
     if (!text.empty()) rows.push_back({"", std::string(key), text, place});
   }
+  if (rule.contains("count_open")) rows.push_back({"", "count_open", "no", place});
   const Json& learning = member_of(rule, "learning");
   rows.push_back({"", "learning", yes_or_no(member_of(learning, "value")), text_of(learning, "from")});
   for (const std::string_view key : {"algorithm", "admission", "when_isolated", "when_full"}) {

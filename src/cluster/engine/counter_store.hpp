@@ -45,10 +45,16 @@ class CounterStore final : public GossipStore {
   bool has_companions() const override { return counters_.has_had_floors(); }
   CounterRow companion_of(CounterRow counter) const override {
     const RowKind kind = counters_.kind_at(counter);
-    if (kind != RowKind::bucket_hits && kind != RowKind::bucket_refunds) return no_counter_row;
+    if (!is_taken_from_bucket(kind) && kind != RowKind::bucket_refunds) return no_counter_row;
     const CounterId id = counters_.component(counter, own_origin).counter;
-    const CounterRow floor = counters_.find(floor_of(kind == RowKind::bucket_hits ? id : refunds_of(id)));
-    return counters_.own_hits(floor) > counters_.own_published(floor) ? floor : no_counter_row;
+    const CounterId charged = kind == RowKind::bucket_refunds ? refunds_of(id) : id;
+    const auto if_unsent = [&](const CounterId& floor) {
+      const CounterRow row = counters_.find(floor);
+      return counters_.own_hits(row) > counters_.own_published(row) ? row : no_counter_row;
+    };
+    const CounterRow floor = if_unsent(floor_of(charged));
+    if (floor != no_counter_row || !counters_.has_had_provisional_floors()) return floor;
+    return if_unsent(provisional_floor_of(charged));
   }
 
   bool is_long(CounterRow counter) const override {

@@ -51,7 +51,7 @@ Engine::Engine(EngineOptions options, RuleSet rules, Instant now)
                                       .has_neighborhood = options_.has_neighborhood,
                                       .heartbeat_interval = options_.heartbeat_interval,
                                       .flush_coalesce = options_.flush_coalesce,
-                                      .window_s_smallest = limiter_.rules().window_s_smallest(),
+                                      .span_ms_smallest = limiter_.rules().span_ms_smallest(),
                                       .rules_digest = starling::rules_digest(limiter_.rules(), hash_),
                                       .installation = options_.installation,
                                       .asks_dns = options_.unlisted_timeout > Duration::zero(),
@@ -96,7 +96,7 @@ Engine::Engine(EngineOptions options, RuleSet rules, Instant now)
                   .roster_exchange = roster_exchange_,
                   .strict = strict_},
                  now),
-      live_origins_(membership_, gossip_, lifecycle_),
+      live_origins_(membership_, gossip_, lifecycle_, pauses_),
       upkeep_({counters_, limiter_, store_, membership_, gossip_, overrides_, roster_}),
       admin_(options_.origin, options_.node_name,
              {counters_, limiter_, membership_, gossip_, secrets_, overrides_, clue_exchange_, roster_,
@@ -291,6 +291,7 @@ void Engine::settle(Instant now, WallTime wall) {
 
 CountedDecision Engine::decide(const Request& request, Instant now, WallTime wall, BeginsCall begins,
                                MayWait may_wait) {
+  pauses_.on_running(now);
   overrides_.apply_if_due(now, wall);
   upkeep_.make_room(now, wall);
   AppliedLimits& applied = limiter_.find(request, wall, counters_);
@@ -329,6 +330,7 @@ void Engine::on_tick(Instant now, WallTime wall, Effects& effects) {
   store_.set_wall(wall);
   wall_ = wall;
   ticked_at_ = now;
+  pauses_.on_running(now);
   due_.heartbeats.clear();
   due_.inquiries.clear();
   membership_.hurry_until(strict_.awaited_until(), now);
@@ -389,7 +391,7 @@ Instant Engine::next_deadline() const {
                   overrides_.overrides().sync.next_deadline(), overrides_.corrections().sync.next_deadline(),
                   overrides_.sent_limits().sync.next_deadline(), next_expiry_check_, top_.next_deadline(),
                   clue_exchange_.next_deadline(), roster_exchange_.next_deadline(), strict_.next_deadline(),
-                  lifecycle_.deadline());
+                  lifecycle_.deadline(), pauses_.next_deadline());
 }
 
 void Engine::on_resolved(std::span<const Endpoint> candidates, Instant now, Effects& effects,
@@ -410,7 +412,7 @@ void Engine::say_goodbye(Instant now, WallTime wall, Effects& effects) {
 }
 
 PreparedRules Engine::replace_rules(PreparedRules rules) {
-  membership_.set_window_s_smallest(rules.window_s_smallest);
+  membership_.set_span_ms_smallest(rules.span_ms_smallest);
   membership_.set_rules_digest(rules.digest);
   rules.indexed = limiter_.replace_rules(std::move(rules.indexed));
   secrets_.on_rules();
@@ -424,6 +426,7 @@ void Engine::on_rules() {
   counters_.set_rules_count(count);
   roster_.set_rules_count(count);
   strict_.on_rules();
+  pauses_.on_rules(limiter_.rules());
 }
 
 void Engine::replace_keys(const wire::KeyRing& keys) {
@@ -462,7 +465,7 @@ EngineCounts Engine::counts() const {
   counts.peer_delay = membership_.peer_delay();
   counts.overrides = admin_.override_table().counts(wall_);
   counts.rules_digest = membership_.rules_digest();
-  counts.window_s_smallest = membership_.window_s_smallest();
+  counts.span_ms_smallest = membership_.span_ms_smallest();
   counts.strict = strict_.counts();
   counts.bans = limiter_.bans().totals();
   counts.calls = limiter_.leases().totals();

@@ -251,6 +251,7 @@ class Engine {
   RulesExchange rules_exchange_;
   wire::Decoder decoder_;
   Lifecycle lifecycle_;
+  Pauses pauses_;
   LiveOrigins live_origins_;
   TableUpkeep upkeep_;
   WallTime wall_{};  // of the last input

@@ -4,6 +4,7 @@
 #include <set>
 
 #include "engine/counter_views.hpp"
+#include "usage/outcomes.hpp"
 
 namespace starling {
 namespace {
@@ -31,6 +32,13 @@ std::vector<Account> used_accounts(const Limiter& limiter, const Rule& rule, con
   for (const RuntimeOverride& runtime : limiter.runtime_overrides())
     if (rule.is_named(runtime.rule)) add(runtime.limits);
   return accounts;
+}
+
+Uncounted set_counts(const Rule& rule, std::span<const Account> accounts, Hits used, Usage& usage,
+                     const ClusterState& around, CounterTable& counters) {
+  const Uncounted uncounted = usage.correct(accounts, used, around, counters);
+  if (uncounted != Uncounted::none || rule.count_statuses.empty() || !rule.count_open) return uncounted;
+  return correct_outcomes(accounts, used, usage, around, counters);
 }
 
 }  // namespace
@@ -80,8 +88,9 @@ Result<std::size_t> EngineAdmin::correct(const Request& request, std::string_vie
   if (const OverrideFlaw flaw = flaw_of_subject(entry.what); flaw != OverrideFlaw::none)
     return fail(ErrorCode::bad_field, static_cast<std::uint32_t>(flaw));
   parts_.limiter.usage().charges().clear();
-  const Uncounted uncounted = parts_.limiter.usage().correct(
-      accounts, used, parts_.live_origins.cluster_state(now, wall), parts_.counters);
+  const Uncounted uncounted =
+      set_counts(*found.applied[chosen.front()].rule, accounts, used, parts_.limiter.usage(),
+                 parts_.live_origins.cluster_state(now, wall), parts_.counters);
   for (const std::size_t i : chosen) parts_.top.note(request, found, i);
   parts_.upkeep.publish(parts_.limiter.usage().charges().all(), now);
   if (uncounted != Uncounted::none) return fail(ErrorCode::table_full, static_cast<std::uint32_t>(uncounted));
@@ -109,8 +118,8 @@ Result<bool> EngineAdmin::lift_ban(const Request& request, std::string_view rule
   Usage& usage = parts_.limiter.usage();
   usage.charges().clear();
   const bool is_lifted =
-      usage.correct(used_accounts(parts_.limiter, own, holder, around, parts_.counters), 0, around,
-                    parts_.counters) == Uncounted::none &&
+      set_counts(own, used_accounts(parts_.limiter, own, holder, around, parts_.counters), 0, usage, around,
+                 parts_.counters) == Uncounted::none &&
       parts_.limiter.bans().lift(ban_counter(parts_.limiter.hash(), {holder.caller, holder.rule}, wall), wall,
                                  parts_.counters);
   parts_.upkeep.publish(usage.charges().all(), now);

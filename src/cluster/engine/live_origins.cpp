@@ -10,23 +10,34 @@ ClusterState LiveOrigins::cluster_state(Instant now, WallTime wall) {
     changes_ = changes;
     find();
   }
-  return ClusterState{.now = now,
-                      .wall = wall,
-                      .nodes_count = membership_.nodes_count(),
-                      .known_count = membership_.sharing_count(),
-                      .rank = membership_.rank(),
-                      .isolated = membership_.isolated(),
-                      .has_old_peer = has_old_peer_,
-                      .all_know_labels = all_know_labels_,
-                      .is_joining = lifecycle_.state() == EngineState::joining,
-                      .peer_delay = membership_.peer_delay(),
-                      .live_origins = &is_live_,
-                      .distances = shares_by_demand_ ? &distances_ : nullptr};
+  const bool is_isolated = membership_.isolated();
+  const bool is_joining = lifecycle_.state() == EngineState::joining;
+  const Duration paused_for = pauses_.recent(now);
+  const bool has_peers = membership_.nodes_count() > 1;
+  may_lack_counts_ = is_joining || (has_peers ? paused_for > Duration::zero() : is_isolated) ||
+                     (may_lack_counts_ && !gossip_.catch_up().is_complete());
+  return ClusterState{
+      .now = now,
+      .wall = wall,
+      .nodes_count = membership_.nodes_count(),
+      .known_count = membership_.sharing_count(),
+      .rank = membership_.rank(),
+      .isolated = is_isolated,
+      .has_old_peer = has_old_peer_,
+      .all_know_labels = all_know_labels_,
+      .is_joining = is_joining,
+      .may_lack_counts = may_lack_counts_,
+      .paused_for = paused_for,
+      .clock_lead_ms = static_cast<std::uint32_t>(std::min<std::int64_t>(clock_lead_ms_, UINT32_MAX)),
+      .peer_delay = membership_.peer_delay(),
+      .live_origins = &is_live_,
+      .distances = shares_by_demand_ ? &distances_ : nullptr};
 }
 
 void LiveOrigins::find() {
   has_old_peer_ = false;
   all_know_labels_ = true;
+  clock_lead_ms_ = 0;
   is_live_.assign(gossip_.origin_rows_count(), false);
   distances_.by_origin.resize(is_live_.size());
   distances_.farthest = {};
@@ -36,6 +47,7 @@ void LiveOrigins::find() {
     has_old_peer_ = has_old_peer_ || !peer.can(wire::Feature::leases);
     all_know_labels_ = all_know_labels_ && peer.can(wire::Feature::labels);
     shares_by_demand_ = shares_by_demand_ && peer.can(wire::Feature::regions);
+    clock_lead_ms_ = std::max(clock_lead_ms_, -peer.clock_skew_ms - 1);  // clocks are rounded to 1 ms
     distances_.farthest = std::max(distances_.farthest, peer.distance());
     if (const auto index = gossip_.index_of(origin)) {
       is_live_[index->value] = true;

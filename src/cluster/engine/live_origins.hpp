@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "engine/lifecycle.hpp"
+#include "engine/pauses.hpp"
 #include "gossip/gossip.hpp"
 #include "membership/membership.hpp"
 #include "usage/cluster_state.hpp"
@@ -17,9 +18,10 @@ namespace starling {
 
 class LiveOrigins {
  public:
-  /// All three outlive this object.
-  LiveOrigins(const Membership& membership, const Gossip& gossip, const Lifecycle& lifecycle)
-      : membership_(membership), gossip_(gossip), lifecycle_(lifecycle) {}
+  /// All four outlive this object.
+  LiveOrigins(const Membership& membership, const Gossip& gossip, const Lifecycle& lifecycle,
+              const Pauses& pauses)
+      : membership_(membership), gossip_(gossip), lifecycle_(lifecycle), pauses_(pauses) {}
 
   /// All that a decision needs to know about the cluster.
   ClusterState cluster_state(Instant now, WallTime wall);
@@ -32,9 +34,12 @@ class LiveOrigins {
   const Membership& membership_;
   const Gossip& gossip_;
   const Lifecycle& lifecycle_;
+  const Pauses& pauses_;
   std::optional<std::uint64_t> changes_;
   std::vector<bool> is_live_;
   Distances distances_;
+  std::int64_t clock_lead_ms_ = 0;
+  bool may_lack_counts_ = false;
   bool shares_by_demand_ = false;
   bool has_old_peer_ = false;
   bool all_know_labels_ = true;

@@ -127,7 +127,7 @@ void RuntimeOverrides::apply(Instant now, WallTime wall) {
   overrides.reserve(holding.entries.size());
   for (const OverrideEntry* entry : holding.entries)
     if (!is_superseded(*entry, overrides_.table, wall, secrets_))
-      overrides.push_back(applied_form(entry->what));
+      overrides.emplace_back(applied_form(entry->what)).ends_at = entry->expires_at;
   limiter_.set_runtime_overrides(std::move(overrides));
   secrets_.on_overrides();
   if (holding.next_expiry && (!next_expiry_unreported_ || *holding.next_expiry < *next_expiry_unreported_))

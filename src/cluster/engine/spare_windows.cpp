@@ -19,8 +19,8 @@ bool all_have_our_rules(const Membership& membership) {
 /// False for rows about calls and corrections, which outlive their window.
 bool is_about_window(const Window& window, RowKind kind) {
   if (kind == RowKind::unknown) return !may_be_call_window(window.length_s);
-  return kind == RowKind::hits || kind == RowKind::refunds || kind == RowKind::refund_mark ||
-         kind == RowKind::eviction_mark;
+  return kind == RowKind::hits || kind == RowKind::refunds || kind == RowKind::outcomes ||
+         kind == RowKind::refund_mark || kind == RowKind::eviction_mark;
 }
 
 }  // namespace

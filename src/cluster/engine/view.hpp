@@ -171,7 +171,7 @@ struct EngineCounts {
   OverrideCounts overrides;       ///< runtime overrides
   /// Of this node's rules; equal on peers whose rules lead to the same decisions.
   std::uint64_t rules_digest = 0;
-  std::uint32_t window_s_smallest = 1;  ///< of this node's rules
+  std::uint64_t span_ms_smallest = 1000;  ///< of this node's rules
   KeysView keys;
   StrictCounts strict;
   CallTotals calls;

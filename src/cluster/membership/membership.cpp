@@ -328,10 +328,12 @@ void Membership::estimate(Peer& peer, const wire::Heartbeat& heartbeat, Instant 
   const std::int64_t skew_ms =
       has_waited ? std::clamp(peer.clock_skew_ms, least_ms, least_ms + trip_ms) : least_ms + trip_ms / 2;
   // The estimate is smoothed, but a step of a clock by more than 1 s is followed at once.
-  const bool step = std::abs(skew_ms - peer.clock_skew_ms) > 1000;
-  peer.clock_skew_ms =
-      step ? skew_ms : peer.clock_skew_ms + (skew_ms - peer.clock_skew_ms) / skew_gain_inverse;
-  const std::int64_t worth_a_warning_ms = std::int64_t{options_.window_s_smallest} * 100;
+  const std::int64_t error_ms = skew_ms - peer.clock_skew_ms;
+  const std::int64_t gain_ms = std::abs(error_ms) < skew_gain_inverse
+                                   ? std::clamp<std::int64_t>(error_ms, -1, 1)
+                                   : error_ms / skew_gain_inverse;
+  peer.clock_skew_ms += std::abs(error_ms) > 1000 ? error_ms : gain_ms;
+  const auto worth_a_warning_ms = static_cast<std::int64_t>(options_.span_ms_smallest / 10);
   const bool skewed = std::abs(peer.clock_skew_ms) > worth_a_warning_ms;
   if (skewed && !peer.skew_reported) {
     Notice notice = notice_of(Notice::Kind::clock_skew, peer);

@@ -59,8 +59,8 @@ class Membership {
     /// How long urgent counts may wait to share a packet (`publish_queue.hpp`). It is a part of the peer
     /// delay.
     Duration flush_coalesce = std::chrono::microseconds(500);
-    /// The shortest window of the rules. A clock skew of more than a tenth of it causes a warning.
-    std::uint32_t window_s_smallest = 1;
+    /// As in `RuleSet`. A clock skew of more than a tenth of it causes a warning.
+    std::uint64_t span_ms_smallest = 1000;
     std::uint64_t rules_digest = 0;  ///< sent to peers; 0: no digest
     Installation installation = {};
     bool asks_dns = false;  ///< the neighborhood has names, whose addresses may come from a cache
@@ -211,8 +211,8 @@ class Membership {
   /// 0: no live peer is far.
   std::uint32_t region() const { return region_; }
 
-  void set_window_s_smallest(std::uint32_t window_s) { options_.window_s_smallest = window_s; }
-  std::uint32_t window_s_smallest() const { return options_.window_s_smallest; }
+  void set_span_ms_smallest(std::uint64_t span_ms) { options_.span_ms_smallest = span_ms; }
+  std::uint64_t span_ms_smallest() const { return options_.span_ms_smallest; }
   void set_rules_digest(std::uint64_t digest) { options_.rules_digest = digest; }
   std::uint64_t rules_digest() const { return options_.rules_digest; }
 

@@ -299,7 +299,9 @@ StrictAdmission::Wait StrictAdmission::try_again(std::uint64_t number, Occasion 
   if (has_doubts && occasion != Occasion::before_claim)
     for (const Want& need : needs_)
       rechecks_.on_in_vain(need.account, expects_falls(need.account), around.nodes_count, around.now);
-  const CountedDecision decision = finish(verdict, waiting.request.get(), applied, waiting.begins, around);
+  ClusterState late = around;
+  if (const Duration waited = around.now - waiting.since; waited > wait_max_ / 4) late.held_up_for = waited;
+  const CountedDecision decision = finish(verdict, waiting.request.get(), applied, waiting.begins, late);
   counts_.waited_for += around.now - waiting.since;
   waiting_room_.leave(waiting.rule, waiting.request.bytes_count());
   decided_.emplace_back(number, std::move(waiting.request), decision, limiter_.shared_rules(), around.wall);

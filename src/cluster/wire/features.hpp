@@ -25,6 +25,7 @@ enum class Feature : std::uint32_t {
   relayed_claims = 1U << 11U,  ///< it passes on claims, and takes those that were passed on
   large_clusters = 1U << 12U,  ///< it takes hints and alarms, and says when it wants holdings
   sent_limits = 1U << 13U,     ///< it keeps the limits that requests send under a name
+  outcomes = 1U << 14U,        ///< it books failures, and reads leases of format 5
 };
 
 template <class... Features>
@@ -36,7 +37,8 @@ inline constexpr std::uint32_t features_of_0_3 = bits_of(
     Feature::secrets, Feature::large_limits, Feature::leases, Feature::claims, Feature::installations);
 inline constexpr std::uint32_t own_features =
     bits_of(Feature::overrides, Feature::corrections, Feature::vitals, Feature::regions, Feature::labels,
-            Feature::long_pulls, Feature::relayed_claims, Feature::large_clusters, Feature::sent_limits) |
+            Feature::long_pulls, Feature::relayed_claims, Feature::large_clusters, Feature::sent_limits,
+            Feature::outcomes) |
     features_of_0_3;
 
 /// Versions up to 0.3.0 do not have the field. What they can do follows from the fields that they send.

@@ -204,6 +204,8 @@ NodeStatus Monitor::status(const SavedCounts& saved) const {
   if (const Peer* older = engine_->peer_without(wire::Feature::secrets)) status.older_peer = older->name;
   if (const Peer* older = engine_->peer_without(wire::Feature::labels))
     status.peer_without_labels = older->name;
+  if (const Peer* older = engine_->peer_without(wire::Feature::outcomes))
+    status.peer_without_outcomes = older->name;
   status.admission.overshoot = overshoot_.latest(now);
   status.unpriced_models = costs_.unpriced_models();
   status.saved = saved;
@@ -229,7 +231,7 @@ NodeCounts Monitor::counts(const SavedCounts& saved) const {
                     .unmatched = unmatched_.totals(),
                     .rules = engine_->admin().rule_tallies(),
                     .rules_count = engine_->rules().rules.size(),
-                    .window_s_smallest = engine_->counts().window_s_smallest,
+                    .span_ms_smallest = engine_->counts().span_ms_smallest,
                     .peers = engine_->peers(Loop::now()),
                     .sync_socket = sync_socket_.counters(),
                     .heartbeat_socket = heartbeat_socket_.counters(),

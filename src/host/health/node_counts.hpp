@@ -29,7 +29,7 @@ struct NodeCounts {
   UnmatchedTotals unmatched{};         ///< requests that no rule applied to
   std::vector<RuleTally> rules;  ///< decisions by rule; its views are valid until the rules are replaced
   std::size_t rules_count = 0;   ///< number of rules in force
-  std::uint32_t window_s_smallest = 0;  ///< shortest window of these rules, in seconds
+  std::uint64_t span_ms_smallest = 0;   ///< as in `RuleSet`
   std::vector<PeerView> peers;          ///< including candidates
   UdpSocket::Counters sync_socket;
   UdpSocket::Counters heartbeat_socket;

@@ -104,6 +104,7 @@ struct NodeStatus {
   std::string software;                                               ///< version of this node
   std::optional<std::string> older_peer;  ///< the name of a live peer of version 0.2.0 or before
   std::optional<std::string> peer_without_labels;  ///< the same of 0.3.0 or before
+  std::optional<std::string> peer_without_outcomes;  ///< the same of 0.4.0 or before
   std::vector<std::string> edits;         ///< of rules, that have restarted counts or changed their unit
   struct Lifted {
     std::string rule;

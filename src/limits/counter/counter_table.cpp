@@ -32,6 +32,7 @@ std::uint32_t CounterTable::shelf_for(const Window& window, RowLabel label) {
   const auto [bucket, is_new] = buckets_.try_emplace(bucket_of(window, label), free_shelf_);
   if (!is_new) return bucket->second;
   if (label.kind() == RowKind::bucket_floor) has_had_floors_ = true;
+  if (label.kind() == RowKind::provisional_floor) has_had_floors_ = has_had_provisional_floors_ = true;
   if (free_shelf_ == none) {
     bucket->second = static_cast<std::uint32_t>(shelves_.size());
     shelves_.emplace_back();
@@ -62,6 +63,9 @@ bool CounterTable::belongs_to_known(const CounterId& id) const {
   };
   if (kind == RowKind::refunds || kind == RowKind::bucket_refunds) return is_known(refunds_of(id));
   if (kind == RowKind::bucket_floor) return is_known(floor_of(id));
+  if (kind == RowKind::provisional_floor) return is_known(provisional_floor_of(id));
+  if (kind == RowKind::outcomes || kind == RowKind::bucket_outcomes)
+    return is_known(outcomes_of(id, Outcome::failed)) || is_known(outcomes_of(id, Outcome::unknown));
   // Bans have a bound of their own, so that a caller whose flood fills the table is still banned.
   if (kind == RowKind::ban)
     return room_.has_rows() && (room_.fits_ban(id.label.rule()) || find(id.previous()) != no_counter_row);

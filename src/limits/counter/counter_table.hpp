@@ -165,6 +165,7 @@ class CounterTable {
   /// `version`. Returns the previous version of that share. The value stays the same.
   Version publish_as(CounterRow row, OriginIndex heir, Version version);
   bool has_had_floors() const { return has_had_floors_; }
+  bool has_had_provisional_floors() const { return has_had_provisional_floors_; }
   RowKind kind_at(CounterRow row) const { return label_of(row.value).kind(); }
   const Window& window_of(CounterRow row) const { return shelves_[counters_[row.value].shelf].window; }
 
@@ -389,6 +390,7 @@ class CounterTable {
   std::size_t components_crowded_;
   Losses losses_;
   bool has_had_floors_ = false;
+  bool has_had_provisional_floors_ = false;
 };
 
 }  // namespace starling

@@ -41,6 +41,10 @@ bool is_saved(const CounterId& id) {
     case RowKind::bucket_refunds:
     case RowKind::bucket_floor:
     case RowKind::ban:
+    case RowKind::outcomes:
+    case RowKind::bucket_outcomes:
+    case RowKind::provisional_floor:
+    case RowKind::late_mark:
     case RowKind::refund_mark:
     case RowKind::eviction_mark:
       return id.window.length_s >= saved_window_s_min;

@@ -62,11 +62,28 @@ inline CounterId limit_counter(const KeyedHash& hash, RowOwner caller, std::uint
           .label = label};
 }
 
+constexpr bool is_taken_from_bucket(RowKind kind) {
+  return kind == RowKind::bucket_hits || kind == RowKind::bucket_outcomes;
+}
+
 /// Also the other way round: from the refunds to the key of the charges.
 constexpr CounterId refunds_of(CounterId charged) {
   charged.key.value ^= 0x7265'6675'6E64'6564;  // "refunded"
-  const bool is_bucket = charged.label.kind() == RowKind::bucket_hits;
+  const bool is_bucket = is_taken_from_bucket(charged.label.kind());
   charged.label = RowLabel::of(is_bucket ? RowKind::bucket_refunds : RowKind::refunds, charged.label.rule());
+  return charged;
+}
+
+/// Why the hits of a request under `count_statuses` stay counted after its end.
+enum class Outcome : std::uint8_t { failed, unknown };
+
+/// Also the other way round, for the key.
+constexpr CounterId outcomes_of(CounterId charged, Outcome outcome) {
+  charged.key.value ^= outcome == Outcome::failed ? 0x6661'696C'7572'6573   // "failures"
+                                                  : 0x6E6F'7374'6174'7573;  // "nostatus"
+  const bool is_bucket = is_taken_from_bucket(charged.label.kind());
+  charged.label =
+      RowLabel::of(is_bucket ? RowKind::bucket_outcomes : RowKind::outcomes, charged.label.rule());
   return charged;
 }
 
@@ -85,6 +102,13 @@ constexpr CounterId floor_of(CounterId charged) {
   return charged;
 }
 
+/// Likewise.
+constexpr CounterId provisional_floor_of(CounterId charged) {
+  charged.key.value ^= 0x6F77'6E66'6C6F'6F72;  // "ownfloor"
+  charged.label = RowLabel::of(RowKind::provisional_floor, charged.label.rule());
+  return charged;
+}
+
 /// Also the longest ban, because it is read in this window and the next.
 inline constexpr std::uint32_t ban_window_s = 24 * 3600;
 
@@ -98,6 +122,7 @@ inline CounterId ban_counter(const KeyedHash& hash, RowOwner caller, WallTime wa
 
 inline constexpr CounterKey refund_mark_key{0x7265'6675'6E64'7321};    // "refunds!"
 inline constexpr CounterKey eviction_mark_key{0x6761'7665'2077'6179};  // "gave way"
+inline constexpr CounterKey late_mark_key{0x7069'6C65'6420'7570};      // "piled up"
 
 constexpr CounterId refund_mark_in(const Window& window) {
   return {refund_mark_key, window, RowLabel::of(RowKind::refund_mark, cluster_rows_tag)};
@@ -106,6 +131,10 @@ constexpr CounterId refund_mark_in(const Window& window) {
 /// window may be charges without their refunds, so no node lets it slide in.
 constexpr CounterId eviction_mark_in(const Window& next) {
   return {eviction_mark_key, next, RowLabel::of(RowKind::eviction_mark, cluster_rows_tag)};
+}
+/// A counter without hits (`limiter/bans.hpp`).
+constexpr CounterId late_mark_in(const Window& window) {
+  return {late_mark_key, window, RowLabel::of(RowKind::late_mark, cluster_rows_tag)};
 }
 
 // Calls. Their windows, and those of leases and corrections, have lengths that end with the digit 7, which

@@ -1,19 +1,34 @@
 #include "limiter/answer.hpp"
 
+#include "limiter/turns.hpp"
+
 namespace starling {
 namespace {
 
-/// True if `a` tells a client more about how long it can go on than `b`. A number of calls at the same time
-/// says nothing about that.
-bool has_less_left(const LimitStatus& a, const LimitStatus& b) {
+/// True if `limit` tells a client more about how long it can go on than `b`. A number of calls at the same
+/// time says nothing about that.
+bool has_less_left(const AppliedLimit& limit, const LimitStatus& b) {
+  const LimitStatus& a = limit.status;
   if (has_window(a.kind()) != has_window(b.kind())) return has_window(a.kind());
-  return a.remaining < b.remaining;
+  if (a.remaining != b.remaining) return a.remaining < b.remaining;
+  // The client has to wait for both. envoyproxy/ratelimit tells the first all the same.
+  return a.remaining == 0 && a.reset_ms > b.reset_ms && limit.rule->counted_path.empty();
+}
+
+/// Of the limits that `among` selects; null if there is none.
+const AppliedLimit* tightest_among(const AppliedLimits& applied, const auto& among) {
+  const AppliedLimit* tightest = nullptr;
+  for (const AppliedLimit& limit : applied.all)
+    if (!limit.status.unlimited && among(limit) &&
+        (tightest == nullptr || has_less_left(limit, tightest->status)))
+      tightest = &limit;
+  return tightest;
 }
 
 /// True if `a` denies for longer than `b`. A request that costs more than the whole limit can never pass.
 bool waits_longer(const LimitStatus& a, const LimitStatus& b) {
   const auto for_ever = [](const LimitStatus& status) {
-    return status.denial == Denial::cost || status.limit == 0;
+    return status.denial == Denial::cost || (status.limit == 0 && status.paused_ms == 0);
   };
   return for_ever(a) != for_ever(b) ? for_ever(a) : a.reset_ms > b.reset_ms;
 }
@@ -27,16 +42,41 @@ const AppliedLimit* longest_among(const AppliedLimits& applied, const auto& amon
   return longest;
 }
 
-/// An alternative is all limits that a rule with `quota_mode` has for one caller. If all alternatives deny,
-/// returns the limit that the soonest of them waits for; else null.
+/// An alternative is all limits that a rule with `quota_mode` has for one caller.
+auto in_alternative_of(const AppliedLimit& limit) {
+  return [&limit](const AppliedLimit& other) {
+    return other.status.rule_index == limit.status.rule_index &&
+           other.status.descriptors == limit.status.descriptors;
+  };
+}
+
+/// A client can go on while one alternative has room, so only the best of them concerns it.
+/// envoyproxy/ratelimit tells of all.
+void bypass_alternatives(AppliedLimits& applied) {
+  const auto is_alternative = [](const AppliedLimit& limit) {
+    return limit.rule->quota_mode && limit.rule->counted_path.empty();
+  };
+  const AppliedLimit* best = nullptr;
+  for (const AppliedLimit& limit : applied.all) {
+    if (!is_alternative(limit)) continue;
+    const AppliedLimit* tightest = tightest_among(applied, in_alternative_of(limit));
+    if (tightest == nullptr) {  // it is unlimited
+      best = &limit;
+      break;
+    }
+    if (best == nullptr || has_less_left(*best, tightest->status)) best = tightest;
+  }
+  if (best == nullptr) return;
+  for (AppliedLimit& limit : applied.all)
+    limit.status.is_bypassed = is_alternative(limit) && !in_alternative_of(*best)(limit);
+}
+
+/// If all alternatives deny, returns the limit that the soonest of them waits for; else null.
 const AppliedLimit* wait_for_alternatives(const AppliedLimits& applied) {
   const AppliedLimit* soonest = nullptr;
   for (const AppliedLimit& limit : applied.all) {
     if (!limit.rule->quota_mode) continue;
-    const AppliedLimit* wait = longest_among(applied, [&](const AppliedLimit& other) {
-      return other.status.rule_index == limit.status.rule_index &&
-             other.status.descriptors == limit.status.descriptors;
-    });
+    const AppliedLimit* wait = longest_among(applied, in_alternative_of(limit));
     if (wait == nullptr) return nullptr;
     if (soonest == nullptr || waits_longer(soonest->status, wait->status)) soonest = wait;
   }
@@ -66,17 +106,27 @@ std::uint64_t retry_ms_max(const AppliedLimit& limit) {
                                                                                 : UINT64_MAX;
 }
 
+/// True if the hits of this very request make the client wait longer than the judged limit says. A bucket
+/// that allows them tells when it is full, which is late enough.
+bool is_spent_by_request(const AppliedLimit& limit, bool passes) {
+  const LimitStatus& status = limit.status;
+  if (!limit.meter.reads_previous() || status.used <= limit.judged.balance.used()) return false;
+  if (limit.meter.is_bucket()) return !status.allowed;
+  return status.used - status.held + (passes || limit.has_cost ? 1 : limit.needed()) > status.limit;
+}
+
+/// After a reported cost the next request is a check for one hit. Otherwise it is like this one.
+std::uint64_t next_wait_ms(const AppliedLimit& limit, const Balance& after, WallTime wall) {
+  const Hits used_max = saturating_sub(limit.status.limit, limit.has_cost ? 1 : limit.needed());
+  return std::max(limit.meter.wait_ms(limit.account(), after, used_max, wall), limit.ban_ms);
+}
+
 /// A denied client will try again. So this changes the status to what the limit would answer next.
-void judge_retry(AppliedLimit& limit, const Usage& usage, const ClusterState& around,
-                 const CounterTable& counters) {
+void judge_retry(AppliedLimit& limit) {
   LimitStatus& status = limit.status;
   // With `count_denied: all` this very request may have used the limit up.
-  if (limit.incurred > 0 && status.denial != Denial::cost && status.used + limit.needed() > status.limit) {
+  if (limit.incurred > 0 && status.denial != Denial::cost && status.used + limit.needed() > status.limit)
     status.denial = Denial::limit;
-    if (limit.meter.reads_previous())
-      status.reset_ms = limit.meter.wait_ms(limit.account(), usage.balance(limit, around, counters),
-                                            limit.used_max(status.limit), around.wall);
-  }
   status.allowed = status.denial == Denial::none;  // alternatives are excused anew
 }
 
@@ -105,6 +155,7 @@ void combine_verdicts(AppliedLimits& applied, Decision& decision) {
 }
 
 std::uint64_t reset_ms_of(const AppliedLimit& limit, WallTime wall) {
+  if (limit.status.paused_ms > 0) return limit.status.paused_ms;
   // A banned client that came back while the limit is still spent would get the next ban.
   if (limit.ban_ms > 0 && limit.judged.denial != Denial::limit) return limit.ban_ms;
   return std::max(limit.meter.reset_ms(limit, wall), limit.ban_ms);
@@ -116,17 +167,25 @@ void explain(AppliedLimits& applied, const Usage& usage, const ClusterState& aro
     LimitStatus& status = limit.status;
     if (status.unlimited) continue;
     status.remaining = limit.remaining();
-    status.reset_ms = reset_ms_of(limit, around.wall);
+    status.reset_ms = is_spent_by_request(limit, decision.allowed) && status.paused_ms == 0
+                          ? next_wait_ms(limit, usage.balance(limit, around, counters), around.wall)
+                          : reset_ms_of(limit, around.wall);
+    if (status.denial == Denial::limit || status.denial == Denial::held_back)
+      status.reset_ms += Turns::further_wait_ms(limit, around);
     const bool will_retry = !decision.allowed && status.enforced && !limit.has_cost;
-    if (will_retry) judge_retry(limit, usage, around, counters);
+    if (will_retry) judge_retry(limit);
     if (will_retry || limit.meter.is_bucket())
       status.reset_ms = std::min(status.reset_ms, retry_ms_max(limit));
-    if (!decision.allowed) continue;
-    if (decision.tightest == nullptr || has_less_left(status, *decision.tightest))
-      decision.tightest = &status;
-    if (status.enforced) decision.delay_ms = std::max(decision.delay_ms, limit.judged.sleep_ms);
+    if (decision.allowed && status.enforced)
+      decision.delay_ms = std::max(decision.delay_ms, limit.judged.sleep_ms);
   }
-  if (decision.allowed) return;
+  if (decision.allowed) {
+    bypass_alternatives(applied);
+    if (const auto* tightest =
+            tightest_among(applied, [](const auto& limit) { return !limit.status.is_bypassed; }))
+      decision.tightest = &tightest->status;
+    return;
+  }
   excuse_alternatives(applied);
   if (const AppliedLimit* longest = longest_wait(applied)) {
     decision.tightest = &longest->status;

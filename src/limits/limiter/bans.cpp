@@ -16,6 +16,11 @@ void sign(CounterId id, WallTime wall, CounterTable& counters, Charges& charges)
   if (!counters.has_own(counters.find(id))) charges.raise(id, 0, hits_max, wall, counters);
 }
 
+bool has_late_hits(const AppliedLimit& limit, const CounterTable& counters) {
+  const CounterId mark = late_mark_in(limit.counter.window);
+  return counters.find(mark) != no_counter_row || counters.find(mark.previous()) != no_counter_row;
+}
+
 }  // namespace
 
 bool Bans::deny(AppliedLimit& limit, WallTime wall, const CounterTable& counters) const {
@@ -23,7 +28,18 @@ bool Bans::deny(AppliedLimit& limit, WallTime wall, const CounterTable& counters
   if (limit.ban_ms == 0) return false;
   limit.status.allowed = false;
   limit.status.denial = Denial::banned;
+  if (!limit.has_cost) limit.incurred = 0;  // or `count_denied: all` would earn the caller its next ban
   return true;
+}
+
+void Bans::mark_if_late(const AppliedLimits& applied, const ClusterState& around, CounterTable& counters) {
+  const Duration late_by = std::max(around.paused_for, around.held_up_for);
+  if (late_by == Duration::zero()) return;
+  for (const AppliedLimit& limit : applied.all) {
+    if (!can_ban(limit) || late_by <= harmless_delay(limit.span_ms())) continue;
+    if (const CounterId mark = late_mark_in(limit.counter.window); counters.find(mark) == no_counter_row)
+      charges_.raise(mark, 1, 0, around.wall, counters);  // without a hit it would not be urgent
+  }
 }
 
 bool Bans::begin(AppliedLimits& applied, WallTime wall, CounterTable& counters) {
@@ -33,6 +49,7 @@ bool Bans::begin(AppliedLimits& applied, WallTime wall, CounterTable& counters) 
     LimitStatus& status = limit.status;
     if (status.denial == Denial::banned) sign(id_of(limit, wall), wall, counters, charges_);
     if (status.denial != Denial::limit || !status.enforced || status.exceeded || !can_ban(limit)) continue;
+    if (!limit.may_ban || has_late_hits(limit, counters)) continue;
     const CounterId id = id_of(limit, wall);
     Ban ban = Ban::read(id, counters);
     if (now_s < ban.ends_s) continue;

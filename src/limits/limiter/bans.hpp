@@ -2,6 +2,10 @@
 ///
 /// Only an enforced denial for a spent limit begins a ban. Requests during a ban write nothing, so they
 /// neither prolong it nor cost packets.
+///
+/// The hard case: a node stands still, or waits for a silent peer, and then counts at once what a client has
+/// sent evenly. Any node may find the limit spent afterwards. So the late node marks the window, and no ban
+/// begins in it or in the next one. The limit still denies.
 #pragma once
 
 #include <cstdint>
@@ -24,6 +28,11 @@ class Bans {
   /// After a lift, until all nodes know that the caller's counts are reset too.
   static constexpr std::uint64_t grace_s = 5;
 
+  /// Requests that pile up for this long add at most an eighth to a count.
+  static constexpr Duration harmless_delay(std::uint64_t span_ms) {
+    return std::chrono::milliseconds(span_ms / 8);
+  }
+
   /// Both must outlive this.
   Bans(const KeyedHash& hash, Charges& charges) : hash_(hash), charges_(charges) {}
 
@@ -33,6 +42,8 @@ class Bans {
   }
   /// If the caller is banned, lets the limit deny for that reason, and returns true.
   bool deny(AppliedLimit& limit, WallTime wall, const CounterTable& counters) const;
+  /// Call before a request is counted, so that peers get the mark before the hits.
+  void mark_if_late(const AppliedLimits& applied, const ClusterState& around, CounterTable& counters);
   /// Call when a request is denied for good. Returns true if a ban has begun.
   bool begin(AppliedLimits& applied, WallTime wall, CounterTable& counters);
   /// False if it could not be stored.

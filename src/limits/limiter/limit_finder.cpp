@@ -4,6 +4,7 @@
 #include <new>
 #include <string>
 #include <tuple>
+#include <utility>
 
 #include "rules/limit_window.hpp"
 #include "rules/matching.hpp"
@@ -54,6 +55,7 @@ void combine(AppliedLimit& limit, const LimitStatus& status, const RuleMatch& ma
   limit.status.exceeded = earlier.exceeded && status.exceeded;
   limit.incurred = together(*match.rule, limit.incurred, match.incurred);
   limit.given_back = together(*match.rule, limit.given_back, match.given_back);
+  limit.due = together(*match.rule, limit.due, match.due);
   limit.begins_call |= match.begins_call;
   limit.has_cost |= match.has_cost;
 }
@@ -245,6 +247,7 @@ bool LimitFinder::add_budget(const Rule& rule, std::uint32_t rule_index, Asked a
     asked.applied.traits.has_calls = true;
     match.begins_call = !asked.has_cost && asked.given_back == 0 && request.lease.empty();
     match.group = group_of(rule_index, terms.limits);
+    if (!rule.count_open && match.begins_call) match.due = std::exchange(asked.hits, 0);
   }
   if (!add_limits(match, rule_index, asked, terms)) return false;
   if (terms.unlimited || !terms.at_once || !match.begins_call) return true;
@@ -404,8 +407,13 @@ void LimitFinder::find(const Request& request, WallTime wall, WallTime began, Ap
     applied.traits.truncated = true;
     break;
   }
-  for (AppliedLimit& limit : applied.all)
-    limit.is_billed = limit.status.unit != LimitUnit::requests && is_longest(limit, applied);
+  for (AppliedLimit& limit : applied.all) {
+    LimitStatus& status = limit.status;
+    limit.is_billed = status.unit != LimitUnit::requests && is_longest(limit, applied);
+    if (status.source != LimitSource::live || status.limit > 0 || !has_window(status.kind())) continue;
+    if (const auto& ends_at = runtime_overrides_[status.override_index].ends_at)
+      status.paused_ms = static_cast<std::uint64_t>(std::max<std::int64_t>((*ends_at - wall).count(), 1));
+  }
 }
 
 }  // namespace starling

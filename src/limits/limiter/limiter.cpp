@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "limiter/answer.hpp"
+#include "usage/outcomes.hpp"
 
 namespace starling {
 namespace {
@@ -80,9 +81,12 @@ Limiter::Limiter(RuleSet rules, KeyedHash hash, std::size_t counters_max, Origin
 CountedDecision Limiter::decide(const Request& request, AppliedLimits& applied, const ClusterState& around,
                                 CounterTable& counters, BeginsCall begins) {
   CountedDecision decision = judge_all(applied, around, counters);
+  if (applied.traits.has_calls)
+    for (AppliedLimit& limit : applied.all) judge_outcomes(limit, usage_, around, counters);
   tallies_.on_decision(decision.limits, applied.traits.domain_number);
 
   usage_.charges().clear();
+  if (applied.traits.has_bans) bans_.mark_if_late(applied, around, counters);
   for (AppliedLimit& limit : applied.all)
     if (is_countable(limit.status.kind(), begins)) count(limit, decision.allowed, around, counters);
   if (applied.traits.has_calls || request.is_report || !request.lease.empty())
@@ -99,6 +103,7 @@ CountedDecision Limiter::look(const Request& request, const ClusterState& around
                               const CounterTable& counters) {
   AppliedLimits& applied = find(request, around.wall, counters);
   CountedDecision decision = judge_all(applied, around, counters);
+  for (AppliedLimit& limit : applied.all) judge_outcomes(limit, usage_, around, counters);
   explain(applied, usage_, around, counters, decision);
   return decision;
 }
@@ -160,8 +165,8 @@ CountedDecision Limiter::judge_all(AppliedLimits& applied, const ClusterState& a
     judged.denial = Denial::in_flight;
   else if (limit.rule->when_full == WhenFull::deny && !counters.has_room_for_own(limit.row, limit.counter))
     judged.denial = Denial::full;
-  else if (Guard::applies(limit, around) && status.hits > 0 &&
-           !guard_.admits(limit, judged, around, counters))
+  else if (Guard::applies(limit, around) ? status.hits > 0 && !guard_.admits(limit, judged, around, counters)
+                                         : turns_.yields(limit, balance, around))
     judged.denial = Denial::held_back;
   else
     judged.denial = limit.veto;
@@ -213,6 +218,11 @@ void Limiter::count_calls_and_refunds(const Request& request, AppliedLimits& app
   if (begins == BeginsCall::yes) note(leases_.end(request, applied, around, counters));
   for (AppliedLimit& limit : applied.all) {
     if (limit.has_cost && !limit.status.counted) note(Uncounted::full);
+    // No status will come for these hits. A cost is a failure that the application reports itself.
+    if (has_outcomes(limit) && (limit.has_cost || begins == BeginsCall::no))
+      if (const Hits hits = saturating_sub(limit.status.used, limit.judged.balance.used()); hits > 0)
+        usage_.charge(outcomes_of(limit.account(), limit.has_cost ? Outcome::failed : Outcome::unknown), hits,
+                      around, counters);
     if (limit.given_back > 0 && applied.lease_end != LeaseEnd::ended)
       note(usage_.give_back(limit.account(), limit.given_back, Refunds::charge_awaited, around, counters)
                .uncounted);

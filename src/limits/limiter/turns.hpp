@@ -3,11 +3,16 @@
 /// Under overload that node sees each new token first, so the clients of all others would get nothing. A node
 /// that has denied while its peers counted twice its share therefore gets a *turn*: it admits one request on
 /// credit. The bucket pays that back before any node admits the next one.
+///
+/// A strict bucket gives no credit. There the fast node *yields*: once it has denied the caller, it leaves
+/// the tokens that the slowest node does not see yet, and lets its clients come back when all nodes see them.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <vector>
 
+#include "base/random.hpp"
 #include "usage/applied_limits.hpp"
 
 namespace starling {
@@ -25,13 +30,41 @@ class Turns {
     return row.is_about(limit.counter) && row.missed >= 2 * cost * around.nodes_count;
   }
 
+  /// True if the request must wait although it fits.
+  bool yields(const AppliedLimit& limit, const Balance& balance, const ClusterState& around) const {
+    if (rows_.empty() || !is_raced_for(limit, around) || limit.has_cost) return false;
+    const Bucket& bucket = limit.meter.bucket();
+    const auto unseen = static_cast<Hits>(Ticks{lead_ms(limit, around)} * bucket.rate / bucket.hit_ticks());
+    return balance.counted() > saturating_sub(limit.used_max(bucket.burst), unseen) &&
+           rows_[place_of(limit.counter)].is_about(limit.counter);
+  }
+
+  /// What a denied client waits beyond the time at which this node has room. It has a random part, or the
+  /// same worker would always be first.
+  static std::uint64_t further_wait_ms(const AppliedLimit& limit, const ClusterState& around) {
+    if (!is_raced_for(limit, around)) return 0;
+    const std::uint64_t spread_ms = std::min(limit.meter.bucket().ms_for(limit.needed()) / 4, spread_ms_max);
+    Random random(static_cast<std::uint64_t>(around.now.time_since_epoch().count()) + around.rank);
+    return lead_ms(limit, around) + random.below(spread_ms + 1);
+  }
+
   void on_decided(const AppliedLimit& limit, const ClusterState& around, const CounterTable& counters) {
     if (!limit.meter.is_bucket()) return;
-    if (limit.status.allowed) return on_passed(limit.counter);
-    if (applies(limit, around)) on_denied(limit.counter, counters);
+    const bool is_raced = is_raced_for(limit, around);
+    if (limit.status.allowed && !is_raced) on_passed(limit.counter);
+    if (!limit.status.allowed && (is_raced || applies(limit, around))) on_denied(limit.counter, counters);
   }
 
  private:
+  static constexpr std::uint64_t spread_ms_max = 16;  // well above the error of a measured clock
+
+  static bool is_raced_for(const AppliedLimit& limit, const ClusterState& around) {
+    return limit.meter.is_bucket() && around.nodes_count > 1 && limit.rule->admission == Admission::strict;
+  }
+  /// A clock that is more wrong than the manual allows must not stop the other nodes.
+  static std::uint64_t lead_ms(const AppliedLimit& limit, const ClusterState& around) {
+    return std::min<std::uint64_t>(around.clock_lead_ms, limit.span_ms() / 10);
+  }
   /// Turns would break a strict limit, and the even spacing of a delay.
   static bool applies(const AppliedLimit& limit, const ClusterState& around) {
     return around.nodes_count > 1 && limit.rule->admission == Admission::optimistic &&

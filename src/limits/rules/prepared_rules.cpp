@@ -9,6 +9,6 @@ namespace starling {
 PreparedRules::PreparedRules(RuleSet set, const KeyedHash& hash)
     : indexed(std::move(set), hash),
       digest(rules_digest(*indexed.rules, hash)),
-      window_s_smallest(indexed.rules->window_s_smallest()) {}
+      span_ms_smallest(indexed.rules->span_ms_smallest()) {}
 
 }  // namespace starling

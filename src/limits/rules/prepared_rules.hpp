@@ -15,7 +15,7 @@ struct PreparedRules {
 
   IndexedRules indexed;
   std::uint64_t digest = 0;
-  std::uint32_t window_s_smallest = 0;
+  std::uint64_t span_ms_smallest = 0;
 };
 
 }  // namespace starling

@@ -6,14 +6,11 @@
 
 namespace starling {
 
-std::uint32_t Rule::window_s_smallest() const {
-  const auto length_s = [](const Limit& limit) {
-    return limit.burst > 0 ? limit.bucket().window_s() : limit.window_s;
-  };
-  std::uint32_t smallest = window_s_max;
-  for (const Limit& limit : limits) smallest = std::min(smallest, length_s(limit));
+std::uint64_t Rule::span_ms_smallest() const {
+  std::uint64_t smallest = std::uint64_t{window_s_max} * 1000;
+  for (const Limit& limit : limits) smallest = std::min(smallest, limit.span_ms());
   for (const Override& other : overrides)
-    for (const Limit& limit : other.limits) smallest = std::min(smallest, length_s(limit));
+    for (const Limit& limit : other.limits) smallest = std::min(smallest, limit.span_ms());
   return smallest;
 }
 
@@ -58,10 +55,10 @@ RuleSet RuleSet::built_in() {
   return set;
 }
 
-std::uint32_t RuleSet::window_s_smallest() const {
-  std::uint32_t smallest = window_s_max;
-  for (const Rule& rule : rules) smallest = std::min(smallest, rule.window_s_smallest());
-  return smallest;
+std::uint64_t RuleSet::span_ms_smallest() const {
+  std::uint64_t smallest = std::uint64_t{window_s_max} * 1000;
+  for (const Rule& rule : rules) smallest = std::min(smallest, rule.span_ms_smallest());
+  return std::max<std::uint64_t>(smallest, 50);
 }
 
 void add_to_counted_path(std::string& path, std::string_view key) {

@@ -46,6 +46,8 @@ struct Limit {
   Bucket bucket() const {
     return {.rate = requests, .burst = burst, .per_s = window_s, .delay_ms = delay_ms};
   }
+  /// Its window, or the time in which its bucket fills.
+  std::uint64_t span_ms() const { return burst > 0 ? bucket().fill_ms() : std::uint64_t{window_s} * 1000; }
   LimitKind kind() const { return calendar == no_calendar ? LimitKind::fixed : LimitKind::calendar; }
   friend bool operator==(const Limit&, const Limit&) = default;
 };
@@ -166,6 +168,7 @@ struct Rule {
   std::vector<std::string> ignore_case = {};  ///< keys whose values count in lower case; sorted and unique
   std::vector<std::uint32_t> ban_s = {};      ///< how long the first, the second and further bans last
   Statuses count_statuses = {};  ///< not empty: calls that end with another status are given back
+  bool count_open = true;        ///< false: under `count_statuses`, a call counts only when it has failed
   std::string message = {};      ///< for denied clients; plain text
   bool is_sent = false;  ///< it stands for a limit that requests send (`sent_limit.hpp`), and is in no file
 
@@ -178,8 +181,8 @@ struct Rule {
     return std::find(ignore_case.begin(), ignore_case.end(), key) != ignore_case.end();
   }
 
-  /// The shortest window of its limits and its overrides, in seconds.
-  std::uint32_t window_s_smallest() const;
+  /// The shortest `Limit::span_ms` of its limits and its overrides.
+  std::uint64_t span_ms_smallest() const;
   /// The calendar by which this rule counts such periods; `no_calendar` if it counts none.
   CalendarId calendar_for(Period period) const;
   /// True if a limit of the rule or of its overrides has a `burst`.
@@ -207,7 +210,8 @@ struct RuleSet {
   /// What a node without a rules file enforces: each principal, 100 requests per 10 s.
   static RuleSet built_in();
 
-  std::uint32_t window_s_smallest() const;
+  /// Clocks should agree to a tenth of this. At least 50, because nodes cannot measure less than 5 ms.
+  std::uint64_t span_ms_smallest() const;
 };
 
 }  // namespace starling

@@ -7,10 +7,12 @@
 
 #include <array>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "base/time.hpp"
 #include "rules/rules.hpp"
 
 namespace starling {
@@ -34,6 +36,8 @@ struct RuntimeOverride {
   std::vector<Limit> limits;  ///< limits: windows unique, at least one unless `unlimited`
   bool unlimited = false;     ///< limits: none
   bool learning = false;      ///< learning: what it is set to
+  /// Only the limiter gets this copy of `OverrideEntry::expires_at`.
+  std::optional<WallTime> ends_at = {};
 
   friend bool operator==(const RuntimeOverride&, const RuntimeOverride&) = default;
 };

@@ -36,6 +36,10 @@ auto clashes_of(const Rule& rule) {
   const RuleTrait counts_denied{"`count_denied: all`", rule.count_denied == CountDenied::all};
   const RuleTrait quota_mode{"`quota_mode`", rule.quota_mode};
   const RuleTrait expected_cost{"`expected_cost`", rule.expected_cost > 0};
+  const RuleTrait holds_no_place{"`count_open: false`", !rule.count_open};
+  const RuleTrait strict{"`admission: strict`", rule.admission == Admission::strict};
+  constexpr std::string_view own_rule =
+      "give `ban` a rule of its own, with a higher limit per second, minute or hour and `count_denied: all`";
   constexpr std::string_view two_rules = "write a rule for each of the two";
   return std::to_array<Clash>({
       {burst,
@@ -43,29 +47,35 @@ auto clashes_of(const Rule& rule) {
        "remove `algorithm`, because a bucket has no window"},
       {burst, {"`admission: guarded`", rule.admission == Admission::guarded}, "use `admission: strict`"},
       {burst, {"`when_isolated: share`", rule.when_isolated == WhenIsolated::share}, "use `local` or `deny`"},
-      {burst, counts_denied, "use `ban` to keep a caller denied"},
+      {burst, counts_denied, "use `ban` instead of `count_denied` to keep a caller denied"},
       {burst, quota_mode, two_rules},
       {delay, statuses, two_rules},
-      {delay, ban, "give `ban` a rule of its own, with a higher limit"},
-      {delay,
-       {"`admission: strict`", rule.admission == Admission::strict},
+      {delay, ban, own_rule},
+      {delay, strict,
        "remove `delay`, and let workers wait with `starling check --wait` or by Retry-After-Ms"},
       {delay, {"`at_once`, `expected_cost` or `lease`", rule.lease_s > 0}, two_rules},
       {ban, no_limits, "add the limit that a caller must not break"},
-      {ban, calendar, two_rules},
-      {ban, counts_denied, "remove `count_denied`, because a ban keeps the caller denied"},
-      {ban, quota_mode, two_rules},
+      {ban, calendar, own_rule},
+      {ban, quota_mode, own_rule},
       {statuses, no_limits, "add a limit for such requests"},
       {statuses,
        {"other units than `requests`", rule.unit != LimitUnit::requests},
        "report a cost of 0 for calls that are free"},
       {statuses, expected_cost, "report a cost of 0 for calls that are free"},
-      {statuses, counts_denied, "use `ban` to keep a caller denied"},
+      {statuses, counts_denied, "use `ban` instead of `count_denied` to keep a caller denied"},
       {statuses, quota_mode, two_rules},
+      {holds_no_place,
+       {"a rule without `count_statuses`", !statuses.is_there},
+       "add the statuses that count, such as `count_statuses: [404]`"},
+      {holds_no_place, strict, "remove `count_open` to bound parallel requests exactly"},
   });
 }
 
 void warn_of_odd_ban(YamlReader& reader, Place place, const Rule& rule) {
+  if (!any_limit(rule, [](const Limit& limit) { return limit.requests > 0; }))
+    return reader.warn(place,
+                       "rule: ban: it never begins, because a limit of 0 only denies; write a limit of 1, so "
+                       "that the second request begins the ban");
   std::uint64_t spent_s = 0;
   for (const Limit& limit : rule.limits)
     spent_s = std::max<std::uint64_t>(

@@ -10,6 +10,7 @@
 #include "base/shown_text.hpp"
 #include "rules/match_index.hpp"
 #include "rules/matching.hpp"
+#include "rules_file/ban_reach.hpp"
 #include "rules_file/match_reader.hpp"
 #include "rules_file/replacement_check.hpp"
 
@@ -42,6 +43,7 @@ class Merge {
   void check_replacements();
   void warn_of_twins();
   void warn_of_defaults();
+  void warn_of_idle_bans();
   void take_rules();
   std::vector<ConfigError> gather(std::vector<ConfigError> ConfigDocument::*list, std::size_t count_max);
 
@@ -331,6 +333,29 @@ void Merge::warn_of_defaults() {
   }
 }
 
+void Merge::warn_of_idle_bans() {
+  std::size_t steps_left = 1'000'000;  // so that a huge file is still read quickly
+  for (const auto& [name, banning] : by_name_) {
+    const Rule& rule = banning.placed->rule;
+    if (!banning.placed->sound || !bans_by_passed_requests(rule)) continue;
+    for (const auto& [other_name, other] : by_name_) {
+      steps_left = saturating_sub(steps_left, 1 + rule.overrides.size());
+      if (steps_left == 0) return;
+      if (!other.placed->sound || !keeps_out_of_reach(other.placed->rule, rule) ||
+          domain_of(*other.document) != domain_of(*banning.document))
+        continue;
+      const bool can_count_denied = !rule.has_bucket() && rule.count_statuses.empty();
+      complain(
+          banning.document->warnings, *banning.document, banning.placed->place,
+          fmt::format("rule: ban: it never begins, because rule {} in {} denies first, and denied requests "
+                      "do not count; {}",
+                      in_quotes(other_name), at(*other.document, other.placed->place),
+                      can_count_denied ? "add `count_denied: all`" : "lower this limit to that rule's"));
+      break;
+    }
+  }
+}
+
 void Merge::take_rules() {
   if (!config_.has_rules) return;
   config_.rules.rules.clear();
@@ -375,6 +400,7 @@ tl::expected<ConfigFile, std::vector<ConfigError>> Merge::run() {
   check_replacements();
   warn_of_twins();
   warn_of_defaults();
+  warn_of_idle_bans();
   std::vector<ConfigError> errors = gather(&ConfigDocument::errors, config_errors_max);
   if (!errors.empty()) return tl::unexpected(std::move(errors));
   config_.warnings = gather(&ConfigDocument::warnings, config_warnings_max);

@@ -1,5 +1,6 @@
 rules_file_lib = static_library('starling_rules_file',
   'address_advice.cpp',
+  'ban_reach.cpp',
   'calendar_reader.cpp',
   'combinations.cpp',
   'config_file.cpp',

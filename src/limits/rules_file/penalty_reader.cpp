@@ -1,5 +1,6 @@
 #include "rules_file/penalty_reader.hpp"
 
+#include <algorithm>
 #include <charconv>
 #include <set>
 #include <span>
@@ -57,6 +58,14 @@ Statuses read_statuses(YamlReader& reader, const YamlNode& node) {
       reader.expected(item, "rule: count_statuses", "an HTTP status such as 401, or a class such as 4xx");
   }
   return {statuses.begin(), statuses.end()};
+}
+
+void suggest_count_open(YamlReader& reader, Place place, const Statuses& statuses) {
+  if (std::ranges::any_of(statuses, [](std::uint16_t status) { return status == 404 || status == 4; }))
+    reader.warn(
+        place,
+        "rule: count_statuses: open requests count too, so a page with more images than the limit gets "
+        "denials; add `count_open: false` against scanners, or `count_open: true` against password guessing");
 }
 
 std::string read_message(YamlReader& reader, const YamlNode& node) {

@@ -15,5 +15,7 @@ std::vector<std::uint32_t> read_ban(YamlReader& reader, const YamlNode& node);
 /// One status or a list of them.
 Statuses read_statuses(YamlReader& reader, const YamlNode& node);
 std::string read_message(YamlReader& reader, const YamlNode& node);
+/// Warns if the statuses are those of a rule against scanners, which would also deny browsers.
+void suggest_count_open(YamlReader& reader, Place place, const Statuses& statuses);
 
 }  // namespace starling

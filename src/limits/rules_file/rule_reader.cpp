@@ -71,7 +71,8 @@ PlacedRule RuleReader::read(const YamlNode& node, const std::string& file) {
   if (!rule_.count_statuses.empty()) {
     if (rule_.lease_s == 0) rule_.lease_s = lease_s_default;
     // Otherwise parallel guesses would get the whole limit at each node.
-    if (!std::exchange(placed_.has_admission, true)) rule_.admission = Admission::strict;
+    if (!std::exchange(placed_.has_admission, true) && rule_.count_open) rule_.admission = Admission::strict;
+    if (node.find("count_open") == nullptr) suggest_count_open(reader_, node.place(), rule_.count_statuses);
   }
   OverridesReader exceptions(reader_, rule_, unit_);
   if (overrides_) exceptions.read_overrides(*overrides_);
@@ -151,6 +152,7 @@ void RuleReader::read_plain_keys(const YamlNode& node) {
        {"ban", [&](const YamlNode& value) { rule_.ban_s = read_ban(reader_, value); }},
        {"count_statuses",
         [&](const YamlNode& value) { rule_.count_statuses = read_statuses(reader_, value); }},
+       {"count_open", flag("rule: count_open", rule_.count_open)},
        {"message", [&](const YamlNode& value) { rule_.message = read_message(reader_, value); }},
        {"renamed_from", [&](const YamlNode& value) {
           rule_.renamed_from = reader_.read_name(value, "rule: renamed_from").value_or("");

@@ -18,6 +18,7 @@ struct RuleMatch {
   std::uint64_t group = 0;   ///< as in `Holder`; only if the rule gives leases
   Hits incurred = 0;         ///< hits that count even if the request is denied
   Hits given_back = 0;
+  Hits due = 0;  ///< hits that count only if the call fails (`count_open: false`)
   bool begins_call = false;
   bool has_cost = false;  ///< of a call that has ended; it may be 0
 };
@@ -44,6 +45,7 @@ struct AppliedLimit : RuleMatch {
   CounterKey beside = {};           ///< as in `Account`
   bool is_billed = false;           ///< as in `Account`
   Denial veto = Denial::none;       ///< of strict admission, if the counts allow the request
+  bool may_ban = true;              ///< false: it is not used up by failures (`outcomes.hpp`)
   Judgement judged;
   std::uint64_t ban_ms = 0;      ///< what is left of the caller's ban
   std::uint64_t full_in_ms = 0;  ///< of a bucket that has allowed and counted the request
@@ -58,6 +60,10 @@ struct AppliedLimit : RuleMatch {
   bool is_charged_if_passed() const { return status.allowed || !meter.is_bucket(); }
   /// The time in the limit's `per`.
   std::uint32_t per_s() const { return meter.is_bucket() ? status.per_s : counter.window.length_s; }
+  /// As `Limit::span_ms`.
+  std::uint64_t span_ms() const {
+    return meter.is_bucket() ? meter.bucket().fill_ms() : counter.window.length_ms();
+  }
   Account account() const {
     const Holder holder{caller, group, rule->lease_s, rule->expected_cost, counter.label.rule()};
     return {counter, status.limit, status.kind(), meter, holder, beside, is_billed};

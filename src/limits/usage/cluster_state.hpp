@@ -29,7 +29,11 @@ struct ClusterState {
   bool isolated = false;          ///< DNS lists other nodes and none of them is alive
   bool has_old_peer = false;      ///< a live peer reads only leases of format 1
   bool all_know_labels = true;    ///< all live peers read leases of format 3
-  bool is_joining = false;        ///< this node may lack counts that its peers have
+  bool is_joining = false;
+  bool may_lack_counts = false;  ///< it is joining, or has been alone or paused and has not caught up since
+  Duration paused_for{};         ///< above 0 just after a pause, while this node reads what has piled up
+  Duration held_up_for{};        ///< above 0 if the request has waited for peers much longer than usual
+  std::uint32_t clock_lead_ms = 0;  ///< over the slowest clock of a live peer
   /// How long a hit may be unknown to peers (D): the same on all nodes, at least 1 ms.
   Duration peer_delay = std::chrono::milliseconds(2);
   /// By `OriginIndex`, whether the node is alive; null: all are.

@@ -118,6 +118,27 @@ bool read_buckets_and_statuses(LeaseReader& bytes, LeasedBudget& budget) {
   return true;
 }
 
+bool has_due_hits(const LeasedBudget& budget) {
+  return std::ranges::any_of(budget.limits, [](const LeasedLimit& limit) { return limit.due > 0; });
+}
+
+void write_due_hits(const LeasedBudget& budget, LeaseWriter& bytes) {
+  bytes.varying(static_cast<std::uint64_t>(budget.place));
+  for (const LeasedLimit& limit : budget.limits) bytes.varying(limit.due);
+}
+
+void read_due_hits(LeaseReader& bytes, LeasedBudget& budget) {
+  budget.place = static_cast<OpenPlace>(bytes.varying(static_cast<std::uint64_t>(OpenPlace::none)));
+  for (LeasedLimit& limit : budget.limits) limit.due = bytes.varying(hits_per_request_max);
+}
+
+unsigned format_of(const Lease& lease) {
+  if (lease.is_old) return 1;
+  if (std::ranges::any_of(lease.budgets, has_due_hits)) return 5;
+  if (lease.needs_format_4()) return 4;
+  return lease.has_rules ? 3 : 2;
+}
+
 bool read_unit_and_count(std::uint64_t both, LeasedBudget& budget) {
   budget.unit = static_cast<LimitUnit>(both >> 4);
   budget.limits.resize(both & 0xF);
@@ -187,7 +208,7 @@ bool Lease::needs_format_4() const {
 
 std::size_t Lease::write(const KeyedHash& hash, std::string& out) const {
   LeaseWriter bytes;
-  const unsigned format = is_old ? 1 : needs_format_4() ? 4 : has_rules ? 3 : 2;
+  const unsigned format = format_of(*this);
   bytes.number(format, 1);
   bytes.number(lender.value, 8);
   bytes.number(number, 6);
@@ -199,7 +220,8 @@ std::size_t Lease::write(const KeyedHash& hash, std::string& out) const {
     const std::size_t before = bytes.written().size();
     (is_old ? write_old_budget : write_budget)(budgets[count], bytes);
     if (format >= 3) bytes.number(budgets[count].holder.rule.value, rule_tag_bytes);
-    if (format == 4) write_buckets_and_statuses(budgets[count], bytes);
+    if (format >= 4) write_buckets_and_statuses(budgets[count], bytes);
+    if (format == 5) write_due_hits(budgets[count], bytes);
     if (bytes.written().size() + check_bytes <= lease_bytes_max) continue;
     bytes.cut(before);
     break;
@@ -220,7 +242,7 @@ bool Lease::read(std::string_view text, const KeyedHash& hash) {
   if (check.number(check_bytes) != (hash(content) & 0xFFFF'FFFF)) return false;
   LeaseReader bytes(content);
   const std::uint64_t format = bytes.number(1);
-  if (format < 1 || format > 4) return false;
+  if (format < 1 || format > 5) return false;
   is_old = format == 1;
   has_rules = format >= 3;
   lender = OriginId{bytes.number(8)};
@@ -234,7 +256,8 @@ bool Lease::read(std::string_view text, const KeyedHash& hash) {
     if (has_rules) budget.holder.rule.value = static_cast<std::uint32_t>(bytes.number(rule_tag_bytes));
     for (const LeasedLimit& limit : budget.limits)
       if (!is_length(limit.window_s)) return false;
-    if (format == 4 && !read_buckets_and_statuses(bytes, budget)) return false;
+    if (format >= 4 && !read_buckets_and_statuses(bytes, budget)) return false;
+    if (format == 5) read_due_hits(bytes, budget);
   }
   return bytes.is_complete() && lender != OriginId{} && lease_s > 0 && lease_s <= lease_s_max;
 }

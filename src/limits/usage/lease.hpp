@@ -9,6 +9,7 @@
 /// Format 1 is that of 0.2.0. It has only the rules with `expected_cost`, and nothing about the check.
 /// Format 2 is that of 0.3.0. Format 3 adds the tag of each rule, for the label of a counter that a cost
 /// makes. Format 4 adds buckets and `count_statuses`, and is written only for calls that have one of them.
+/// Format 5 adds hits that are due, likewise.
 #pragma once
 
 #include <array>
@@ -35,12 +36,20 @@ struct LeasedLimit {
   Hits corrections = 0;       ///< of its counter at that time
   Hits burst = 0;             ///< as in `Limit`
   std::uint32_t delay_ms = 0;
+  Hits due = 0;  ///< instead of `charged`: the report counts them if the call has failed
 
   Bucket bucket() const {
     return {.rate = requests, .burst = burst, .per_s = window_s, .delay_ms = delay_ms};
   }
 
   friend bool operator==(const LeasedLimit&, const LeasedLimit&) = default;
+};
+
+/// What a call under `count_statuses` holds while its status is not known.
+enum class OpenPlace : std::uint8_t {
+  lasting,  ///< its hits, even if no status ever comes
+  brief,    ///< its hits for a moment: the answer was so late that the gateway may have given up
+  none,     ///< `count_open: false`
 };
 
 /// A caller under one rule.
@@ -50,6 +59,7 @@ struct LeasedBudget {
   bool slides = false;
   std::vector<LeasedLimit> limits = {};  ///< at most `limits_per_rule_max`
   Statuses count_statuses = {};
+  OpenPlace place = OpenPlace::lasting;
 
   /// `wall` selects a window of fixed length.
   Account account(const LeasedLimit& limit, const KeyedHash& hash, WallTime wall) const;
@@ -72,7 +82,7 @@ struct Lease {
 
   WallTime taken_at() const { return WallTime{std::chrono::seconds(taken_s)}; }
   Window window() const { return call_window_at(taken_at(), lease_s); }
-  /// True if it has format 4, whatever the peers can read.
+  /// True if it has format 4 or 5, whatever the peers can read.
   bool needs_format_4() const;
   friend bool operator==(const Lease&, const Lease&) = default;
 

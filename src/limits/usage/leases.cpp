@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "usage/corrections.hpp"
+#include "usage/outcomes.hpp"
 #include "usage/settlement.hpp"
 
 namespace starling {
@@ -25,6 +26,35 @@ bool has_refused_cost(const AppliedLimits& applied, const CounterTable& counters
   return false;
 }
 
+/// After a longer pause of this node, gateways may have stopped waiting for its answers.
+constexpr Duration gateways_wait = std::chrono::milliseconds(500);
+constexpr Duration brief_place_lasts = std::chrono::seconds(1);
+
+OpenPlace place_under(const Rule& rule, const ClusterState& around) {
+  if (!rule.count_open) return OpenPlace::none;
+  return !rule.count_statuses.empty() && around.paused_for > gateways_wait ? OpenPlace::brief
+                                                                           : OpenPlace::lasting;
+}
+
+bool takes_place(const AppliedLimit& limit) {
+  return has_outcomes(limit) && limit.begins_call && limit.status.hits > 0 && limit.is_charged_if_passed();
+}
+
+std::vector<OpenCalls::Place> places_of(const AppliedLimits& applied, const ClusterState& around) {
+  std::vector<OpenCalls::Place> places;
+  for (const AppliedLimit& limit : applied.all) {
+    if (!takes_place(limit)) continue;
+    const bool is_brief = place_under(*limit.rule, around) == OpenPlace::brief;
+    places.push_back(
+        {.account = limit.account(),
+         .hits = limit.status.hits,
+         .until = around.now + (is_brief ? brief_place_lasts : std::chrono::seconds(limit.rule->lease_s)),
+         .is_overflow = !limit.status.counted,
+         .is_brief = is_brief});
+  }
+  return places;
+}
+
 }  // namespace
 
 std::string_view Leases::begin(const AppliedLimits& applied, const ClusterState& around,
@@ -36,7 +66,7 @@ std::string_view Leases::begin(const AppliedLimits& applied, const ClusterState&
   lent_.lender = self_;
   lent_.number = open_.next_number();
   lent_.taken_s = ms_since_epoch(around.wall) / 1000;
-  list_budgets(applied, counters);
+  list_budgets(applied, around, counters);
   lent_.is_old = around.has_old_peer && !lent_.needs_format_4();
   lent_.has_rules = around.all_know_labels;
   if (lent_.is_old) {
@@ -44,12 +74,13 @@ std::string_view Leases::begin(const AppliedLimits& applied, const ClusterState&
     std::erase_if(lent_.budgets, [](const LeasedBudget& budget) { return budget.holder.expected_cost == 0; });
   }
   OpenCalls::Call call{.holds = take_holds(applied, around, counters),
+                       .places = places_of(applied, around),
                        .is_old = lent_.is_old,
                        .until = around.now + std::chrono::seconds(lent_.lease_s)};
-  lent_.has_slots = !call.holds.empty();
+  lent_.has_slots = !call.holds.empty() || !call.places.empty();
   bool has_counted = false;
   for (const AppliedLimit& limit : applied.all) {
-    has_counted = has_counted || (limit.status.hits > 0 && limit.status.counted);
+    has_counted = has_counted || (limit.status.hits > 0 && limit.status.counted) || limit.due > 0;
     const RuleTag rule = limit.counter.label.rule();
     if (call.rule == RuleTag{} && limit.begins_call && open_.room().fits(rule)) call.rule = rule;
   }
@@ -62,7 +93,8 @@ std::string_view Leases::begin(const AppliedLimits& applied, const ClusterState&
   return text_;
 }
 
-void Leases::list_budgets(const AppliedLimits& applied, const CounterTable& counters) {
+void Leases::list_budgets(const AppliedLimits& applied, const ClusterState& around,
+                          const CounterTable& counters) {
   std::vector<LeasedBudget>& budgets = lent_.budgets;
   budgets.clear();
   // The rules that give the lease first, because the last budgets may not fit into it.
@@ -74,11 +106,15 @@ void Leases::list_budgets(const AppliedLimits& applied, const CounterTable& coun
       if (account.holder.expected_cost > 0 && !limit.begins_call) continue;  // it has its cost already
       if (budgets.empty() || budgets.back().holder != account.holder ||
           budgets.back().limits.size() == limits_per_rule_max)
-        budgets.push_back(
-            {.holder = account.holder, .unit = status.unit, .count_statuses = limit.rule->count_statuses});
+        budgets.push_back({.holder = account.holder,
+                           .unit = status.unit,
+                           .count_statuses = limit.rule->count_statuses,
+                           .place = place_under(*limit.rule, around)});
       budgets.back().slides = budgets.back().slides || account.meter.slides();
-      const bool is_charged =
-          status.counted && account.holder.expected_cost == 0 && limit.is_charged_if_passed();
+      const bool is_freed_here =
+          takes_place(limit) && (!status.counted || budgets.back().place == OpenPlace::brief);
+      const bool is_charged = status.counted && !is_freed_here && account.holder.expected_cost == 0 &&
+                              limit.is_charged_if_passed();
       const Bucket& bucket = account.meter.bucket();
       budgets.back().limits.push_back({.requests = bucket.burst > 0 ? bucket.rate : status.limit,
                                        .window_s = limit.per_s(),
@@ -86,7 +122,8 @@ void Leases::list_budgets(const AppliedLimits& applied, const CounterTable& coun
                                        .charged = is_charged ? status.hits : 0,
                                        .corrections = corrections_of(account.counter, counters),
                                        .burst = bucket.burst,
-                                       .delay_ms = bucket.delay_ms});
+                                       .delay_ms = bucket.delay_ms,
+                                       .due = is_freed_here ? status.hits : limit.due});
     }
   }
 }
@@ -97,7 +134,8 @@ std::vector<OpenCalls::Hold> Leases::take_holds(const AppliedLimits& applied, co
   for (const AppliedLimit& limit : applied.all) {
     const Account account = limit.account();
     // A share without hits keeps a row for the cost, and lets `top` on any node find the caller and its name.
-    const bool gets_cost = account.holder.expected_cost > 0 || limit.status.unit != LimitUnit::requests;
+    const bool gets_cost =
+        account.holder.expected_cost > 0 || limit.status.unit != LimitUnit::requests || limit.due > 0;
     if (gets_cost && has_window(account.kind) && !counters.has_own(counters.find(account.counter)))
       usage_.charges().raise(account.counter, 0, hits_max, around.wall, counters);
     if (!limit.begins_call) continue;
@@ -215,7 +253,15 @@ Hits Leases::end_hold(const OpenCalls::Hold& hold, const ClusterState& around, C
   return room;
 }
 
+void Leases::free_place(const OpenCalls::Place& place, const ClusterState& around, CounterTable& counters) {
+  if (place.is_overflow)
+    usage_.overflow().give_back(usage_.overflow_id(place.account.counter, counters), place.hits);
+  else if (place.is_brief)
+    usage_.give_back(place.account, place.hits, {}, around, counters);
+}
+
 void Leases::release(const OpenCalls::Call& call, const ClusterState& around, CounterTable& counters) {
+  for (const OpenCalls::Place& place : call.places) free_place(place, around, counters);
   Calls& calls = usage_.calls();
   for (const OpenCalls::Hold& hold : call.holds) {
     const Hits room = end_hold(hold, around, counters);
@@ -228,7 +274,15 @@ void Leases::release(const OpenCalls::Call& call, const ClusterState& around, Co
 void Leases::expire(std::uint64_t number, const ClusterState& around, CounterTable& counters) {
   Calls& calls = usage_.calls();
   OpenCalls::Call call = open_.end(number);
-  bool was_running = call.holds.empty();
+  bool was_running = call.holds.empty() && std::ranges::none_of(call.places, &OpenCalls::Place::is_brief);
+  for (const OpenCalls::Place& place : std::exchange(call.places, {})) {
+    if (place.until > around.now)
+      call.places.push_back(place);
+    else if (place.is_brief)
+      free_place(place, around, counters);
+    else
+      usage_.charge(outcomes_of(place.account, Outcome::unknown), place.hits, around, counters);
+  }
   for (const OpenCalls::Hold& hold : std::exchange(call.holds, {})) {
     if (hold.until > around.now) {
       call.holds.push_back(hold);
@@ -243,7 +297,7 @@ void Leases::expire(std::uint64_t number, const ClusterState& around, CounterTab
     was_running = was_running || is_unclosed || hold.account.kind == LimitKind::at_once;
   }
   call.until = never;
-  if (!call.holds.empty())
+  if (!call.holds.empty() || !call.places.empty())
     open_.begin(number, std::move(call));
   else if (was_running)
     ++totals_.expired;

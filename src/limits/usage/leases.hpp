@@ -51,7 +51,7 @@ class Leases {
   const CallTotals& totals() const { return totals_; }
 
  private:
-  void list_budgets(const AppliedLimits& applied, const CounterTable& counters);
+  void list_budgets(const AppliedLimits& applied, const ClusterState& around, const CounterTable& counters);
   std::vector<OpenCalls::Hold> take_holds(const AppliedLimits& applied, const ClusterState& around,
                                           CounterTable& counters);
   void end_without_lease(const AppliedLimits& applied, const ClusterState& around, CounterTable& counters);
@@ -60,6 +60,8 @@ class Leases {
                CounterTable& counters);
   /// Returns the number of further calls that would pass.
   Hits end_hold(const OpenCalls::Hold& hold, const ClusterState& around, CounterTable& counters);
+  /// Gives back the hits that the lease does not name as charged.
+  void free_place(const OpenCalls::Place& place, const ClusterState& around, CounterTable& counters);
   void release(const OpenCalls::Call& call, const ClusterState& around, CounterTable& counters);
   void expire(std::uint64_t number, const ClusterState& around, CounterTable& counters);
 

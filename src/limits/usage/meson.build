@@ -6,6 +6,7 @@ usage_sources = files(
   'leases.cpp',
   'meter.cpp',
   'open_calls.cpp',
+  'outcomes.cpp',
   'receipts.cpp',
   'refunds.cpp',
   'relayed_refunds.cpp',

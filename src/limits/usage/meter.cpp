@@ -86,6 +86,8 @@ std::uint64_t Meter::bucket_reset_ms(const AppliedLimit& limit, WallTime wall) c
     case Denial::limit:
       if (judged.balance.current > used_max) return ms_until(used_max) - judged.sleep_ms;
       return bucket_.ms_for(limit.needed());  // strict admission has given the room to another request
+    case Denial::held_back:                   // there is room, which this node yields to others
+      return 1;
     default:                                  // the level is not the reason, so this is only an upper bound
       return limit.counter.window.length_ms();
   }

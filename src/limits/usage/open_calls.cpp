@@ -9,6 +9,7 @@ namespace starling {
 void OpenCalls::begin(std::uint64_t number, Call&& call) {
   room_.take(call.rule);
   for (const Hold& hold : call.holds) call.until = std::min(call.until, hold.until);
+  for (const Place& place : call.places) call.until = std::min(call.until, place.until);
   ends_.emplace(call.until, number);
   calls_.emplace(number, std::move(call));
   const LeaseMark mark(hash_, self_, number);

@@ -27,8 +27,17 @@ class OpenCalls {
     Instant until;    ///< when the `lease` of its rule is over
     bool is_overflow = false;  ///< `begun` is in `OverflowCounts`
   };
+  /// The hits of the check in a limit with `count_statuses`.
+  struct Place {
+    Account account;
+    Hits hits = 0;
+    Instant until;
+    bool is_overflow = false;  ///< they are in `OverflowCounts`, where no other node can give them back
+    bool is_brief = false;     ///< as in `OpenPlace`
+  };
   struct Call {
     std::vector<Hold> holds;
+    std::vector<Place> places = {};
     RuleTag rule = {};    ///< whose room it takes
     bool is_old = false;  ///< as in its lease
     Instant until = {};   ///< when to look at it again

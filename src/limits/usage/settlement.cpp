@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "usage/corrections.hpp"
+#include "usage/outcomes.hpp"
 
 namespace starling {
 namespace {
@@ -48,6 +49,8 @@ Uncounted Settlement::book(const Request& report, const AppliedLimits& applied) 
     const bool is_counted = cost && !cost->is_refund;
     if (const CallCost* told = cost_in(budget.unit, costs); !cost && told != nullptr) cost = *told;
     if (cost) cost->hits = std::min(cost->hits, hits_per_request_max);
+    if (!budget.count_statuses.empty() && !(cost && cost->is_refund))
+      book_outcome(budget, report.status == 0 ? Outcome::unknown : Outcome::failed);
     const bool is_booked = is_counted || (cost && book(budget, *cost));
     has_limit = has_limit || is_booked;
     if (awaits_cost(budget)) {
@@ -96,6 +99,23 @@ bool Settlement::book(const LeasedBudget& budget, const CallCost& cost) {
       give_back(budget, limit, limit.charged - cost.hits);
   }
   return true;
+}
+
+void Settlement::book_outcome(const LeasedBudget& budget, Outcome outcome) {
+  if (outcome == Outcome::unknown && budget.place != OpenPlace::lasting) return;
+  // A full table counts these hits on this node, as it does those of a check. That is no error of the report.
+  const auto count = [&](const Account& account, Hits hits) {
+    if (hits > 0 && usage_.charge(account, hits, around_, counters_) == Uncounted::none)
+      bookings_.push_back({.account = account, .hits = hits});
+  };
+  for (const LeasedLimit& limit : budget.limits) {
+    const Account checked = budget.account(limit, hash_, lease_.taken_at());
+    if (corrections_of(checked.counter, counters_) > limit.corrections) continue;
+    const bool counts_now = budget.place == OpenPlace::none || checked.meter.is_bucket();
+    const Account account = counts_now ? budget.account(limit, hash_, around_.wall) : checked;
+    count(account, limit.due);
+    if (budget.place != OpenPlace::none) count(outcomes_of(account, outcome), limit.charged + limit.due);
+  }
 }
 
 void Settlement::charge(const LeasedBudget& budget, const LeasedLimit& limit, Hits hits) {

@@ -33,6 +33,8 @@ class Settlement {
   static std::optional<CallCost> described(const LeasedBudget& budget, const AppliedLimits& applied);
   /// False if the amount is not for this budget.
   bool book(const LeasedBudget& budget, const CallCost& cost);
+  /// For a call under `count_statuses` whose status does not excuse it.
+  void book_outcome(const LeasedBudget& budget, Outcome outcome);
   void charge(const LeasedBudget& budget, const LeasedLimit& limit, Hits hits);
   void give_back(const LeasedBudget& budget, const LeasedLimit& limit, Hits hits);
   void note(Uncounted uncounted, Receipts::Booking booking);

@@ -34,7 +34,23 @@ TokenBucket::TokenBucket(const Bucket& bucket, const CounterId& id, WallTime wal
       net_((Ticks{stored_} - counters.value(refunds_of(id_))) * bucket.hit_ticks()),
       previous_net_((Ticks{counters.value(previous_row_)} - counters.value(refunds_of(id_.previous()))) *
                     bucket.hit_ticks()),
-      grain_(grain_of(bucket, length_)) {}
+      grain_(grain_of(bucket, length_)) {
+  if (counters.has_had_provisional_floors())
+    assume(
+        {provisional_floor(id_, row_, counters), provisional_floor(id_.previous(), previous_row_, counters)});
+}
+
+Hits TokenBucket::of_others(CounterRow row, OriginIndex origin, const CounterTable& counters) const {
+  return divided_up(Ticks{counters.value(row) - counters.hits_by(row, origin)} * bucket_.hit_ticks(), grain_);
+}
+
+Hits TokenBucket::provisional_floor(const CounterId& id, CounterRow row, const CounterTable& counters) const {
+  Hits floor = 0;
+  counters.for_each_share(counters.find(provisional_floor_of(id)), [&](OriginIndex origin, Hits share) {
+    floor = std::max(floor, saturating_sub(share, of_others(row, origin, counters)));
+  });
+  return floor;
+}
 
 void TokenBucket::assume(const Floors& floors) {
   floors_ = {std::max(floors_.current, floors.current), std::max(floors_.previous, floors.previous)};
@@ -59,11 +75,18 @@ std::uint64_t TokenBucket::wait_ms(const Bucket& bucket, const Balance& balance,
 }
 
 void TokenBucket::raise_floor(const ClusterState& around, CounterTable& counters) const {
-  if (around.is_joining) return;
   // It includes what the previous window has left, because the next window reads only this one.
   const Hits floor = divided_up(std::max(start(), elapsed_ - net_) + 1, grain_) - 1;
-  if (floor > floors_.current)
-    (void)counters.add_own(floor_row_, floor_of(id_), floor - counters.own_hits(floor_row_), around.wall);
+  const auto raise_to = [&](Hits share, CounterRow row, const CounterId& id) {
+    if (share > counters.own_hits(row))
+      (void)counters.add_own(row, id, share - counters.own_hits(row), around.wall);
+  };
+  if (around.may_lack_counts) {
+    const CounterId id = provisional_floor_of(id_);
+    raise_to(floor + of_others(row_, own_origin, counters), counters.find(id), id);
+  } else if (floor > counters.largest_share(floor_row_)) {
+    raise_to(floor, floor_row_, floor_of(id_));
+  }
 }
 
 Result<Charge> TokenBucket::take(Hits hits, const ClusterState& around, CounterTable& counters,

@@ -12,8 +12,9 @@
 /// would lose parallel hits.
 ///
 /// The hard case: a floor is too high by the hits that its writer did not know. They are charged when they
-/// arrive, as if they were new. So hits must not be held back for long, and a node that joins writes no
-/// floor. protocol/README.md has the bounds.
+/// arrive, as if they were new. So hits must not be held back for long. A node that may lack many hits writes
+/// a *provisional* floor instead, which falls by each hit of others that its writer did not know. Nodes
+/// cannot always do that, because it forgives parallel hits. protocol/README.md has the bounds.
 ///
 /// Source: the generic cell rate algorithm, ITU-T I.371.
 #pragma once
@@ -60,6 +61,9 @@ class TokenBucket {
   Uncounted give_back(Hits hits, const ClusterState& around, CounterTable& counters, Charges& charges) const;
 
  private:
+  /// The hits in `row` of all nodes but one, in the unit of a floor.
+  Hits of_others(CounterRow row, OriginIndex origin, const CounterTable& counters) const;
+  Hits provisional_floor(const CounterId& id, CounterRow row, const CounterTable& counters) const;
   Ticks start() const;
   Ticks level() const { return std::max<Ticks>(start() + net_ - elapsed_, 0); }
   void raise_floor(const ClusterState& around, CounterTable& counters) const;

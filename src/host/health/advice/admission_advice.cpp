@@ -32,11 +32,17 @@ void advise_on_shaping(const NodeStatus& status, AdviceList& out) {
             "old for. That node does "
             "not enforce the rule, and refuses its leases. Finish the upgrade.",
             in_quotes(status.admission.needs_new_nodes), shown(*status.peer_without_labels));
+  else if (status.peer_without_outcomes && !status.admission.needs_outcomes.empty())
+    out.add(
+        "rule_needs_upgrade",
+        "Rule {} bans for failures, which node {} is too old to tell from open requests. Failures that end "
+        "there begin no ban here. Finish the upgrade.",
+        in_quotes(status.admission.needs_outcomes), shown(*status.peer_without_outcomes));
   constexpr std::uint64_t unknown_min = 5;  // clients that hang up have no status either
   if (const CallTotals& calls = status.counts.calls;
       calls.statuses_known == 0 && calls.statuses_unknown >= unknown_min)
     out.add("statuses_missing",
-            "{} calls under `count_statuses` have ended, and none with a status, so all of them count. Let "
+            "{} calls under `count_statuses` have ended, and none with a status, so no failure is known. Let "
             "the gateway report `status=` with the lease.",
             calls.statuses_unknown);
   if (status.counts.bans.without_room > 0)
@@ -87,6 +93,7 @@ AdmissionFacts admission_facts(const RuleSet& rules, Duration strict_wait) {
   for (const Rule& rule : rules.rules) {
     if (rule.is_sent || rule.has_bucket() || !rule.ban_s.empty() || !rule.count_statuses.empty())
       facts.needs_new_nodes = rule.name;
+    if (!rule.ban_s.empty() && !rule.count_statuses.empty()) facts.needs_outcomes = rule.name;
     if (rule.admission == Admission::strict) {
       facts.has_strict = true;
       if (rule.when_isolated == WhenIsolated::deny) facts.needs_all_nodes = true;

@@ -19,12 +19,12 @@ std::string skew_text(std::int64_t skew_ms) {
 }
 
 void advise_on_clocks(const NodeStatus& status, AlivePeers peers, AdviceList& out) {
-  const std::uint32_t window_s = status.counts.window_s_smallest;
+  const auto span_ms = static_cast<std::int64_t>(status.counts.span_ms_smallest);
   SomeOf skewed;
   std::vector<std::int64_t> ahead;
   std::vector<std::int64_t> behind;
   for (const PeerView* peer : peers) {
-    if (std::abs(peer->clock_skew_ms) <= std::int64_t{window_s} * 100) continue;
+    if (std::abs(peer->clock_skew_ms) <= span_ms / 10) continue;
     (peer->clock_skew_ms > 0 ? ahead : behind).push_back(peer->clock_skew_ms);
     skewed.add(
         [&] { return fmt::format("of {} is {} this node's", named(*peer), skew_text(peer->clock_skew_ms)); });
@@ -39,7 +39,7 @@ void advise_on_clocks(const NodeStatus& status, AlivePeers peers, AdviceList& ou
           is_odd ? fmt::format("This node's clock is {} {}", skew_text(-most[most.size() / 2]),
                                of_the_others(most.size(), peers.size()))
                  : "The clock " + skewed.text(),
-          window_s,
+          static_cast<double>(span_ms) / 1000,
           is_odd                             ? "on this machine"
           : 2 * skewed.count() < nodes_count ? "there"
                                              : "there and here");

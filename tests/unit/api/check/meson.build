@@ -8,6 +8,7 @@ unit_sources = files(
   'explanation_test.cpp',
   'gateway_api_test.cpp',
   'header_list_test.cpp',
+  'obedient_client_test.cpp',
   'original_request_test.cpp',
   'request_path_test.cpp',
   'rls_json_test.cpp',

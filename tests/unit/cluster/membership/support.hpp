@@ -51,10 +51,11 @@ struct Fixture {
   std::vector<Membership::Due::Question> inquiries;
 
   explicit Fixture(std::uint32_t window_s = 10)
-      : membership(
-            Membership::Options{
-                .self = self, .node_name = "me", .software = "1", .window_s_smallest = window_s},
-            random) {}
+      : membership(Membership::Options{.self = self,
+                                       .node_name = "me",
+                                       .software = "1",
+                                       .span_ms_smallest = std::uint64_t{window_s} * 1000},
+                   random) {}
 
   /// What we send to an address now.
   wire::Heartbeat compose(const Endpoint& to) {

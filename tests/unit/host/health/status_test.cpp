@@ -31,7 +31,7 @@ NodeStatus well() {
   status.listeners.sync = Endpoint{Address{}, 4290};
   status.listeners.heartbeat = Endpoint{Address{}, 4291};
   status.rules = std::make_shared<RuleSet>(RuleSet::built_in());  // windows of 10 s
-  status.counts.window_s_smallest = 10;
+  status.counts.span_ms_smallest = 10000;
   status.counts.table = {.counters_max = 1000, .numbers_max = 4000};
   status.peers = {peer("alive")};
   return status;
@@ -323,7 +323,7 @@ TEST_SUITE("health.status") {
       CHECK(contains(text, "smallest window (10 s)"));
       CHECK(contains(text, "NTP"));
     }
-    status.counts.window_s_smallest = 1;
+    status.counts.span_ms_smallest = 1000;
     status.peers[0].clock_skew_ms = 101;
     CHECK(contains(only_advice(status), "smallest window (1 s)"));
     status.peers[0].state = "dead";

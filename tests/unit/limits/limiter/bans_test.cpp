@@ -88,6 +88,59 @@ TEST_SUITE("limiter.bans") {
     CHECK(world.status({{"user", "1"}}).denial == Denial::banned);
   }
 
+  TEST_CASE("with `count_denied: all` a throttled flood is banned, and the ban counts nothing") {
+    WrittenWorld world(WrittenWorld::each("limits: [{requests: 1, per: 1s, burst: 2}]", "slow") + ", " +
+                       WrittenWorld::each("limits: [{requests: 10, per: 1m}], count_denied: all, ban: 5m"));
+    CHECK(world.passing(10) == 2);
+    CHECK_FALSE(world.last.has_banned);
+    CHECK(world.decide(alice).tightest->denial == Denial::banned);
+    world.pass_ms(299'999);
+    CHECK(world.passing(50) == 0);
+    world.pass_ms(1);
+    CHECK(world.allows(alice));
+  }
+
+  TEST_CASE("open requests hold places, unknown statuses keep them, and only failures ban") {
+    for (const std::string form : {"}]", "}], algorithm: sliding_window", ", burst: 2}]"}) {
+      for (const bool is_full : {false, true}) {
+        if (is_full && form.starts_with(',')) continue;  // a bucket without room has no floor
+        CAPTURE(form);
+        CAPTURE(is_full);
+        WrittenWorld world(
+            WrittenWorld::each("count_statuses: 401, ban: 1h, limits: [{requests: 2, per: 1h" + form));
+        for (int i = 0; is_full && i < 1500; ++i) world.decide(Entries{{"principal", std::to_string(i)}});
+        const auto denial_after = [&](const std::string& name, std::optional<std::uint16_t> status) {
+          const Entries caller{{"principal", name}};
+          const std::array leases{std::string(world.decide(caller).lease),
+                                  std::string(world.decide(caller).lease)};
+          CHECK(world.status(caller).denial == Denial::in_flight);
+          CHECK(world.last.tightest->reset_ms == 1000);
+          for (const std::string& lease : leases)
+            if (status) CHECK(world.send({.lease = lease, .status = *status}).uncounted == Uncounted::none);
+          if (!status) world.around.now += std::chrono::seconds(lease_s_default);
+          world.limiter.settle({}, world.around, world.counters);
+          return world.status(caller).denial;
+        };
+        CHECK(denial_after("good", 200) == Denial::none);
+        CHECK(denial_after("guesser", 401) == Denial::banned);
+        CHECK(denial_after("hangs up", 0) == Denial::limit);
+        CHECK(denial_after("never reported", std::nullopt) == Denial::limit);
+      }
+    }
+  }
+
+  TEST_CASE("with `count_open: false` any number of requests may be open, and each failure counts once") {
+    WrittenWorld world(WrittenWorld::each(
+        "count_statuses: 404, count_open: false, ban: 1h, limits: [{requests: 2, per: 1h}]"));
+    CHECK(world.passing(100) == 100);
+    for (const std::uint16_t status : Statuses{200, 0, 404, 0, 200, 404}) {
+      const std::string lease(world.decide(alice).lease);
+      REQUIRE(world.last.allowed);
+      for (int i = 0; i < 2; ++i) world.send({.lease = lease, .status = status});
+    }
+    CHECK(world.status(alice).denial == Denial::banned);
+  }
+
   TEST_CASE("`count_statuses` gives back only known other statuses, once, and only under its rule") {
     for (const std::string burst : {"", ", burst: 50"}) {
       WrittenWorld world(

@@ -62,15 +62,15 @@ TEST_SUITE("rules.rules") {
   TEST_CASE(
       "the smallest window is found across limits and rules; without rules it is the longest possible") {
     RuleSet set;
-    CHECK(set.window_s_smallest() == window_s_max);
+    CHECK(set.span_ms_smallest() == std::uint64_t{window_s_max} * 1000);
     set.rules = {Rule{.name = "a", .match = {}, .limits = {{1, 60}, {1, 10}}},
                  Rule{.name = "b", .match = {}, .limits = {{1, 30}}}};
-    CHECK(set.rules[0].window_s_smallest() == 10);
-    CHECK(set.window_s_smallest() == 10);
+    CHECK(set.rules[0].span_ms_smallest() == 10000);
+    CHECK(set.span_ms_smallest() == 10000);
     set.rules[1].overrides = {Override{.match = {any()}, .limits = {{1, 20}, {1, 5}}},
                               Override{.match = {any()}, .unlimited = true}};
-    CHECK(set.rules[1].window_s_smallest() == 5);
-    CHECK(set.window_s_smallest() == 5);
+    CHECK(set.rules[1].span_ms_smallest() == 5000);
+    CHECK(set.span_ms_smallest() == 5000);
   }
 }
 

@@ -37,7 +37,9 @@ TEST_SUITE("rules_file.combinations") {
              {"requests: 5, per: day, burst: 1", "", "a second limit"},
              {"requests: 5, per: 1d, burst: 5", "", "sliding_window"},
              {"requests: 1000, per: 1s, burst: 1", "", "raise `burst` to 10"},
-             {"requests: 5, per: month", "ban: 1d", "a rule for each"},
+             {"requests: 5, per: month", "ban: 1d", "a rule of its own"},
+             {plain, "count_open: false", "add the statuses"},
+             {plain, "count_open: false, count_statuses: 404, admission: strict", "remove `count_open`"},
              {plain, "ban: 2d", "a limit of 0"},
              {plain, "ban: [1h, 5m]", "at least as long"},
              {plain, "ban: []", "1 to 7"},
@@ -58,6 +60,23 @@ TEST_SUITE("rules_file.combinations") {
           Admission::strict);
     CHECK(only_rule(shaping_file("requests: 5, per: 1m", "count_statuses: 401, admission: optimistic"))
               .admission == Admission::optimistic);
+  }
+
+  TEST_CASE("a ban gets a warning only if another rule keeps it out of reach") {
+    const auto warns = [](const std::string& other, const std::string& more = "") {
+      return !warnings_of("rules: [{name: a, " + other +
+                          "}, {name: b, match: {ip: '*', path: /a}, ban: 1h, "
+                          "limits: [{requests: 120, per: 1m}]" +
+                          more + "}]")
+                  .empty();
+    };
+    CHECK(warns("match: {ip: '*'}, limits: [{requests: 1, per: 1s}]"));
+    CHECK(warns("match: {}, limits: [{requests: 1, per: 1s, burst: 59}]"));
+    CHECK_FALSE(warns("match: {ip: '*'}, limits: [{requests: 1, per: 1s}]", ", count_denied: all"));
+    CHECK_FALSE(warns("match: {ip: '*'}, limits: [{requests: 2, per: 1s}]"));
+    CHECK_FALSE(warns("match: {ip: '*'}, limits: [{requests: 1, per: 1s, burst: 61}]"));
+    CHECK_FALSE(warns("match: {ip: '*', path: /b}, limits: [{requests: 1, per: 1s}]"));
+    CHECK_FALSE(warns("match: {ip: '*'}, limits: [{requests: 1, per: 1s}], count_statuses: 401"));
   }
 
   TEST_CASE("a ban that is shorter than its window, or for everybody, gets a warning") {

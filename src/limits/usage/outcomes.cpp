@@ -1,0 +1,33 @@
+#include "usage/outcomes.hpp"
+
+#include <algorithm>
+#include <vector>
+
+namespace starling {
+
+void judge_outcomes(AppliedLimit& limit, const Usage& usage, const ClusterState& around,
+                    const CounterTable& counters) {
+  if (limit.status.denial != Denial::limit || limit.has_cost || !has_outcomes(limit)) return;
+  const auto hits_of = [&](Outcome outcome) {
+    return usage.balance(outcomes_of(limit.account(), outcome), around, counters).counted();
+  };
+  const Hits wanted = hits_of(Outcome::failed) + limit.needed();
+  limit.may_ban = wanted > limit.status.limit;
+  if (wanted + hits_of(Outcome::unknown) <= limit.status.limit) limit.status.denial = Denial::in_flight;
+}
+
+Uncounted correct_outcomes(std::span<const Account> accounts, Hits used, Usage& usage,
+                           const ClusterState& around, CounterTable& counters) {
+  const auto correct = [&](Outcome outcome, Hits hits) {
+    std::vector<Account> differing;
+    for (const Account& account : accounts)
+      if (const Account each = outcomes_of(account, outcome);
+          usage.balance(each, around, counters).counted() != hits)
+        differing.push_back(each);
+    return differing.empty() ? Uncounted::none : usage.correct(differing, hits, around, counters);
+  };
+  const Uncounted of_failed = correct(Outcome::failed, used);
+  return std::max(of_failed, correct(Outcome::unknown, 0));
+}
+
+}  // namespace starling
