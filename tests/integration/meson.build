@@ -21,6 +21,7 @@ foreach theme : [
   'attributes',
   'bad_input',
   'config_validate',
+  'advised_rules',
   'garbage',
   'grpc',
   'headers',
