@@ -3,9 +3,25 @@
 
 import http.client
 import json
+import pathlib
+import subprocess
+import sys
 import time
 
-from harness import ClusterCase, main, wait_equal, wait_until
+tree = pathlib.Path(__file__).resolve().parents[2]
+sys.path.append(str(tree / "tests/interop"))
+
+from harness import (
+    ClusterCase,
+    binary,
+    free_of_settings,
+    long_window,
+    main,
+    patience,
+    wait_equal,
+    wait_until,
+)
+from python_packages import python_with
 
 MESSAGE = 'Zu viele "Versuche" \\ {0} %s <b> ä'
 RULES = f"""
@@ -35,18 +51,59 @@ def ask(node, target, method="GET", body=None, port=8080, headers=None):
         link.close()
 
 
+def limit_of(node, query):
+    limit, = json.loads(ask(node, query + "&explain=1").text)["limits"]
+    return limit
+
+
 class Shaping(ClusterCase):
     def command(self, node, *arguments, code=0):
         done = self.starling(*arguments, "--server", f"http://{node.address}:9090")
         self.assertEqual(done.returncode, code, done.stderr + done.stdout)
         return done.stdout + done.stderr
 
-    def log_in(self, node, status):
-        answer = ask(node, LOGIN)
+    def log_in(self, node, status, query=LOGIN):
+        answer = ask(node, query)
         if answer.status == 200:
             report = ask(node, f"/v1/report?starling-lease={answer.headers['Starling-Lease']}&status={status}", "POST")
             self.assertEqual((report.status, report.text), (200, ""))
         return answer.status
+
+    def run_through_a_pause(self, node, *worker, stdin=""):
+        """The worker gives up on an override of 0, unless that expires. Returns what it prints after the pause."""
+        def run():
+            return subprocess.run(worker, input=stdin, capture_output=True, text=True, timeout=60 * patience(),
+                                  env=free_of_settings(), check=False)
+
+        def denials():
+            return node.metrics().sum("starling_decisions_total", rule="vendor", result="denied")
+
+        pause = ("override", "set", "--rule", "vendor", "--limit", "0/1s")
+        self.command(node, *pause)
+        self.assertNotEqual(run().returncode, 0)
+        self.assertNotIn("Retry-After", ask(node, "vendor=acme").headers)
+        self.command(node, *pause, "--expires", "1h")
+        self.assertIn(int(ask(node, "vendor=acme").headers["Retry-After"]), range(1800, 3602))
+        before = denials()
+        for expires in ("2s", "8s", "32s"):  # On a slow machine, a pause may end before the worker asks.
+            self.command(node, *pause, "--expires", expires)
+            done = run()
+            self.assertEqual(done.returncode, 0, done.stderr)
+            if denials() > before:
+                break
+        self.assertIn(denials() - before, range(1, 4), "expected a worker that sleeps through the pause")
+        self.assertEqual(limit_of(node, "vendor=acme&hits=0")["limit"], 1)
+        return done.stdout
+
+    def assert_failures_are_forgotten(self, node):
+        """Within the grace after a lift no ban begins anyway, but old failures would make the denial `limit`."""
+        wait_equal("the count", lambda: limit_of(node, LOGIN + "&hits=0")["remaining"], 2)
+        leases = [ask(node, LOGIN).headers["Starling-Lease"] for _ in range(2)]
+        self.assertEqual(limit_of(node, LOGIN)["denial"], "in_flight")
+        self.assertIn("nobody is banned", self.command(node, "ban", "list"))
+        for lease in leases:
+            self.assertEqual(ask(node, f"/v1/report?starling-lease={lease}&status=401", "POST").status, 200)
+        wait_equal("the denial after new failures", lambda: limit_of(node, LOGIN)["denial"], "banned")
 
     def test_a_bucket_is_shown_reset_and_raised_at_another_node(self):
         one, other = self.cluster(2, config=self.rules(RULES))
@@ -83,9 +140,41 @@ class Shaping(ClusterCase):
         nodes[0].hit(3, user="bob")
         self.command(nodes[0], "check", "--wait", "--wait-max", "1m", "user=bob", code=3)
 
+    def test_check_waits_for_the_end_of_an_override_of_0(self):
+        node, = self.cluster(1, config=self.rules(RULES))
+        self.run_through_a_pause(node, binary(), "check", "--wait", "vendor=acme", "--server", f"http://{node.address}:9090")
+
+    def test_the_example_worker_waits_for_the_end_of_an_override_of_0(self):
+        python = python_with("aiohttp")
+        if not python:
+            self.skipTest("expected the Python package aiohttp, found none; run scripts/interop --install --only applications")
+        node, = self.cluster(1, config=self.rules(RULES))
+        printed = self.run_through_a_pause(node, python, tree / "scripts/applications/worker.py", f"http://{node.address}:8080", "acme",
+                                           stdin=f"http://{node.address}:9090/livez")
+        self.assertRegex(printed, r"^200 .*/livez\n$")
+
+    def test_a_request_without_a_status_gives_no_free_try_and_begins_no_ban(self):
+        node, = self.cluster(1, config=self.rules(RULES))
+        self.assertEqual([self.log_in(node, status) for status in (401, 499, 200)], [200, 200, 429])
+        self.assertEqual(limit_of(node, LOGIN)["denial"], "limit")
+
+    def test_failures_before_a_lift_do_not_ban_again(self):
+        node, = self.cluster(1, config=self.rules(RULES))
+        self.assertEqual([self.log_in(node, 401) for _ in range(3)], [200, 200, 429])
+        self.command(node, "ban", "lift", "--rule", "login", LOGIN.rpartition("&")[2])
+        self.assert_failures_are_forgotten(node)
+
+    def test_failures_before_a_reset_do_not_ban(self):
+        for number, limit in enumerate(("per: 1h, burst: 2", f"per: {long_window()[0]}"), 1):
+            with self.subTest(limit):
+                node = self.node(number, config=self.rules(RULES.replace("per: 1h, burst: 2", limit), f"{number}.yaml")).wait_ready()
+                self.assertEqual([self.log_in(node, 401) for _ in range(2)], [200, 200])
+                self.command(node, "counters", "reset", "--rule", "login", *LOGIN.split("&"))
+                self.assert_failures_are_forgotten(node)
+
     def test_a_ban_is_logged_counted_listed_and_lifted_by_fingerprint_at_another_node(self):
         one, other = self.cluster(2, config=self.rules(RULES), secret_keys="api_key")
-        self.assertEqual([self.log_in(one, status) for status in (200, 200, 200, 401, 499, 200)], [200] * 5 + [429])
+        self.assertEqual([self.log_in(one, status) for status in (200, 200, 200, 401, 401, 200)], [200] * 5 + [429])
         caller = "api_key=" + self.fingerprint(LOGIN.rpartition("=")[2])
         self.assertIn(caller, one.wait_log("banned"))
         self.assertEqual(one.metrics().value("starling_bans_total", result="begun"), 1)
@@ -108,7 +197,7 @@ class Shaping(ClusterCase):
 
     def test_a_lift_resets_the_limit_of_an_override_whose_key_it_does_not_name(self):
         node, = self.cluster(1, config=self.rules(RULES + "    overrides: [{match: {plan: pro}, limits: [{requests: 1, per: 1h, burst: 1}]}]"))
-        self.assertEqual([ask(node, LOGIN + "&plan=pro").status for _ in range(2)], [200, 429])
+        self.assertEqual([self.log_in(node, 401, LOGIN + "&plan=pro") for _ in range(2)], [200, 429])
         self.command(node, "ban", "lift", "--rule", "login", LOGIN.rpartition("&")[2])
         self.assertEqual(ask(node, LOGIN + "&plan=pro").status, 200)
 
