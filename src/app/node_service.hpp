@@ -116,7 +116,7 @@ class NodeService final : public CheckService, public admin::AdminService {
   tl::expected<UsagePage, UsageRefusal> usage(const UsageQuery& query) override { return node_.usage(query); }
   std::vector<OverrideView> runtime_overrides() const override { return node_.runtime_overrides(); }
   tl::expected<OverrideView, std::string> set_override(const admin::OverrideChange& change) override;
-  bool clear_override(const RuntimeOverride& subject, const std::string& by) override {
+  std::optional<OverrideView> clear_override(const RuntimeOverride& subject, const std::string& by) override {
     return node_.clear_override(subject, by);
   }
 

@@ -169,6 +169,7 @@ inline wire::Overrides make_overrides(Input& input, const Scene& scene) {
        --left) {
     wire::OverrideEntry entry = make_override(input, scene);
     if (overrides.topic == wire::Topic::sent_limits) entry.definition = entry.rule;
+    if (entry.logical % 4 == 3) entry.lasting = {{.limits = entry.limits, .origin = entry.origin}};
     bytes += wire::override_bytes(entry);
     if (bytes > wire::datagram_bytes_max) break;
     overrides.entries.push_back(std::move(entry));

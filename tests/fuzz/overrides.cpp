@@ -62,7 +62,7 @@ class Admin final : public AdminService, private Effects {
     engine_.decide({.domain = "d", .descriptors = std::span(&descriptor, 1)}, now_, wall_);
     return std::move(*set);
   }
-  bool clear_override(const RuntimeOverride& subject, const std::string& by) override {
+  std::optional<OverrideView> clear_override(const RuntimeOverride& subject, const std::string& by) override {
     return engine_.admin().clear_override(subject, by, now_, wall_, *this);
   }
   tl::expected<std::size_t, std::string> correct(const starling::Request& request, std::string_view rule,

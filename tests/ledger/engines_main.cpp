@@ -199,7 +199,7 @@ class Commands {
       what.match.push_back({.key = std::string(entry.key), .text = std::string(entry.value)});
     const std::string_view value = word();
     if (value == "delete")
-      return fmt::to_string(at.engine->admin().clear_override(what, "ledger", now(), wall(), at));
+      return fmt::to_string(at.engine->admin().clear_override(what, "ledger", now(), wall(), at).has_value());
     what.learning = value == "on";
     what.unlimited = value == "unlimited";
     for (const Entry& limit : list())

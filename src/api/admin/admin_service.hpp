@@ -80,7 +80,8 @@ class AdminService {
   /// has changed.
   virtual tl::expected<OverrideView, std::string> set_override(const OverrideChange& change) = 0;
   /// Deletes the override with the same subject. False: there is none.
-  virtual bool clear_override(const RuntimeOverride& subject, const std::string& by) = 0;
+  virtual std::optional<OverrideView> clear_override(const RuntimeOverride& subject,
+                                                     const std::string& by) = 0;
 
  protected:
   ~AdminService() = default;

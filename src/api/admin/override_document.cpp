@@ -45,22 +45,41 @@ std::string story_of(const OverrideView& view) {
   return story;
 }
 
-Json override_entry_document(const OverrideView& view, const OverrideReach& reach) {
+namespace {
+
+Json layer_document(const OverrideView& view, const OverrideReach& reach) {
   const RuntimeOverride& what = view.what;
   const std::string obstacle = reach.obstacle(what);
-  return {{"kind", name(what.kind)},
-          {"rule", what.rule},
-          {"match", match_document(what.match)},
-          {"principal", what.principal},
-          {"limits", limits_document(what.limits, view.unit)},
-          {"unlimited", what.unlimited},
-          {"learning", what.learning},
-          {"set_by", view.set_by},
-          {"set_on", view.set_on},
-          {"set_at", time_text(view.set_at)},
-          {"expires_at", view.expires_at ? Json(time_text(*view.expires_at)) : Json(nullptr)},
-          {"applies", obstacle.empty()},
-          {"note", obstacle.empty() ? reach.contradiction(what) : obstacle}};
+  std::string note = obstacle.empty() ? reach.contradiction(what) : obstacle;
+  if (note.empty()) note = reach.unused_key(what);
+  Json document = {{"kind", name(what.kind)},
+                   {"rule", what.rule},
+                   {"match", match_document(what.match)},
+                   {"principal", what.principal},
+                   {"limits", limits_document(what.limits, view.unit)},
+                   {"unlimited", what.unlimited},
+                   {"learning", what.learning},
+                   {"set_by", view.set_by},
+                   {"set_on", view.set_on},
+                   {"set_at", time_text(view.set_at)},
+                   {"expires_at", view.expires_at ? Json(time_text(*view.expires_at)) : Json(nullptr)},
+                   {"applies", obstacle.empty()},
+                   {"note", note}};
+  // Not in `limits`, which clients send back as it is.
+  if (const Rule* rule = what.limits.empty() ? nullptr : reach.rule_named(what.rule))
+    if (const auto applied = rule->with_bursts(what.limits); applied != what.limits)
+      document["with_bursts"] = limits_document(applied, view.unit);
+  return document;
+}
+
+}  // namespace
+
+Json override_entry_document(const OverrideView& view, const OverrideReach& reach) {
+  Json document = layer_document(view, reach);
+  for (const OverrideView& lasting : view.lasting) document["lasting"] = layer_document(lasting, reach);
+  for (const OverrideView& replaced : view.replaced)
+    document["replaced"].push_back(layer_document(replaced, reach));
+  return document;
 }
 
 }  // namespace starling::admin

@@ -65,6 +65,17 @@ std::string misfit(const std::vector<Matcher>& match, const Rule& rule) {
   return {};
 }
 
+void add_used_keys(const Rule& rule, std::set<std::string_view>& keys) {
+  const auto add = [&](const auto& part) {
+    for (const Matcher& matcher : part.match) keys.insert(matcher.key);
+  };
+  add(rule);
+  std::ranges::for_each(rule.overrides, add);
+  std::ranges::for_each(rule.enforcing, add);
+  std::ranges::for_each(rule.ignoring, add);
+  for_each_caller_key(rule, [&](std::string_view key) { keys.insert(key); });
+}
+
 }  // namespace
 
 OverrideReach::OverrideReach(const RuleSet& rules, const std::vector<OverrideView>& overrides)
@@ -160,6 +171,21 @@ std::string OverrideReach::contradiction(const RuntimeOverride& what) const {
   if (other.rule.empty()) return {};
   return fmt::format("the same caller is also in {} of rule {}; a caller in both lists is never denied there",
                      list, in_quotes(other.rule));
+}
+
+std::string OverrideReach::unused_key(const RuntimeOverride& what) const {
+  if (what.match.empty()) return {};
+  const Rule* rule = what.rule.empty() ? nullptr : rule_named(what.rule);
+  const auto [used, is_new] = used_keys_.try_emplace(rule);
+  if (is_new)
+    for (const Rule& each : rule != nullptr ? std::span(rule, 1) : std::span(rules_.rules))
+      add_used_keys(each, used->second);
+  for (const Matcher& matcher : what.match)
+    if (!used->second.contains(matcher.key))
+      return fmt::format("it reaches nobody unless the gateway sends the key {}; {} the keys [{}]",
+                         in_quotes(matcher.key), rule != nullptr ? "the rule uses" : "the rules use",
+                         shown(fmt::to_string(fmt::join(used->second, ", "))));
+  return {};
 }
 
 OverrideReach::Other OverrideReach::in_other_list(const RuntimeOverride& what) const {

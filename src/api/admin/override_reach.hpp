@@ -32,9 +32,12 @@ class OverrideReach {
   /// A note if the same caller is in the other list too (`enforcing` and `ignoring`); empty if not. Such a
   /// caller is never denied, so `enforcing` has no effect and `ignoring` still has.
   std::string contradiction(const RuntimeOverride& what) const;
+  /// A note if `what` matches a key that the rules do not use, so that the gateway may not send it.
+  std::string unused_key(const RuntimeOverride& what) const;
+  /// Null if this node has none.
+  const Rule* rule_named(std::string_view name) const;
 
  private:
-  const Rule* rule_named(std::string_view name) const;
   std::string limits_obstacle(const RuntimeOverride& what, const Rule& rule) const;
   std::string learning_obstacle(const RuntimeOverride& what) const;
   std::string caller_obstacle(const RuntimeOverride& what, const Rule* rule) const;
@@ -56,6 +59,7 @@ class OverrideReach {
   /// Built only when more than a few names are looked up.
   mutable std::unordered_map<std::string_view, const Rule*> by_name_;
   mutable std::size_t names_looked_for_ = 0;
+  mutable std::unordered_map<const Rule*, std::set<std::string_view>> used_keys_;  // null: of all rules
   Callers enforced_;
   Callers ignored_;
   const std::set<std::string_view>& open_keys() const;

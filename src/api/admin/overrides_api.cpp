@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <map>
 #include <utility>
 
 #include "admin/admin_json.hpp"
@@ -11,6 +12,8 @@
 #include "admin/override_json.hpp"
 #include "base/amount_text.hpp"
 #include "base/shown_text.hpp"
+#include "rules/duration_text.hpp"
+#include "rules/limit_window.hpp"
 #include "rules/matching.hpp"
 
 namespace starling::admin {
@@ -42,18 +45,61 @@ tl::expected<std::size_t, std::string> offset_of(const http::CheckQuery& query) 
   return offset;
 }
 
-/// A warning if the override lacks a budget of its rule, as `1month` in place of `month` does.
-std::string dropped_budget(const RuntimeOverride& what, const RuleSet& set) {
+/// The limits that the file gives to the callers of an override, or to some of them.
+std::vector<Limit> written_limits(const RuntimeOverride& what, const Rule& rule) {
+  const auto excludes = [&](const Matcher& written) {
+    return std::ranges::any_of(what.match, [&](const Matcher& given) {
+      return given.key == written.key && !given.overlaps(written);
+    });
+  };
+  std::vector<Limit> limits = rule.limits;
+  for (const Override& other : rule.overrides)
+    if (!what.match.empty() && std::ranges::none_of(other.match, excludes))
+      limits.insert(limits.end(), other.limits.begin(), other.limits.end());
+  return limits;
+}
+
+/// A warning if a budget is no longer counted, as with `1month` in place of `month`.
+std::string dropped_budget(const std::vector<Limit>& before, const std::vector<Limit>& after,
+                           LimitUnit unit) {
   constexpr std::uint32_t day_s = 24 * 3600;
-  const auto rule =
-      std::ranges::find_if(set.rules, [&](const Rule& each) { return each.is_named(what.rule); });
-  if (rule == set.rules.end() || what.limits.empty()) return {};
-  for (const Limit& own : rule->limits)
-    if (own.window_s >= day_s && std::ranges::count(what.limits, own.window_s, &Limit::window_s) == 0)
+  std::map<std::uint32_t, std::string> flags;  // by window
+  for (const Limit& limit : before)
+    if (limit.window_s >= day_s && std::ranges::count(after, limit.window_s, &Limit::window_s) == 0 &&
+        !flags.contains(limit.window_s))
+      flags[limit.window_s] =
+          fmt::format(" --limit {}{}/{}", format_amount(limit.requests, unit),
+                      unit == LimitUnit::requests ? "" : name(unit), format_limit_window(limit.window_s));
+  if (flags.empty()) return {};
+  std::string text =
+      "a budget is no longer counted for these callers, so what they use now is on no bill; to keep "
+      "counting, give the override";
+  for (const auto& [window_s, flag] : flags) text += flag;
+  return after.empty() ? text + ", or delete it and use `starling ignore add`, which counts but never denies"
+                       : text + " too";
+}
+
+std::string dropped_by_setting(const RuntimeOverride& what, const OverrideView& view, const Rule* rule) {
+  if (what.kind != RuntimeOverride::Kind::limits || rule == nullptr) return {};
+  std::vector<Limit> before = written_limits(what, *rule);
+  for (const auto* earlier : {&view.replaced, &view.lasting})
+    for (const OverrideView& each : *earlier)
+      before.insert(before.begin(), each.what.limits.begin(), each.what.limits.end());
+  return dropped_budget(before, what.limits, rule->unit);
+}
+
+/// A warning if only the deleted override had a limit for a calendar period.
+std::string dropped_by_deleting(const RuntimeOverride& what, const OverrideView& view, const Rule* rule) {
+  if (rule == nullptr) return {};
+  const std::vector<Limit> after =
+      view.lasting.empty() ? written_limits(what, *rule) : view.lasting.front().what.limits;
+  for (const Limit& limit : view.what.limits)
+    if (period_of_window(limit.window_s) != Period::none &&
+        std::ranges::count(after, limit.window_s, &Limit::window_s) == 0)
       return fmt::format(
-          "the override replaces all limits of the rule, and lacks the window of its budget of {}, so what "
-          "was used there does not count; to keep it, add a --limit with that window",
-          fmt::format("{} {}", format_amount(own.requests, rule->unit), name(rule->unit)));
+          "nothing counts these callers per {0} any more, so what they use now is not on that bill; to keep "
+          "counting, set an override with a high limit per {0}",
+          format_limit_window(limit.window_s));
   return {};
 }
 
@@ -193,10 +239,12 @@ void OverridesApi::set(const http::RequestView& request, http::Response& respons
   }
   std::vector<OverrideView> others;
   if (OverrideReach::depends_on_others(view->what)) others = service_.runtime_overrides();
-  Json document = override_entry_document(*view, OverrideReach(*rules, others));
+  const OverrideReach reach(*rules, others);
+  Json document = override_entry_document(*view, reach);
   for (const std::string& warning :
-       {*hint, change->warning, dropped_budget(change->what, *rules), dropped_bucket(change->what, *rules),
-        odd_principal(view->what), odd_case(change->what, *rules), service_.warning_about(change->what)}) {
+       {*hint, change->warning, dropped_by_setting(change->what, *view, reach.rule_named(view->what.rule)),
+        dropped_bucket(change->what, *rules), odd_principal(view->what), odd_case(change->what, *rules),
+        service_.warning_about(change->what)}) {
     if (warning.empty()) continue;
     auto& note = document["note"].get_ref<std::string&>();
     note.append(note.empty() ? "" : "; ").append(warning);
@@ -210,11 +258,18 @@ void OverridesApi::clear(const http::RequestView& request, http::Response& respo
     response.set_message(400, subject.error());
     return;
   }
-  if (!service_.clear_override(subject->what, subject->set_by)) {
+  const auto view = service_.clear_override(subject->what, subject->set_by);
+  if (!view) {
     response.set_message(404, "this override does not exist; `starling override list` shows all overrides");
     return;
   }
-  set_document(response, {{"deleted", true}});
+  const auto rules = service_.rules();
+  const std::vector<OverrideView> no_others;
+  const OverrideReach reach(*rules, no_others);
+  set_document(response,
+               {{"deleted", true},
+                {"was", override_entry_document(*view, reach)},
+                {"note", dropped_by_deleting(subject->what, *view, reach.rule_named(view->what.rule))}});
 }
 
 }  // namespace starling::admin

@@ -54,7 +54,7 @@ int set(const OverrideCall& call, const Json& body) {
     return complain(
         fmt::format("{} answered without the override; is it the admin port of a node?", call.asking.server));
   const int shown = show(call.asking, *entry, [&](const Json& document) {
-    return what_holds(document, call.flags.expires) + "\n";
+    return what_holds(document, call.flags.expires) + "\n" + what_was_before(document);
   });
   const std::string note = text_of(*entry, "note", "");
   if (!flag_of(*entry, "applies"))
@@ -67,7 +67,10 @@ int set(const OverrideCall& call, const Json& body) {
 int clear(const OverrideCall& call, const Json& body, const std::string& done) {
   const auto answer = tell(call.asking, "DELETE", overrides_target, body);
   if (!answer) return complain(answer.error());
-  return show(call.asking, *answer, [&](const Json&) { return done + "\n"; });
+  const int shown =
+      show(call.asking, *answer, [&](const Json& document) { return what_is_deleted(document, done); });
+  if (const std::string note = text_of(*answer, "note", ""); !note.empty()) warn(note);
+  return shown;
 }
 
 /// Deletes all runtime overrides of the rule's limits.
@@ -76,18 +79,24 @@ int clear_all(const OverrideCall& call) {
   if (!document) return complain(document.error());
   const Json chosen = select_overrides(*document, "limits", call.flags.rule);
   std::size_t count = 0;
+  std::string note;
   for (const Json& entry : member_of(chosen, "overrides")) {
     Json body = {{"kind", "limits"}, {"rule", call.flags.rule}, {"match", member_of(entry, "match")}};
     if (!call.flags.as.empty()) body["set_by"] = call.flags.as;
-    const auto answer = tell(call.asking, "DELETE", overrides_target, body);
-    if (!answer) return complain(fmt::format("{} ({} deleted before this error)", answer.error(), count));
-    ++count;
+    for (bool has_more = true; has_more && count < overrides_max; ++count) {
+      const auto answer = tell(call.asking, "DELETE", overrides_target, body);
+      if (!answer) return complain(fmt::format("{} ({} deleted before this error)", answer.error(), count));
+      has_more = member_of(*answer, "was").contains("lasting");
+      if (note.empty()) note = text_of(*answer, "note", "");
+    }
   }
+  if (!note.empty()) warn(note);
   if (count == 0)
     return complain(
         fmt::format("rule {} has no overrides of its limits to delete", printable(call.flags.rule)));
   return show(call.asking, Json{{"deleted", count}}, [&](const Json&) {
-    return fmt::format("{} override(s) of rule {} deleted\n", count, printable(call.flags.rule));
+    return fmt::format("{} override(s) of rule {} deleted\n{}", count, printable(call.flags.rule),
+                       render_overrides(chosen, false, call.asking.paint()));
   });
 }
 
@@ -192,7 +201,8 @@ void add_override(CLI::App& app, int& exit_code) {
           ->type_name("AMOUNT/WINDOW")
           ->allow_extra_args(false)
           ->check(expecting(wrong_limit));
-  set_command->add_flag("--unlimited", setting->flags.unlimited, "Remove all limits")->excludes(limit);
+  set_command->add_flag("--unlimited", setting->flags.unlimited, "Remove all limits, and count nothing")
+      ->excludes(limit);
   add_expires(set_command, setting);
   add_as(set_command, setting);
   set_command->callback([setting, &exit_code] {

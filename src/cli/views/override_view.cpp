@@ -20,7 +20,9 @@ std::string rule_of(const Json& entry) {
 }
 
 std::string limits_of(const Json& entry) {
-  return flag_of(entry, "unlimited") ? "unlimited" : limits_text(member_of(entry, "limits"));
+  return flag_of(entry, "unlimited")
+             ? "unlimited"
+             : limits_text(member_of(entry, entry.contains("with_bursts") ? "with_bursts" : "limits"));
 }
 
 std::string value_of(const Json& entry) {
@@ -28,6 +30,14 @@ std::string value_of(const Json& entry) {
   if (kind == "limits") return limits_of(entry);
   if (kind == "learning") return flag_of(entry, "learning") ? "on" : "off";
   return "-";
+}
+
+/// "500 usd/month (set by alice)".
+std::string in_short(const Json& entry) {
+  const std::string value = value_of(entry);
+  const std::string until = text_of(entry, "expires_at", "");
+  return fmt::format("{}{} (set by {})", value == "-" ? "on the list" : value,
+                     until.empty() ? "" : " until " + until, text_of(entry, "set_by"));
 }
 
 }  // namespace
@@ -46,18 +56,23 @@ std::string render_overrides(const Json& document, bool wide, const Paint& paint
   std::vector<std::string> header{"RULE", "KIND", "WHO", "VALUE", "EXPIRES", "SET BY", "APPLIES"};
   if (wide) header.insert(header.begin() + 6, {"SET ON", "SET AT"});
   std::vector<std::vector<std::string>> rows;
-  for (const Json& entry : member_of(document, "overrides")) {
-    const std::string note = text_of(entry, "note", "");
-    std::vector<std::string> row{
-        rule_of(entry),
-        text_of(entry, "kind"),
-        who_of(entry),
-        value_of(entry),
-        text_of(entry, "expires_at", "never"),
-        text_of(entry, "set_by"),
-        fmt::format("{}{}{}", flag_of(entry, "applies") ? "yes" : "no", note.empty() ? "" : ": ", note)};
+  const auto add_row = [&](const Json& entry, const std::string& applies) {
+    std::vector<std::string> row{rule_of(entry),
+                                 text_of(entry, "kind"),
+                                 who_of(entry),
+                                 value_of(entry),
+                                 text_of(entry, "expires_at", "never"),
+                                 text_of(entry, "set_by"),
+                                 applies};
     if (wide) row.insert(row.begin() + 6, {text_of(entry, "set_on"), text_of(entry, "set_at")});
     rows.push_back(std::move(row));
+  };
+  for (const Json& entry : member_of(document, "overrides")) {
+    const std::string note = text_of(entry, "note", "");
+    add_row(entry,
+            fmt::format("{}{}{}", flag_of(entry, "applies") ? "yes" : "no", note.empty() ? "" : ": ", note));
+    if (entry.contains("lasting"))
+      add_row(member_of(entry, "lasting"), "again from " + text_of(entry, "expires_at"));
   }
   if (rows.empty()) return "no overrides\n";
   const auto hue_of = [last = header.size() - 1](std::size_t column, std::string_view cell) {
@@ -91,6 +106,26 @@ std::string what_holds(const Json& entry, std::string_view expires) {
   if (until.empty()) return line + ", until this override is deleted";
   if (expires.empty()) return fmt::format("{}, until {}", line, until);
   return fmt::format("{}, for {} (until {})", line, printable(expires), until);
+}
+
+std::string what_was_before(const Json& entry) {
+  std::string lines;
+  for (const Json& replaced : member_of(entry, "replaced"))
+    lines += fmt::format("it replaces: {}\n", in_short(replaced));
+  if (entry.contains("lasting"))
+    lines +=
+        fmt::format("then the lasting override applies again: {}\n", in_short(member_of(entry, "lasting")));
+  return lines;
+}
+
+std::string what_is_deleted(const Json& answer, const std::string& done) {
+  if (!answer.contains("was")) return done + "\n";
+  const Json& was = member_of(answer, "was");
+  if (!was.contains("lasting")) return fmt::format("{}\nit was: {}\n", done, in_short(was));
+  return fmt::format(
+      "the temporary override is deleted: {}\nthe lasting one applies again: {}; repeat this command to "
+      "delete it too\n",
+      in_short(was), in_short(member_of(was, "lasting")));
 }
 
 }  // namespace starling::cli

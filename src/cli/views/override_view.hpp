@@ -17,5 +17,9 @@ std::string render_overrides(const Json& document, bool wide, const Paint& paint
 /// "rule login allows principal=alice 2000 per 10s, for 1h (until 2026-05-04T12:00:00Z)". `expires` is the
 /// value of --expires: "1h", or empty.
 std::string what_holds(const Json& entry, std::string_view expires);
+/// A line for each override that a new one has replaced or covers.
+std::string what_was_before(const Json& entry);
+/// The lines for the answer to a deletion. `done` is the first of them if no override is left.
+std::string what_is_deleted(const Json& answer, const std::string& done);
 
 }  // namespace starling::cli

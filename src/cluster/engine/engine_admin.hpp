@@ -37,17 +37,17 @@ class EngineAdmin {
   EngineAdmin(OriginId self, std::string node_name, Parts parts);
 
   /// Sets a runtime override, here and by gossip on all nodes. It replaces the one with the same
-  /// subject. It may name a rule that this node does not have (yet). Each node compares `expires_at` with its
-  /// own wall clock.
-  /// Errors (state unchanged): table_full; bad_field, detail: the OverrideFlaw.
+  /// subject, but a temporary one only covers a lasting one. It may name a rule that this node does not have
+  /// (yet). Each node compares `expires_at` with its own wall clock. Errors (state unchanged): table_full;
+  /// bad_field, detail: the OverrideFlaw.
   Result<OverrideView> set_override(const RuntimeOverride& what, std::optional<WallTime> expires_at,
                                     std::string_view set_by, Instant now, WallTime wall, Effects& effects) {
     parts_.last_wall = wall;
     return parts_.overrides.set(what, expires_at, set_by, now, wall, effects);
   }
-  /// Deletes a runtime override. False: none is in force for this subject.
-  bool clear_override(const RuntimeOverride& subject, std::string_view by, Instant now, WallTime wall,
-                      Effects& effects) {
+  /// Deletes and returns the override in force for this subject, if any. One that it covers applies again.
+  std::optional<OverrideView> clear_override(const RuntimeOverride& subject, std::string_view by, Instant now,
+                                             WallTime wall, Effects& effects) {
     parts_.last_wall = wall;
     return parts_.overrides.clear(subject, by, now, wall, effects);
   }

@@ -25,6 +25,21 @@ std::uint64_t refused(const OverrideCounts& counts) {
   return counts.refused_full + counts.refused_clock + counts.refused_flawed + counts.refused_unknown;
 }
 
+/// The override that applies to these forms of one subject, and then the one that it covers.
+std::vector<OverrideEntry> layers_in_force(const std::vector<RuntimeOverride>& twins,
+                                           const OverrideTable& table, WallTime wall) {
+  const OverrideEntry* latest = nullptr;
+  for (const RuntimeOverride& twin : twins)
+    if (const OverrideEntry* entry = table.find(table.place(twin));
+        entry != nullptr && entry->holds_at(wall) && (latest == nullptr || entry->stamp > latest->stamp))
+      latest = entry;
+  if (latest == nullptr) return {};
+  std::vector<OverrideEntry> layers{*latest->in_force_at(wall)};
+  for (OverrideEntry& lasting : std::exchange(layers.front().lasting, {}))
+    layers.push_back(std::move(lasting));
+  return layers;
+}
+
 }  // namespace
 
 RuntimeOverrides::RuntimeOverrides(const OverrideTable::Options& options, std::string node_name,
@@ -51,10 +66,18 @@ Result<OverrideView> RuntimeOverrides::set(const RuntimeOverride& what, std::opt
                       secrets_);
   OverrideEntry entry{
       .what = stored, .expires_at = expires_at, .set_by = std::string(set_by), .set_on = node_name_};
+  const std::vector<RuntimeOverride> twins = twins_of(what, overrides_.table, secrets_);
+  std::vector<OverrideView> replaced;
+  for (OverrideEntry& layer : layers_in_force(twins, overrides_.table, wall)) {
+    if (expires_at && !layer.expires_at)
+      entry.lasting.push_back(std::move(layer));
+    else
+      replaced.push_back(shown_form(layer, secrets_));
+  }
   auto set = overrides_.table.set(entry, wall);
   if (!set) return tl::unexpected(set.error());
   bool had_twins = false;
-  for (const RuntimeOverride& twin : twins_of(what, overrides_.table, secrets_))
+  for (const RuntimeOverride& twin : twins)
     if (!same_subject(twin, stored) && clear_form(twin, set_by, now, wall, effects) != nullptr)
       had_twins = true;
   // Twins are one entry in a saved file, so this one needs a later stamp than their tombstones.
@@ -62,19 +85,35 @@ Result<OverrideView> RuntimeOverrides::set(const RuntimeOverride& what, std::opt
   if (!set) return tl::unexpected(set.error());
   applied_.stale = applied_.at_once = true;
   OverrideView view = shown_form(**set, secrets_);
+  view.replaced = std::move(replaced);
   notify_changed(**set, self_, effects);
   overrides_.sync.push(overrides_.table.place(stored), now, effects);
   return view;
 }
 
-bool RuntimeOverrides::clear(const RuntimeOverride& subject, std::string_view by, Instant now, WallTime wall,
-                             Effects& effects) {
+std::optional<OverrideView> RuntimeOverrides::clear(const RuntimeOverride& subject, std::string_view by,
+                                                    Instant now, WallTime wall, Effects& effects) {
+  const std::vector<RuntimeOverride> twins = twins_of(subject, overrides_.table, secrets_);
+  const std::vector<OverrideEntry> layers = layers_in_force(twins, overrides_.table, wall);
+  if (layers.empty()) return std::nullopt;
+  OverrideView deleted = shown_form(layers.front(), secrets_);
+  if (layers.size() > 1) {
+    notify_changed(
+        {.what = layers.front().what, .deleted = true, .set_by = std::string(by), .set_on = node_name_},
+        self_, effects);
+    // Without a tombstone in between, which might be all that a peer gets before this node stops.
+    const auto again =
+        set(applied_form(layers.back().what), std::nullopt, layers.back().set_by, now, wall, effects);
+    if (!again) return std::nullopt;
+    deleted.lasting.push_back(*again);
+    return deleted;
+  }
   bool any = false;
-  for (const RuntimeOverride& twin : twins_of(subject, overrides_.table, secrets_)) {
+  for (const RuntimeOverride& twin : twins) {
     const OverrideEntry* cleared = clear_form(twin, by, now, wall, effects);
     if (cleared != nullptr && !std::exchange(any, true)) notify_changed(*cleared, self_, effects);
   }
-  return any;
+  return deleted;
 }
 
 const OverrideEntry* RuntimeOverrides::clear_form(const RuntimeOverride& subject, std::string_view by,

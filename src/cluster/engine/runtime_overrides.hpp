@@ -24,8 +24,8 @@ class RuntimeOverrides {
 
   Result<OverrideView> set(const RuntimeOverride& what, std::optional<WallTime> expires_at,
                            std::string_view set_by, Instant now, WallTime wall, Effects& effects);
-  bool clear(const RuntimeOverride& subject, std::string_view by, Instant now, WallTime wall,
-             Effects& effects);
+  std::optional<OverrideView> clear(const RuntimeOverride& subject, std::string_view by, Instant now,
+                                    WallTime wall, Effects& effects);
   /// A full table drops the record; the counts are set nevertheless.
   void record_correction(OverrideEntry entry, Instant now, WallTime wall, Effects& effects);
   /// A full table drops the name that was recorded longest ago, if that was before `stale_before`. False if

@@ -91,6 +91,16 @@ std::optional<RuntimeOverride> with_other_name(const RuntimeOverride& what, cons
   return other;
 }
 
+OverrideView shown_layer(const OverrideEntry& entry, const SecretCallers& secrets) {
+  OverrideView view = view_of(entry);
+  view.what = hidden_form(std::move(view.what), secrets);
+  if (const Rule* rule = secrets.rule_named(view.what.rule)) {
+    view.what.rule = rule->name;
+    view.unit = rule->unit;
+  }
+  return view;
+}
+
 }  // namespace
 
 bool names_fingerprint(const RuntimeOverride& what) {
@@ -121,12 +131,8 @@ RuntimeOverride applied_form(RuntimeOverride what) {
 }
 
 OverrideView shown_form(const OverrideEntry& entry, const SecretCallers& secrets) {
-  OverrideView view = view_of(entry);
-  view.what = hidden_form(std::move(view.what), secrets);
-  if (const Rule* rule = secrets.rule_named(view.what.rule)) {
-    view.what.rule = rule->name;
-    view.unit = rule->unit;
-  }
+  OverrideView view = shown_layer(entry, secrets);
+  for (const OverrideEntry& lasting : entry.lasting) view.lasting.push_back(shown_layer(lasting, secrets));
   return view;
 }
 

@@ -114,6 +114,8 @@ struct OverrideView {
   WallTime set_at;
   std::optional<WallTime> expires_at;
   LimitUnit unit = LimitUnit::requests;  ///< of its rule on this node
+  std::vector<OverrideView> lasting = {};   ///< at most one: what applies again when this one ends
+  std::vector<OverrideView> replaced = {};  ///< in the result of a change: what no longer applies
 };
 
 /// How full the bounded tables and queues are. For checks.

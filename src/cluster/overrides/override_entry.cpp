@@ -92,6 +92,47 @@ OverrideFlaw flaw_of_limits(const RuntimeOverride& what) {
   return OverrideFlaw::none;
 }
 
+// The value is all of an entry but its subject and what it covers.
+
+void write_value(const OverrideEntry& entry, wire::OverrideEntry& out) {
+  for (const Limit& limit : entry.what.limits) out.limits.push_back({limit.requests, limit.window_s});
+  out.unlimited = entry.what.unlimited;
+  out.learning = entry.what.learning;
+  out.deleted = entry.deleted;
+  out.wall_ms = entry.stamp.wall_ms;
+  out.logical = entry.stamp.logical;
+  out.origin = entry.stamp.origin;
+  out.expires_ms = entry.expires_at ? ms_since_epoch(*entry.expires_at) : 0;
+  out.set_by = entry.set_by;
+  out.set_on = entry.set_on;
+  out.definition = entry.definition;
+}
+
+void read_value(const wire::OverrideEntry& entry, OverrideEntry& out) {
+  for (const wire::OverrideLimit& limit : entry.limits)
+    out.what.limits.push_back(Limit{.requests = limit.requests, .window_s = limit.window_s});
+  out.what.unlimited = entry.unlimited;
+  out.what.learning = entry.learning;
+  out.deleted = entry.deleted;
+  out.stamp = Stamp{.wall_ms = entry.wall_ms, .logical = entry.logical, .origin = entry.origin};
+  if (entry.expires_ms != 0)
+    out.expires_at = WallTime(WallClock::duration(static_cast<std::int64_t>(entry.expires_ms)));
+  out.set_by = entry.set_by;
+  out.set_on = entry.set_on;
+  out.definition = entry.definition;
+}
+
+void hash_value(const OverrideEntry& entry, Written& written) {
+  written.number(entry.what.limits.size());
+  for (const Limit& limit : entry.what.limits) written.number(limit.requests).number(limit.window_s);
+  const std::uint64_t flags = (entry.what.unlimited ? 1U : 0U) | (entry.what.learning ? 2U : 0U) |
+                              (entry.deleted ? 4U : 0U) | (entry.expires_at ? 8U : 0U);
+  written.number(flags).number(entry.stamp.wall_ms).number(entry.stamp.logical);
+  written.number(entry.stamp.origin.value).number(entry.expires_at ? ms_since_epoch(*entry.expires_at) : 0);
+  if (!entry.definition.empty()) written.text(entry.definition);
+  written.text(entry.set_by).text(entry.set_on);
+}
+
 }  // namespace
 
 OverrideFlaw flaw_of_subject(const RuntimeOverride& what) {
@@ -121,6 +162,11 @@ OverrideFlaw flaw_of(const OverrideEntry& entry) {
   if (const OverrideFlaw flaw = flaw_of_subject(entry.what); flaw != OverrideFlaw::none) return flaw;
   if (!entry.deleted && entry.definition.empty())
     if (const OverrideFlaw flaw = flaw_of_limits(entry.what); flaw != OverrideFlaw::none) return flaw;
+  for (const OverrideEntry& lasting : entry.lasting) {
+    if (entry.deleted || !entry.expires_at || lasting.deleted || lasting.expires_at)
+      return OverrideFlaw::unwanted_limits;
+    if (const OverrideFlaw flaw = flaw_of_limits(lasting.what); flaw != OverrideFlaw::none) return flaw;
+  }
   for (const std::string* text : {&entry.set_by, &entry.set_on})
     if (const OverrideFlaw flaw = flaw_of_text(*text, wire::name_bytes_max); flaw != OverrideFlaw::none)
       return flaw;
@@ -140,17 +186,8 @@ wire::OverrideEntry to_wire(const OverrideEntry& entry) {
   out.principal = entry.what.principal;
   for (const Matcher& matcher : entry.what.match)
     out.match.push_back({matcher.key, static_cast<std::uint8_t>(wire_kind(matcher)), matcher.text});
-  for (const Limit& limit : entry.what.limits) out.limits.push_back({limit.requests, limit.window_s});
-  out.unlimited = entry.what.unlimited;
-  out.learning = entry.what.learning;
-  out.deleted = entry.deleted;
-  out.wall_ms = entry.stamp.wall_ms;
-  out.logical = entry.stamp.logical;
-  out.origin = entry.stamp.origin;
-  out.expires_ms = entry.expires_at ? ms_since_epoch(*entry.expires_at) : 0;
-  out.set_by = entry.set_by;
-  out.set_on = entry.set_on;
-  out.definition = entry.definition;
+  write_value(entry, out);
+  for (const OverrideEntry& lasting : entry.lasting) write_value(lasting, out.lasting.emplace_back());
   return out;
 }
 
@@ -160,17 +197,9 @@ OverrideEntry from_wire(const wire::OverrideEntry& entry) {
   out.what.rule = entry.rule;
   out.what.principal = entry.principal;
   for (const wire::OverrideMatch& match : entry.match) out.what.match.push_back(heard(match));
-  for (const wire::OverrideLimit& limit : entry.limits)
-    out.what.limits.push_back(Limit{.requests = limit.requests, .window_s = limit.window_s});
-  out.what.unlimited = entry.unlimited;
-  out.what.learning = entry.learning;
-  out.deleted = entry.deleted;
-  out.stamp = Stamp{.wall_ms = entry.wall_ms, .logical = entry.logical, .origin = entry.origin};
-  if (entry.expires_ms != 0)
-    out.expires_at = WallTime(WallClock::duration(static_cast<std::int64_t>(entry.expires_ms)));
-  out.set_by = entry.set_by;
-  out.set_on = entry.set_on;
-  out.definition = entry.definition;
+  for (const wire::OverrideEntry& lasting : entry.lasting)
+    read_value(lasting, out.lasting.emplace_back(OverrideEntry{.what = out.what}));
+  read_value(entry, out);
   return out;
 }
 
@@ -181,14 +210,9 @@ std::uint64_t place_of(const RuntimeOverride& subject, const KeyedHash& hash) {
 
 std::uint64_t digest_of(const OverrideEntry& entry, const KeyedHash& hash) {
   Written written;
-  written.subject(entry.what).number(entry.what.limits.size());
-  for (const Limit& limit : entry.what.limits) written.number(limit.requests).number(limit.window_s);
-  const std::uint64_t flags = (entry.what.unlimited ? 1U : 0U) | (entry.what.learning ? 2U : 0U) |
-                              (entry.deleted ? 4U : 0U) | (entry.expires_at ? 8U : 0U);
-  written.number(flags).number(entry.stamp.wall_ms).number(entry.stamp.logical);
-  written.number(entry.stamp.origin.value).number(entry.expires_at ? ms_since_epoch(*entry.expires_at) : 0);
-  if (!entry.definition.empty()) written.text(entry.definition);
-  return written.text(entry.set_by).text(entry.set_on).hashed(hash);
+  hash_value(entry, written.subject(entry.what));
+  for (const OverrideEntry& lasting : entry.lasting) hash_value(lasting, written);
+  return written.hashed(hash);
 }
 
 bool in_reading_order(const RuntimeOverride& a, const RuntimeOverride& b) {

@@ -5,6 +5,9 @@
 /// deletion would send the old value to its peers again. An expired override is a tombstone as well, because
 /// it replaced an older value that some node may still hold. Both are kept for 24 hours after their end. A
 /// node that was cut off for longer may bring an old value back.
+///
+/// A temporary override carries the lasting one that it covers. So one stamp decides about both, and nodes of
+/// 0.4.0 and before, which drop that part, still apply the temporary one.
 #pragma once
 
 #include <array>
@@ -12,6 +15,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/keyed_hash.hpp"
 #include "base/time.hpp"
@@ -30,11 +34,18 @@ struct OverrideEntry {
   std::string set_on;  ///< name of the node that received it from the client
   /// Only in the table of sent limits, instead of `what.limits` (`rules_file/sent_reader.hpp`).
   std::string definition = {};
+  std::vector<OverrideEntry> lasting = {};  ///< at most one; it applies again when this one has expired
 
   static constexpr std::uint64_t grace_ms = std::chrono::milliseconds(std::chrono::hours(24)).count();
 
-  bool holds_at(WallTime wall) const { return !deleted && (!expires_at || wall < *expires_at); }
-  /// From then on no node keeps or accepts it, in ms since the epoch. nullopt: it stays forever.
+  /// This entry, the one that it covers, or null.
+  const OverrideEntry* in_force_at(WallTime wall) const {
+    if (deleted) return nullptr;
+    if (!expires_at || wall < *expires_at) return this;
+    return lasting.empty() ? nullptr : &lasting.front();
+  }
+  bool holds_at(WallTime wall) const { return in_force_at(wall) != nullptr; }
+  /// From then on nodes keep only what it covers, in ms since the epoch. nullopt: it stays forever.
   std::optional<std::uint64_t> gone_ms() const {
     if (deleted) return stamp.wall_ms + grace_ms;
     if (!expires_at) return std::nullopt;

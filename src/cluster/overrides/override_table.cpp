@@ -12,10 +12,23 @@ bool is_of_callers(const RuntimeOverride& what) {
   return !what.principal.empty() || !what.match.empty();
 }
 
+/// All nodes make the same entry. It beats the temporary one, and no change that was made after that.
+OverrideEntry uncovered(const OverrideEntry& temporary) {
+  OverrideEntry lasting = temporary.lasting.front();
+  lasting.stamp = temporary.stamp;
+  lasting.stamp.origin.value = saturating_add(lasting.stamp.origin.value, 1);
+  return lasting;
+}
+
 }  // namespace
 
 void OverrideTable::put(Place place, OverrideEntry entry) {
   if (!rows_.contains(place) && is_of_callers(entry.what)) ++of_callers_count_;
+  for (OverrideEntry& lasting : entry.lasting) {  // it may come from another form of the subject
+    lasting.what.rule = entry.what.rule;
+    lasting.what.principal = entry.what.principal;
+    lasting.what.match = entry.what.match;
+  }
   Row& row = rows_[place];
   std::uint64_t& joined = buckets_[bucket(place)];
   joined ^= row.digest;
@@ -115,15 +128,17 @@ Result<bool> OverrideTable::join(OverrideEntry entry, WallTime wall) {
   const auto row = rows_.find(place);
   // A saved file may have an override and, behind it, its deletion of long ago.
   const bool ends_held = row != rows_.end() && entry.stamp > row->second.entry.stamp;
-  if (gone_ms && *gone_ms <= ms_since_epoch(wall) && !ends_held) return false;
+  if (gone_ms && *gone_ms <= ms_since_epoch(wall) && !ends_held && entry.lasting.empty()) return false;
   if (row != rows_.end()) {
     const OverrideEntry& held = row->second.entry;
     if (!same_subject(held.what, entry.what)) {
       ++counts_.refused_full;
       return fail(ErrorCode::table_full);
     }
-    const bool later = entry.stamp > held.stamp ||
-                       (entry.stamp == held.stamp && digest_of(entry, hash_) > row->second.digest);
+    // An older node sends an entry back without what it covers.
+    const bool later = entry.stamp > held.stamp || (entry.stamp == held.stamp &&
+                                                    std::pair(entry.lasting.size(), digest_of(entry, hash_)) >
+                                                        std::pair(held.lasting.size(), row->second.digest));
     if (!later && !HybridClock::is_too_far_ahead(held.stamp, wall)) return false;
   } else if (!make_room(entry, false, wall)) {
     return fail(ErrorCode::table_full);
@@ -162,6 +177,9 @@ void OverrideTable::tend(Instant now, WallTime wall, WallTime ended_by) {
   newest_wall_ms_ = 0;
   for (auto row = rows_.begin(); row != rows_.end();) {
     const auto current = row++;
+    if (const OverrideEntry& entry = current->second.entry;
+        !entry.lasting.empty() && entry.gone_ms() <= ms_since_epoch(ended_by))
+      put(current->first, uncovered(entry));
     const std::uint64_t gone_ms = current->second.entry.gone_ms().value_or(no_end);
     if (gone_ms <= ms_since_epoch(ended_by)) {
       erase(current);
@@ -186,11 +204,10 @@ std::uint64_t OverrideTable::digest() const {
 
 OverrideTable::Holding OverrideTable::holding(WallTime wall) const {
   Holding out;
-  for (const OverrideEntry* entry : sorted_) {
-    if (!entry->holds_at(wall)) {
-      if (!entry->deleted) out.last_expired = std::max(out.last_expired, entry->expires_at);
-      continue;
-    }
+  for (const OverrideEntry* held : sorted_) {
+    const OverrideEntry* entry = held->in_force_at(wall);
+    if (entry != held && !held->deleted) out.last_expired = std::max(out.last_expired, held->expires_at);
+    if (entry == nullptr) continue;
     out.entries.push_back(entry);
     if (entry->expires_at && (!out.next_expiry || *entry->expires_at < *out.next_expiry))
       out.next_expiry = entry->expires_at;
@@ -207,6 +224,7 @@ OverrideCounts OverrideTable::counts(WallTime wall) const {
     ++(holds ? counts.used : counts.tombstones);
     if (holds) ++counts.by_kind[static_cast<std::size_t>(row.entry.what.kind)];
     if (holds && is_too_large_for_older_nodes(row.entry.what)) ++counts.large;
+    counts.covered += row.entry.lasting.size();
   }
   return counts;
 }

@@ -46,6 +46,7 @@ struct OverrideCounts {
   std::uint64_t refused_flawed = 0;   ///< received, but not valid (OverrideFlaw)
   std::uint64_t refused_unknown = 0;  ///< received, of a kind that only later versions know
   std::size_t large = 0;              ///< in force, and too large for older nodes
+  std::size_t covered = 0;            ///< lasting ones that a temporary one carries
 };
 
 class OverrideTable {

@@ -256,7 +256,8 @@ bool Simulation::clear_override(NodeIndex index, const RuntimeOverride& subject)
   if (!is_up(index) || is_paused(index)) return false;
   Shell shell(*this, index);
   Engine& engine = *nodes_[index].engine;
-  const bool cleared = engine.admin().clear_override(subject, "somebody", now_, wall(index), shell);
+  const bool cleared =
+      engine.admin().clear_override(subject, "somebody", now_, wall(index), shell).has_value();
   const OverrideTable::Place place = engine.admin().override_table().place(subject);
   if (cleared) override_truth_.on_changed(place, *engine.admin().override_table().find(place));
   trace(cleared ? 7 : 8);

@@ -25,7 +25,7 @@ enum class Feature : std::uint32_t {
   relayed_claims = 1U << 11U,  ///< it passes on claims, and takes those that were passed on
   large_clusters = 1U << 12U,  ///< it takes hints and alarms, and says when it wants holdings
   sent_limits = 1U << 13U,     ///< it keeps the limits that requests send under a name
-  outcomes = 1U << 14U,        ///< it books failures, and reads leases of format 5
+  outcomes = 1U << 14U,        ///< it books failures, reads leases of format 5, keeps covered overrides
 };
 
 template <class... Features>

@@ -303,6 +303,7 @@ struct OverrideEntry {
   std::string set_by;
   std::string set_on;
   std::string definition = {};  ///< of a sent limit
+  std::vector<OverrideEntry> lasting = {};  ///< at most one, without a subject
 
   friend bool operator==(const OverrideEntry&, const OverrideEntry&) = default;
 };

@@ -29,7 +29,8 @@ flatbuffers::Offset<flatbuffers::String> write(Builder& builder, std::string_vie
   return text.empty() ? 0 : builder.CreateString(text.data(), text.size());
 }
 
-flatbuffers::Offset<fb::Override> write(Builder& builder, const OverrideEntry& entry, Topic topic) {
+flatbuffers::Offset<fb::Override> write(Builder& builder, const OverrideEntry& entry, Topic topic,
+                                        flatbuffers::Offset<fb::Override> lasting) {
   std::vector<flatbuffers::Offset<fb::OverrideMatch>> matches;
   for (const OverrideMatch& match : entry.match) {
     const auto key = write(builder, match.key);
@@ -48,7 +49,12 @@ flatbuffers::Offset<fb::Override> write(Builder& builder, const OverrideEntry& e
   return fb::CreateOverride(builder, topic == Topic::sent_limits ? sent_limit_kind : entry.kind, rule,
                             principal, matches_at, limits_at, entry.unlimited, entry.learning, entry.deleted,
                             entry.wall_ms, entry.logical, entry.origin.value, entry.expires_ms, set_by,
-                            set_on, definition);
+                            set_on, definition, lasting);
+}
+
+flatbuffers::Offset<fb::Override> write(Builder& builder, const OverrideEntry& entry, Topic topic) {
+  return write(builder, entry, topic,
+               entry.lasting.empty() ? 0 : write(builder, entry.lasting.front(), Topic::overrides, 0));
 }
 
 bool read_text(const flatbuffers::String* text, std::size_t bytes_max, std::string& out) {
@@ -88,7 +94,16 @@ Result<void> read_limits(const fb::Override& table, OverrideEntry& out) {
   return {};
 }
 
-Result<void> read_entry(const fb::Override& table, OverrideEntry& out) {
+/// True if a later version made this entry, for which other bounds may apply.
+bool is_unknown(const fb::Override& table, Topic topic) {
+  if (topic == Topic::sent_limits ? table.kind() != sent_limit_kind : table.kind() >= override_kinds_count)
+    return true;
+  return table.match() != nullptr &&
+         std::any_of(table.match()->begin(), table.match()->end(),
+                     [](const fb::OverrideMatch* match) { return match->kind() >= matcher_kinds_count; });
+}
+
+Result<void> read_layer(const fb::Override& table, OverrideEntry& out) {
   const bool is_sent_limit = table.kind() == sent_limit_kind;
   out.kind = is_sent_limit ? 0 : table.kind();
   if (is_sent_limit && !read_text(table.definition(), definition_bytes_max, out.definition))
@@ -110,22 +125,18 @@ Result<void> read_entry(const fb::Override& table, OverrideEntry& out) {
   if (out.origin == OriginId{} || out.wall_ms > wall_ms_max)
     return tl::unexpected(bad(Field::override_stamp));
   if (out.expires_ms > wall_ms_max) return tl::unexpected(bad(Field::override_expiry));
+  return {};
+}
+
+Result<void> read_entry(const fb::Override& table, OverrideEntry& out) {
+  if (const auto read = read_layer(table, out); !read) return read;
+  if (table.lasting() != nullptr && !is_unknown(*table.lasting(), Topic::overrides))
+    if (const auto read = read_layer(*table.lasting(), out.lasting.emplace_back()); !read) return read;
   if (override_bytes(out) > override_bytes_max) return tl::unexpected(bad(Field::override_text));
   return {};
 }
 
-/// True if a later version made this entry, for which other bounds may apply.
-bool is_unknown(const fb::Override& table, Topic topic) {
-  if (topic == Topic::sent_limits ? table.kind() != sent_limit_kind : table.kind() >= override_kinds_count)
-    return true;
-  return table.match() != nullptr &&
-         std::any_of(table.match()->begin(), table.match()->end(),
-                     [](const fb::OverrideMatch* match) { return match->kind() >= matcher_kinds_count; });
-}
-
-}  // namespace
-
-std::size_t override_bytes(const OverrideEntry& entry) {
+std::size_t layer_bytes(const OverrideEntry& entry) {
   std::size_t bytes = override_fixed_bytes + text_bytes(entry.rule) + text_bytes(entry.principal) +
                       text_bytes(entry.set_by) + text_bytes(entry.set_on);
   if (!entry.definition.empty()) bytes += vector_bytes + text_bytes(entry.definition);
@@ -134,6 +145,12 @@ std::size_t override_bytes(const OverrideEntry& entry) {
     bytes += match_bytes + text_bytes(match.key) + text_bytes(match.text);
   if (!entry.limits.empty()) bytes += vector_bytes + entry.limits.size() * sizeof(fb::OverrideLimit);
   return bytes;
+}
+
+}  // namespace
+
+std::size_t override_bytes(const OverrideEntry& entry) {
+  return layer_bytes(entry) + (entry.lasting.empty() ? 0 : vector_bytes + layer_bytes(entry.lasting.front()));
 }
 
 std::span<const std::byte> Encoder::encode(const Overrides& overrides) {

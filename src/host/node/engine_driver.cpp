@@ -262,7 +262,8 @@ tl::expected<OverrideView, std::string> EngineDriver::set_override(
   return std::move(*set);
 }
 
-bool EngineDriver::clear_override(const RuntimeOverride& subject, std::string_view by) {
+std::optional<OverrideView> EngineDriver::clear_override(const RuntimeOverride& subject,
+                                                         std::string_view by) {
   return engine_->admin().clear_override(subject, by, Loop::now(), Loop::wall(), *this);
 }
 

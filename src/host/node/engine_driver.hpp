@@ -133,7 +133,7 @@ class EngineDriver final : private Effects,
                                                        std::optional<std::chrono::milliseconds> expires_in,
                                                        std::string_view set_by);
   /// Deletes the override with the same subject. False: there is none.
-  bool clear_override(const RuntimeOverride& subject, std::string_view by);
+  std::optional<OverrideView> clear_override(const RuntimeOverride& subject, std::string_view by);
 
   /// Sets what a caller has used of the limits of `rule`. Returns the number of limits. Error: one line for
   /// the client; nothing has changed.

@@ -207,6 +207,12 @@ void Adviser::on_overrides() {
              "{} override(s) have a limit above {} hits, which the older version on node {} cannot apply; it "
              "keeps the limits that it had. Upgrade that node, or set lower limits.",
              overrides.large, older_nodes_limit_max, *status_.older_peer);
+  if (overrides.covered != 0 && status_.peer_without_outcomes)
+    out_.add(
+        "overrides_need_upgrade",
+        "{} lasting override(s) lie under a temporary one. Node {} is too old to apply them again when that "
+        "expires. Finish the upgrade, or set them again then.",
+        overrides.covered, *status_.peer_without_outcomes);
   if (const auto count = recent(Incident::overrides_clock); count != 0)
     out_.add(
         "overrides_clock",

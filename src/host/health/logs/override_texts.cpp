@@ -106,6 +106,8 @@ std::string story_of(const OverrideView& view, WallTime wall) {
       fmt::format("by={} on={}", view.set_by.empty() ? "?" : shown(view.set_by), shown(view.set_on));
   if (view.expires_at && *view.expires_at > wall)
     text += fmt::format(" expires_in={}", format_duration(*view.expires_at - wall));
+  for (const OverrideView& lasting : view.lasting)
+    text += fmt::format(" (then {})", describe(lasting.what, lasting.unit));
   return text;
 }
 

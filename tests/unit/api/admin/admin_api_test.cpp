@@ -73,10 +73,14 @@ struct FakeNode final : AdminService, CheckService {
     return false;
   }
   std::vector<OverrideView> corrections() const override { return {}; }
-  bool clear_override(const RuntimeOverride& subject, const std::string& by) override {
+  std::optional<OverrideView> clear_override(const RuntimeOverride& subject, const std::string& by) override {
     cleared.push_back(subject.rule + " by " + by);
-    return std::erase_if(live, [&](const OverrideView& each) { return same_subject(each.what, subject); }) >
-           0;
+    const auto found = std::ranges::find_if(
+        live, [&](const OverrideView& each) { return same_subject(each.what, subject); });
+    if (found == live.end()) return {};
+    OverrideView deleted = *found;
+    live.erase(found);
+    return deleted;
   }
   bool fails = false;
   Decision decide(const starling::Request&) override {

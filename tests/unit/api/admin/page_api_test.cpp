@@ -50,7 +50,9 @@ struct PageNode final : AdminService {
     return false;
   }
   std::vector<OverrideView> corrections() const override { return {}; }
-  bool clear_override(const RuntimeOverride&, const std::string&) override { return false; }
+  std::optional<OverrideView> clear_override(const RuntimeOverride&, const std::string&) override {
+    return {};
+  }
 };
 
 struct PageFixture {

@@ -50,6 +50,49 @@ struct Tap {
 }  // namespace
 
 TEST_SUITE("engine.overrides") {
+  TEST_CASE("a temporary override covers a lasting one, until it expires or is deleted at any node") {
+    Net net(one_limit(100, 10));
+    for (int i = 0; i < 2; ++i) net.add();
+    net.settle();
+    const auto raise = [&](Hits requests) {
+      net.deliver();
+      return net.sides[1]
+          .engine->admin()
+          .set_override(limits(requests), net.wall() + seconds(2), "bob", net.now, net.wall(), net.sides[1])
+          .value();
+    };
+    REQUIRE(set(net, 0, limits(500)));
+    CHECK(raise(800).replaced.empty());
+    CHECK(raise(900).replaced.at(0).what == limits(800));
+    net.deliver();
+    CHECK(live(net, 0).at(0).what == limits(900));
+    net.pass(seconds(2));
+    CHECK(live(net, 0).at(0).what == limits(500));
+    CHECK(raise(900).lasting.at(0).set_by == "alice");
+    net.deliver();
+    CHECK(net.sides[0].engine->admin().clear_override(limits(0), "carol", net.now, net.wall(), net.sides[0]));
+    net.deliver();
+    CHECK(live(net, 1).at(0).what == limits(500));
+    raise(900);
+    CHECK(set(net, 1, limits(600)).value().replaced.size() == 2);
+  }
+
+  TEST_CASE("a covered override outlives a long stop, and the copy that an older node sends back") {
+    const WallTime began{std::chrono::hours(1000)};
+    const Stamp stamp{.wall_ms = ms_since_epoch(began), .origin = OriginId{7}};
+    const OverrideEntry bare{.what = limits(900), .stamp = stamp, .expires_at = began + seconds(1)};
+    OverrideEntry whole = bare;
+    whole.lasting = {{.what = limits(500), .stamp = stamp}};
+    for (const WallTime wall : {began + seconds(1), began + std::chrono::hours(100)}) {
+      OverrideTable table({.self = OriginId{1}}, KeyedHash("test"));
+      for (const OverrideEntry& entry : {bare, whole, bare})
+        REQUIRE(table.restore(from_wire(to_wire(entry)), wall));
+      table.tend({}, wall, wall);
+      CHECK(table.join(whole, wall) == false);
+      CHECK(table.holding(wall).entries.at(0)->what == limits(500));
+    }
+  }
+
   TEST_CASE("a change is told to each peer once, with who set it where, and nothing is asked") {
     Net net(one_limit(100, 10));
     for (int i = 0; i < 3; ++i) net.add();
