@@ -98,13 +98,12 @@ typedef struct {
 
 /// Appends `&key=value` for each parameter that has a value. Results as for `starling_question_check`.
 static ngx_int_t append_parameters(Draft* draft, ngx_http_request_t* r, const ngx_array_t* parameters,
-                                   bool without_claims, Written* written) {
+                                   StarlingReading reading, Written* written) {
   const StarlingParameter* all = parameters->elts;
   for (ngx_uint_t i = 0; i < parameters->nelts; ++i) {
     StarlingValue found = {.text = ngx_string("0")};
-    const ngx_int_t result =
-        r != NULL ? starling_value_find(r, &all[i].sources, without_claims && all[i].is_entry, &found)
-                  : NGX_OK;
+    const StarlingReading its = all[i].is_entry ? reading : starling_as_text;
+    const ngx_int_t result = r != NULL ? starling_value_find(r, &all[i].sources, its, &found) : NGX_OK;
     if (result != NGX_OK) return result;
     if (found.text.len == 0) continue;
     append_text(draft, "&");
@@ -166,7 +165,8 @@ ngx_int_t starling_question_check(ngx_http_request_t* r, const ngx_array_t* para
   Draft draft;
   Written written = {0};
   begin(&draft, "GET /v1/module/check?");
-  const ngx_int_t result = append_parameters(&draft, r, parameters, options.without_claims, &written);
+  const StarlingReading reading = options.without_claims ? starling_as_refused_caller : starling_as_caller;
+  const ngx_int_t result = append_parameters(&draft, r, parameters, reading, &written);
   if (result != NGX_OK) return result;
   if (written.entries == 0) return NGX_DECLINED;
   if (options.wait_ms_max > 0) {
@@ -196,7 +196,8 @@ StarlingQuestion* starling_question_report(StarlingText lease, ngx_uint_t status
     append_text(&draft, "&status=");
     append_number(&draft, status);
   }
-  if (costs != NULL && append_parameters(&draft, r, costs, false, &written) == NGX_ERROR) return NULL;
+  if (costs != NULL && append_parameters(&draft, r, costs, starling_as_text, &written) == NGX_ERROR)
+    return NULL;
   append_text(&draft, END_OF_TARGET "\r\n\r\n");
   if (draft.is_too_long) return costs != NULL ? starling_question_report(lease, status, NULL, NULL) : NULL;
   StarlingQuestion* question = make(starling_report, draft.bytes, draft.size, lease.size);

@@ -92,25 +92,71 @@ static bool mend_repeated(ngx_http_request_t* r, ngx_str_t name, ngx_str_t* text
   return true;
 }
 
-ngx_int_t starling_value_find(ngx_http_request_t* r, const ngx_array_t* sources, bool without_claims,
+/// As $binary_remote_addr.
+static ngx_str_t binary_address_of(const ngx_connection_t* connection) {
+  struct sockaddr* address = connection->sockaddr;
+  switch (address->sa_family) {
+    case AF_INET:
+      return (ngx_str_t){sizeof(struct in_addr), (u_char*)&((struct sockaddr_in*)address)->sin_addr};
+#if (NGX_HAVE_INET6)
+    case AF_INET6:
+      return (ngx_str_t){sizeof(struct in6_addr), (u_char*)&((struct sockaddr_in6*)address)->sin6_addr};
+#endif
+    default:
+      return connection->addr_text;
+  }
+}
+
+/// `text` must not be trimmed: a byte of an address can be that of a space.
+static bool is_own_address(const ngx_connection_t* connection, const StarlingSource* source, ngx_str_t text) {
+  if (!source->is_claim || text.len == 0) return false;
+  return are_equal(text, connection->addr_text) ||
+         (source->header.len == 0 && are_equal(text, binary_address_of(connection)));
+}
+
+/// A key that spells an address or a network would share the counts, bans and exemptions of the clients that
+/// fall back to it. This gives it a name of its own. False: no memory.
+static bool keep_apart_from_addresses(ngx_pool_t* pool, ngx_str_t* key) {
+  static const char prefix[] = "key:";
+  ngx_str_t bare = without_bearer(*key);
+  ngx_cidr_t network;
+  if (ngx_ptocidr(&bare, &network) == NGX_ERROR) return true;
+  key->len = sizeof prefix - 1 + bare.len;
+  key->data = ngx_pnalloc(pool, key->len);
+  if (key->data == NULL) return false;
+  ngx_sprintf(key->data, "%s%V", prefix, &bare);
+  return true;
+}
+
+ngx_int_t starling_value_find(ngx_http_request_t* r, const ngx_array_t* sources, StarlingReading reading,
                               StarlingValue* found) {
   *found = (StarlingValue){0};
   bool has_source = false;
+  bool has_fallback = false;
   StarlingSource* source = sources->elts;
   for (ngx_uint_t left = sources->nelts; left > 0; --left, ++source) {
-    if ((without_claims && source->is_claim) || (found->text.len > 0 && !source->is_api_key)) continue;
-    has_source = true;
+    if (found->text.len > 0 && !source->is_api_key) continue;
     ngx_str_t text;
     if (ngx_http_complex_value(r, &source->value, &text) != NGX_OK) return NGX_ERROR;
+    const bool is_own = reading != starling_as_text && is_own_address(r->connection, source, text);
+    if (reading == starling_as_refused_caller && source->is_claim && !is_own) continue;
+    has_source = true;
     if (source->header.len > 0 && !mend_repeated(r, source->header, &text)) return NGX_BUSY;
-    text = trimmed(text);
+    text = is_own ? r->connection->addr_text : trimmed(text);
     if (text.len == 0) continue;
     if (found->text.len > 0) {
-      if (!are_equal(without_bearer(text), without_bearer(found->text))) return NGX_BUSY;
+      const bool is_fallback = is_own && source->header.len == 0;
+      if (!is_fallback && !are_equal(without_bearer(text), without_bearer(found->text))) return NGX_BUSY;
       continue;
     }
-    *found = (StarlingValue){.text = text, .is_secret = source->is_secret, .is_address = source->is_address};
+    *found = (StarlingValue){
+        .text = text, .is_secret = source->is_secret && !is_own, .is_address = source->is_address || is_own};
+    has_fallback = left > 1;
+    // An address goes on too, or a client could send its own to hide the key in a later source.
     if (!source->is_api_key) break;
   }
+  if (reading != starling_as_text && found->is_secret && has_fallback &&
+      !keep_apart_from_addresses(r->pool, &found->text))
+    return NGX_ERROR;
   return has_source ? NGX_OK : NGX_DECLINED;
 }

@@ -3,6 +3,8 @@
 /// The value must be the one that the service will verify. So it has no white space around it, and a request
 /// is refused if the service could read another one: from a second line of the header, or from a second
 /// source.
+///
+/// A `map` can pass the client's address on under any name, so that is recognised by its value.
 #pragma once
 
 #include <ngx_config.h>
@@ -25,12 +27,18 @@ typedef struct {
   bool is_address;
 } StarlingValue;
 
+typedef enum {
+  starling_as_text,            ///< an amount or a domain, which is never an address
+  starling_as_caller,          ///< a key for the rules
+  starling_as_refused_caller,  ///< the same without claims, because nothing has verified them
+} StarlingReading;
+
 /// Adds to an array of StarlingSource. False: the error is logged.
 bool starling_source_add(ngx_conf_t* cf, ngx_array_t* sources, ngx_str_t text);
 
-/// NGX_OK; NGX_DECLINED: `without_claims` has left no source; NGX_BUSY: different values; NGX_ERROR: no
+/// NGX_OK; NGX_DECLINED: a refused caller has only claims; NGX_BUSY: different values; NGX_ERROR: no
 /// memory.
-ngx_int_t starling_value_find(ngx_http_request_t* r, const ngx_array_t* sources, bool without_claims,
+ngx_int_t starling_value_find(ngx_http_request_t* r, const ngx_array_t* sources, StarlingReading reading,
                               StarlingValue* found);
 
 static inline bool starling_contains(ngx_str_t text, const char* lower) {

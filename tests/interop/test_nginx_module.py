@@ -34,6 +34,7 @@ one_call = ('rules: [{name: calls, match: {principal: "*"}, at_once: 1, expected
 
 class ModuleCase(GatewayCase):
     lines = by_key  # in the server
+    maps = ""       # before the server
     timeout = "1s"
     workers = ""    # lines at the top of nginx.conf, for an nginx with a master
 
@@ -41,7 +42,7 @@ class ModuleCase(GatewayCase):
         substitutes = {**self.substitutes(node_address, listen), "starling_timeout 1s": f"starling_timeout {self.timeout}",
                        "starling_limit principal=$remote_addr;": self.lines,
                        "server {": "log_format told '$status $starling_limit_status $starling_limit_time';\n"
-                                   f"server {{ listen {listen}:8001 http2; access_log {self.directory}/access told;"}
+                                   f"{self.maps} server {{ listen {listen}:8001 http2; access_log {self.directory}/access told;"}
         if variant == "unix":
             substitutes[NODE] = f"unix:{self.socket_path()}"
         if variant in ("closed", "two"):
@@ -89,6 +90,49 @@ class Promises(Contract, ModuleCase):
     unchecked_mark = "starling: the request passes unchecked"
     avoids_hung_node = True
     has_cramped_variant = True
+
+
+class MappedAddresses(ModuleCase):
+    maps = """map $uri $rate_limit_key { default $binary_remote_addr; /text $remote_addr; /free ""; }
+              set_real_ip_from 127.0.0.0/8;"""
+    lines = "starling_limit principal=$http_authorization|$http_x_api_key|$rate_limit_key;"
+    timeout = "20s"
+
+    def status(self, address, target="/", key=None, **headers):
+        return self.get(target, key, X_Real_IP=address, **headers).status
+
+    def test_bytes_and_text_are_one_caller_under_the_name_of_its_address(self):
+        node = self.beside(2)
+        self.gateway(node)
+        # The bytes 32 and 9 are white space.
+        for address, caller in {"192.0.2.32": "192.0.2.32", "192.0.2.9": "192.0.2.9", "2001:db8::20": "2001:db8::/64"}.items():
+            self.assertEqual([self.status(address, each) for each in ("/", "/text", "/", "/free")], [200, 200, 429, 200])
+            self.assertEqual(node.total(principal=caller), 2)
+            self.assertIn(caller, self.starling("top", "--server", node.address).stdout)
+
+    def test_a_key_comes_before_the_address_and_cannot_hide_behind_it(self):
+        self.gateway(self.beside(1))
+        own = "192.0.2.1"
+        self.assertEqual([self.status(own, key=each) for each in ("k1", "k1", None)], [200, 429, 200])
+        self.assertEqual([self.status(own, key="k1", Authorization=own), self.status(own, key=own, Authorization="k2")], [400, 400])
+
+    def test_a_client_cannot_pose_as_another_address(self):
+        self.gateway(self.beside(1))
+        for other, key in {"192.168.65.66": b"\xc0\xa8AB", "192.0.2.2": "192.0.2.2", "192.0.2.3": "Bearer 192.0.2.3",
+                           "2001:db8::1": "2001:db8::1", "2001:db8:1::1": "2001:db8:1::/64"}.items():
+            self.assertEqual([self.status("192.0.2.1", key=key), self.status(other)], [200, 200], other)
+
+    def test_the_error_page_of_a_refusal_counts_for_it(self):
+        self.lines += "error_page 403 = @app; location @app { proxy_pass http://backend; } location /hidden { deny all; }"
+        self.gateway(self.beside(1))
+        self.assertEqual([self.status("192.0.2.1", "/hidden", each) for each in ("k1", "k2")], [200, 429])
+
+    def test_a_path_or_an_amount_with_the_bytes_of_the_address_stays_what_it_is(self):
+        self.lines = "starling_limit principal=$uri hits=$arg_n;"
+        node = self.beside(5000)
+        self.gateway(node)
+        self.assertEqual([self.status(socket.inet_ntoa(each), "/api?n=1000") for each in (b"/api", b"1000")], [200, 200])
+        self.assertEqual(node.total(principal="/api"), 2000)
 
 
 class Directives(ModuleCase):
