@@ -1,13 +1,16 @@
 #!/usr/bin/env python3
 """Limits with `burst` and `delay` through the gateways that can wait, and beside nginx's own limit_req."""
 
+import concurrent.futures
 import re
 import socket
 import time
 
 from gateways import GatewayCase, main, need, shipped, wait_until
 from gateways.case import first_gateway_host, gateway_port
+from gateways.printed import printed
 from gateways.process import tree
+from gateways.sites import files, password
 from harness import patience
 from harness.burst import together
 
@@ -171,6 +174,47 @@ class BesideLimitReq(shipped.NginxModule, GatewayCase):
                     except AssertionError:
                         if runs_left == 0:
                             raise
+
+
+class MovedSite(shipped.NginxModule, GatewayCase):
+    """The manual's two lines beside limit_req and limit_conn, both behind auth_basic."""
+
+    sides = ("/nginx", "/starling")
+
+    def start(self, rate, arguments, limit):
+        (self.directory / "users").write_text(files["users"], encoding="ascii")
+        lines = printed("other-limiters", "nginx's limit_req and limit_conn", "nginx")
+        self.edits = {"server {": f"""
+            limit_req_zone $binary_remote_addr zone=rate:1m rate={rate}; limit_conn_zone $binary_remote_addr zone=conn:1m;
+            server {{ auth_basic staff; auth_basic_user_file {self.directory}/users; limit_req_status 429; limit_conn_status 429;
+                location /nginx {{ starling_limit off; limit_req zone=rate {arguments}; limit_conn conn 5; proxy_pass http://backend; }}
+                location /starling {{ {lines} proxy_pass http://backend; }}"""}
+        rules = self.rules(f"""rules: [{{name: rate, match: {{rate: "*"}}, limits: [{{{limit}}}]}},
+                                       {{name: conn, match: {{conn: "*"}}, at_once: 5, lease: 10m}}]""")
+        self.gateway(self.node(1, config=rules, max_counters="10000").wait_ready())
+
+    def status(self, side, **headers):
+        with self.client() as client:
+            return client.get(side, **{**password, **headers}).status
+
+    def test_as_few_wrong_passwords_are_tried(self):
+        self.start("1r/m", "burst=2 nodelay", "requests: 1, per: 1m, burst: 3")
+        for side in self.sides:
+            self.assertEqual([self.status(side, Authorization="Basic YW5uOng=") for _ in range(50)], [401] * 3 + [429] * 47, side)  # ann:x
+
+    def test_delayed_requests_hold_no_connection(self):
+        self.start("2r/s", "burst=10", "requests: 2, per: 1s, burst: 1, delay: 5s")
+        self.assertEqual(list(together(self.status, self.sides * 10)), [200] * 20)
+
+    def test_as_few_requests_are_open(self):
+        self.start("2r/s", "burst=10 nodelay", "requests: 2, per: 1s, burst: 11")
+        with concurrent.futures.ThreadPoolExecutor(10) as pool:
+            held = [pool.submit(self.status, side, X_Hold="1") for side in self.sides * 5]
+            wait_until("all to be at the service", lambda: self.backend().requests_count() == len(held))
+            self.assertEqual([self.status(side) for side in self.sides], [429, 429])
+            for _ in held:
+                self.backend().end_stream()
+            self.assertEqual({each.result() for each in held}, {200})
 
 
 if __name__ == "__main__":
