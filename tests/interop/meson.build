@@ -53,7 +53,7 @@ test('sites plain', python, args: [files('test_sites.py'), '-k', '_on_plain'], e
   suite: 'interop', timeout: 240)
 
 # Debian's python3 finds Debian's selenium and grpc; another python3 in PATH may not.
-foreach theme : ['page', 'xds', 'envoy_gateway', 'recipes']
+foreach theme : ['page', 'xds', 'envoy_gateway', 'recipes', 'scanners']
   test(theme.replace('_', ' '),
     find_program('/usr/bin/python3', 'python3'),
     args: files('test_@0@.py'.format(theme)),

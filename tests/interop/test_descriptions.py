@@ -57,7 +57,8 @@ rules:
     message: Slow down.
   - {name: plan, renamed_from: budget, match: {team: "*"}, limits: [{usd: 50, per: year}], expected_cost: 0.01, at_once: 5}
   - {name: login, match: {client_ip: "*"}, limits: [{requests: 1, per: WINDOW}], ban: 1h}
-  - {name: failures, match: {account: "*"}, limits: [{requests: 1, per: 1h}], count_statuses: [4xx]}
+  - {name: failures, match: {account: "*"}, limits: [{requests: 1, per: 1h}], count_statuses: [4xx], count_open: true}
+  - {name: scanners, match: {visitor: "*"}, limits: [{requests: 1, per: 1h}], count_statuses: [404], count_open: false}
   - {name: bucket, match: {vendor: "*"}, limits: [{requests: 1, per: 10m, burst: 1, delay: 10m}]}
   - {name: short, match: {page: "*"}, limits: [{requests: 100, per: 1s}]}
 """.replace("WINDOW", long_window()[0])

@@ -1,12 +1,15 @@
 #!/usr/bin/env python3
-"""A rule that counts failed logins and bans, beside a general rule, through three gateways with a node each."""
+"""Bans for failed logins and for floods, each beside a general rule, through three gateways with a node each."""
 
 import collections
 import socket
 from types import MappingProxyType
+from urllib.parse import urlencode
 
 from gateways import GatewayCase, main, shipped, wait_equal, wait_until
 from gateways.case import first_gateway_host, gateway_port
+from gateways.client import Client
+from gateways.printed import printed
 from harness import long_window, patience
 from harness.burst import together
 
@@ -24,6 +27,9 @@ class Logins:
           - {{name: general, match: {{{self.key}: "*"}}, limits: [{{requests: 1000, per: {window}}}]}}
           - {{name: login, {self.match}, limits: [{{requests: 5, per: {window}}}], admission: strict, count_statuses: [401, 403],
              ban: [2h, 1d], message: Too many attempts.}}""")
+        self.start_with(rules, nodes_count)
+
+    def start_with(self, rules, nodes_count):
         self.nodes = self.cluster(nodes_count, config=rules, max_counters="10000", strict_wait="5s", **self.node_settings)
         for number, node in enumerate(self.nodes, 1):
             self.gateway(node, number)
@@ -35,19 +41,51 @@ class Logins:
         self.assertNotIn("lease", f"{answer.headers}{answer.body}".lower())
         return answer
 
+    def entries(self, source):
+        return {self.key: source, "path": "/login", "method": "POST", "endpoint": "login"}
+
     def wait_used(self, source, **expected):
-        entries = {self.key: source, "path": "/login", "method": "POST", "endpoint": "login"}
+        entries = self.entries(source)
         for node in self.nodes:
             wait_equal(f"the counts on {node.name}",
                        lambda node=node: {each["rule"]: each["used"] for each in node.counters(**entries)}, expected)
+
+    def denial(self, node, source):
+        """A client behind a proxy may only look, so this begins no ban."""
+        with Client(node.address, node.admin_port) as client:
+            answer = client.get("/v1/check?explain=1&" + urlencode(self.entries(source)), Via="1.1 proxy")
+        self.assertEqual(answer.headers["Starling-Counted"], "false")
+        return next(each["denial"] for each in answer.json()["limits"] if each["rule"] == "login")
+
+    def bans(self, node):
+        return self.starling("ban", "list", "--server", node.address).stdout
+
+    def wait_banned(self, source):
+        for node in self.nodes:
+            wait_until(f"the ban on {node.name}", lambda node=node: source in self.bans(node))
+
+    def test_the_recipe_throttles_and_bans_who_keeps_flooding(self):
+        window, window_s = long_window()
+        rules = printed("recipes", "Throttle, and ban who keeps flooding", "yaml")
+        self.start_with(self.rules(rules.replace("principal", self.key).replace("per: 1h}", f"per: {window}}}")), 1)
+        flooder = self.client_address(1)
+        self.assertEqual([self.log_in(flooder, 200).status for _ in range(50)], [200] * 5 + [429] * 45)
+        self.assertNotIn(flooder, self.bans(self.nodes[0]))
+        self.assertGreater(int(self.log_in(flooder, 200).headers["Retry-After"]), window_s)
+        self.wait_banned(flooder)
+        self.assertEqual(self.log_in(self.client_address(2), 200).status, 200)
+        self.assertEqual(self.backend().requests_count(), 6)
 
     def test_five_of_sixty_guesses_pass_before_the_ban_and_all_right_passwords(self):
         self.start(3)
         guesser, user = self.client_address(1), self.client_address(2)
         statuses = together(lambda turn: self.log_in(guesser, 401, turn).status, range(60))
         self.assertEqual(collections.Counter(statuses), {401: 5, 429: 55})
+        # Gateways report after they have answered.
         for node in self.nodes:
-            wait_until(f"the ban on {node.name}", lambda node=node: guesser in self.starling("ban", "list", "--server", node.address).stdout)
+            wait_until(f"the failures on {node.name}", lambda node=node: self.denial(node, guesser) in ("limit", "banned"))
+        self.assertGreater(int(self.log_in(guesser, 401).headers["Retry-After"]), self.window_s)
+        self.wait_banned(guesser)
         for turn in range(3):
             self.assertGreater(int(self.log_in(guesser, 200, turn).headers["Retry-After"]), self.window_s)
         self.assertEqual(self.backend().requests_count(), 5)

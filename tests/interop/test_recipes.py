@@ -159,7 +159,7 @@ class RecipeCase(GatewayCase):
                 source, headers = self.sender(circumstances)
                 found = [self.send(method, target, headers, contents, self.client(gateway, source)) for _ in expected]
             self.assertEqual(found, expected, row)
-            of_the_service = ("401",) if "wrong password" in circumstances else ("101", "200")
+            of_the_service = ("401",) if "wrong password" in circumstances else ("404",) if "missing" in circumstances else ("101", "200")
             self.assertEqual(self.backend().requests_count() - served_before, sum(map(found.count, of_the_service)),
                              f"requests that have reached the service: {row}")
 
@@ -183,6 +183,8 @@ class RecipeCase(GatewayCase):
                     source = address
                 case ["right" | "wrong" as kind, "password"]:
                     headers["X-Want-Status"] = "200" if kind == "right" else "401"
+                case ["missing"]:
+                    headers["X-Want-Status"] = "404"
                 case ["as", user, "on", "plan", plan]:
                     headers["Cookie"] = f"{user}:{plan}"
                 case ["token", *claims]:
@@ -257,13 +259,32 @@ class WithNginx(RecipeCase):
         self.assertLessEqual(int(self.last_answer.headers["Retry-After-Ms"]), 10_000)
 
     @recipe
-    def test_ban_a_client(self):
+    def test_throttle_and_ban_who_keeps_flooding(self):
         self.start()
         self.expect_printed()
         self.expect("GET /, from 203.0.113.1  429")
         self.assertGreater(int(self.last_answer.headers["Retry-After"]), window_s)
         self.run_printed_command()
+        self.expect("GET /, from 203.0.113.1  429")  # its bucket is still empty
+        self.assertLessEqual(int(self.last_answer.headers["Retry-After"]), window_s / 10)
+        self.starling("counters", "reset", "--rule", "throttle", self.local("principal=203.0.113.1"), "--server", self.nodes[0].address)
         self.expect("GET /, from 203.0.113.1  200")
+
+    @recipe
+    def test_ban_scanners(self):
+        """test_scanners.py has a browser and three nodes."""
+        self.start()
+        self.expect_printed()
+        self.assertGreater(int(self.last_answer.headers["Retry-After"]), window_s)
+
+    @recipe
+    def test_limit_a_24_beside_each_address(self):
+        self.start()
+        self.expect_printed()
+        self.lines += "set_real_ip_from 127.0.0.0/8;"  # all addresses of a test are in one /24
+        self.gateway(self.nodes[0], 2)
+        self.expect(*(f"GET /, X-Real-IP: {each}  200×3 429" for each in ("10.1.1.1", "10.1.2.1", "2001:db8:1::1", "2001:db8:2::1")),
+                    "GET /, X-Real-IP: 10.1.1.255  200×2 429", gateway=2)
 
     @recipe
     def test_count_only_failed_logins(self):
