@@ -52,6 +52,17 @@ void append_limits(std::string& out, const std::vector<Limit>& limits, LimitUnit
   out += ']';
 }
 
+void append_ban(std::string& out, const Rule& rule) {
+  if (rule.ban_s.empty()) return;
+  append_key(out, "ban");
+  out += '[';
+  for (const auto time_s : rule.ban_s) {
+    if (out.back() != '[') out += ',';
+    append_json_string(out, format_duration(std::chrono::seconds(time_s)));
+  }
+  out += ']';
+}
+
 void append_match(std::string& out, const std::vector<Matcher>& match) {
   out += '{';
   for (const Matcher& matcher : match) {
@@ -110,6 +121,7 @@ void ShortRules::append(const RuleSet& set, const Rule& rule, const ShownValues&
   append_key(text_, "limits");
   append_limits(text_, rule.limits, rule.unit);
   if (rule.at_once) fmt::format_to(std::back_inserter(text_), R"(,"at_once":{})", *rule.at_once);
+  append_ban(text_, rule);
   append_key(text_, "unlimited");
   text_ += text_of(rule.unlimited);
   append_key(text_, "learning");

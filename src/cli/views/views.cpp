@@ -91,6 +91,7 @@ std::string policies_of(const Json& rule) {
   const auto say = [&](std::string_view text) {
     out += fmt::format("{}{}", out.empty() ? "; " : ", ", text);
   };
+  if (const std::string ban = list_of(rule, "ban"); !ban.empty()) say("ban: " + ban);
   if (flag_of(rule, "exact")) say("exact");
   if (flag_of(rule, "learning")) say("learning");
   if (const std::int64_t count = number_of(rule, "overrides_count"); count > 0)
@@ -186,8 +187,7 @@ std::string overrides_line(const Json& overrides) {
 std::string verdict_line(const Json& document, const Paint& paint) {
   const Json& advice = member_of(document, "advice");
   if (advice.is_null()) return "";
-  const std::string fallback =
-      advice.empty() ? "healthy" : fmt::format("{} thing(s) to do, see the end", advice.size());
+  const std::string fallback = advice.empty() ? "healthy" : fmt::format("{} thing(s) to do", advice.size());
   const std::string reason = text_of(document, "reason", "");
   const std::string verdict = text_of(document, "verdict", fallback);
   const bool healthy = verdict == "healthy";
@@ -211,6 +211,17 @@ std::string advice_lines(const Json& document) {
   }
   std::string out = to_do.empty() ? "All is well: nothing to do.\n" : "What to do next:\n" + to_do;
   if (!notes.empty()) out += "Worth knowing:\n" + notes;
+  return out + "\n";
+}
+
+std::string settings_table(const Json& settings, bool with_defaults) {
+  std::vector<std::vector<std::string>> rows;
+  for (const Json& setting : settings)
+    if (with_defaults || text_of(setting, "source") != "default")
+      rows.push_back({text_of(setting, "name"), text_of(setting, "value"), text_of(setting, "source")});
+  std::string out = rows.empty() ? "" : render_table({"SETTING", "VALUE", "FROM"}, rows);
+  if (const std::size_t hidden = settings.size() - rows.size(); hidden > 0)
+    out += fmt::format("{} setting(s) have their default; -o wide shows them\n", hidden);
   return out;
 }
 
@@ -279,7 +290,7 @@ std::string render_status(const Json& document, bool wide, const Paint& paint) {
   const auto line = [&](std::string_view label, const std::string& text) {
     out += fmt::format("{:<13} {}\n", label, text);
   };
-  out += verdict_line(document, paint);
+  out += verdict_line(document, paint) + advice_lines(document);
   line("node", fmt::format("{} (starling {}, cluster {}, origin {}), up {}", text_of(node, "name"),
                            text_of(node, "version"), text_of(node, "cluster"), text_of(node, "origin"),
                            render_age(number_of(node, "uptime_ms"))));
@@ -323,14 +334,7 @@ std::string render_status(const Json& document, bool wide, const Paint& paint) {
   if (const Json& reloads = member_of(document, "reloads"); number_of(reloads, "last_ms_ago", -1) >= 0)
     line("reloads", fmt::format("{} ok, {} refused, the last {} ago", text_of(reloads, "ok"),
                                 text_of(reloads, "failed"), render_age(number_of(reloads, "last_ms_ago"))));
-  out += "\n";
-  std::vector<std::vector<std::string>> rows;
-  for (const Json& setting : member_of(document, "settings"))
-    rows.push_back({text_of(setting, "name"), text_of(setting, "value"), text_of(setting, "source")});
-  out += render_table({"SETTING", "VALUE", "FROM"}, rows);
-  out += "\n";
-  out += advice_lines(document);
-  return out;
+  return out + "\n" + settings_table(member_of(document, "settings"), wide);
 }
 
 }  // namespace starling::cli

@@ -106,6 +106,8 @@ TEST_SUITE("cli.views status") {
     const std::vector<std::string> expected{
         "healthy",
         "",
+        "All is well: nothing to do.",
+        "",
         "node          n1 (starling 0.1.0, cluster blue, origin 00000000000000aa), up 1m1s",
         "state         ready",
         "cluster       3 live node(s), this one included",
@@ -117,13 +119,17 @@ TEST_SUITE("cli.views status") {
         "rules         1 from rules.yaml, domain gateway",
         "  login {client_ip: *, path: /login} 5 per 1s, 60 per 1m",
         "",
-        "SETTING    VALUE  FROM",
-        "sync-port  4290   default",
-        "node-name  -      default",
-        "",
-        "All is well: nothing to do.",
+        "2 setting(s) have their default; -o wide shows them",
     };
     CHECK(lines == expected);
+  }
+
+  TEST_CASE("only the wide form lists settings that have their default") {
+    Json document = status_document;
+    document["settings"][0]["source"] = "flag";
+    const std::string table = "\nSETTING    VALUE  FROM\nsync-port  4290   flag\n";
+    CHECK(render_status(document).ends_with(table + "1 setting(s) have their default; -o wide shows them\n"));
+    CHECK(render_status(document, true).ends_with(table + "node-name  -      default\n"));
   }
 
   TEST_CASE("requests that matched no rule are counted beside the decisions") {
@@ -245,7 +251,7 @@ TEST_SUITE("cli.views status") {
                                 {{"code", "b"}, {"kind", "note"}, {"text", "by the\nway"}}};
     const std::string text = render_status(document);
     CHECK(lines_of(text)[0] == "1 thing to do; not ready: joining: peers.svc. is not resolved yet");
-    CHECK(text.ends_with("What to do next:\n- this\nWorth knowing:\n- by the\\nway\n"));
+    CHECK(contains(text, "yet\n\nWhat to do next:\n- this\nWorth knowing:\n- by the\\nway\n\nnode "));
   }
 
   TEST_CASE("colours mark the state and do not change the text") {
