@@ -79,7 +79,10 @@ class NodeProcess {
                                                    : "built-in",
                .keys = std::move(inputs.keys)},
               log),
-        front_ends_(loop, loop_meter_, node_, settings_, log, admin::WriteAccess(std::move(inputs.token)),
+        front_ends_(loop, loop_meter_, node_, settings_, log,
+                    admin::WriteAccess(std::move(inputs.token), settings_.admin_token_required
+                                                                    ? admin::WriteAccess::Local::needs_token
+                                                                    : admin::WriteAccess::Local::trusted),
                     descriptors_to_connections(settings_, log)) {
     node_.health().facts().has_envoy_files = inputs.envoy.has_value();
     node_.health().facts().unread_files = inputs.file.unread;

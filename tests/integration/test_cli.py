@@ -9,7 +9,15 @@ import socket
 import subprocess
 import threading
 
-from harness import ClusterCase, binary, free_of_settings, long_window, main, wait_until
+from harness import (
+    ClusterCase,
+    binary,
+    free_of_settings,
+    long_window,
+    main,
+    wait_until,
+    why_not,
+)
 
 done, failed, usage, denied = 0, 1, 2, 3
 columns = ["NAME", "ADDRESS", "STATE", "AGE", "RTT", "LAG", "VERSION"]
@@ -44,13 +52,31 @@ class Cli(ClusterCase):
 
     def test_status(self):
         node = self.node(1, config=self.one_rule(10)).wait_ready()
-        text = self.output("status", *self.server(node))
+        short = self.output("status", *self.server(node))
+        self.assertRegex(short, r"\nconfig .* flag\n")
+        self.assertNotIn("sync-interval", short)
+        text = self.output("status", *self.server(node), "-o", "wide")
         for word in ("n1", "ready", "sync-interval", "500ms", "default", "flag"):
             self.assertIn(word, text)
         body = json.loads(self.output("status", *self.server(node), "-o", "json"))
         self.assertTrue(body["ready"])
         self.assertEqual(body["node"]["name"], "n1")
         self.assertIn("n1", self.output("status", *self.server(node), "-o", "yaml"))
+
+    def test_status_begins_with_advice_and_shows_a_ban(self):
+        rules = 'rules: [{name: a, match: {user: "*"}, limits: [{requests: 5, per: 1m}], ban: [1m, 1h], learning: true}]'
+        advice, _, rest = self.output("status", *self.server(self.node(1, config=self.rules(rules)).wait_ready())).partition("\nnode ")
+        self.assertIn("All rules are in learning mode", advice)
+        self.assertIn("ban: 1m, 1h", rest)
+
+    def test_help_lists_the_flags_of_a_command_before_the_shared_ones(self):
+        for command, own in (("top", "--by"), ("status", "--strict"), ("override set", "--expires"), ("check", "--hits")):
+            with self.subTest(command=command):
+                first, _, rest = self.output("help", *command.split()).partition("\nOutput:")
+                self.assertIn(own, first)
+                for shared in ("--color", "--ca-file"):
+                    self.assertNotIn(shared, first)
+                    self.assertIn(shared, rest)
 
     def test_check(self):
         node = self.node(1, config=self.one_rule(3)).wait_ready()
@@ -165,6 +191,44 @@ class Cli(ClusterCase):
         refused = self.starling("learning", "on", *self.server(node), environment=environment)
         self.assertEqual((refused.returncode, len(refused.stderr.splitlines())), (failed, 1), refused)
         self.assertIn("403", refused.stderr)
+
+    def token(self, name="token"):
+        file = self.rules("t" * 32, name)
+        os.chmod(file, 0o600)
+        return file
+
+    def test_a_required_token_is_demanded_from_local_clients(self):
+        node = self.node(1, admin_token_file=self.token(), admin_token_required="on").wait_ready()
+        self.assertEqual(self.write(node), 403)
+        self.assertEqual(self.write(node, Authorization="Bearer " + "t" * 32), 200)
+        self.assertNotIn("write access", self.starling("doctor", *self.server(node)).stdout)
+        alone = self.starling("node", "--bind", self.subnet.host(2), "--admin-token-required", "on")
+        self.assertEqual(alone.returncode, usage)
+        self.assertIn("--admin-token-file: expected", alone.stderr)
+
+    def test_doctor_notes_a_token_that_is_not_required(self):
+        node = self.node(1, admin_token_file=self.token()).wait_ready()
+        self.assertRegex(self.starling("doctor", *self.server(node)).stdout, r"(?s)write access +note .*--admin-token-required on")
+
+    def test_commands_find_the_token_of_this_machine_and_send_it_to_no_other_name(self):
+        if why_not():
+            self.skipTest(why_not())
+        (self.directory / "etc/starling").mkdir(parents=True)
+        file = self.token("etc/starling/admin-token")
+        node = self.node(1, config=self.one_rule(9), admin_token_file=file, admin_token_required="on").wait_ready()
+        self.rules(f"{node.address} elsewhere\n", "etc/hosts")
+        self.rules("hosts: files\n", "etc/nsswitch.conf")
+
+        def run(*words, server=node.address):
+            return subprocess.run(["unshare", "--mount", "sh", "-c", 'mount --bind "$0" /etc && exec "$@"', self.directory / "etc",
+                                   binary(), *words, "--server", server], env=free_of_settings(), capture_output=True, text=True, check=False)
+        self.assertEqual(run("learning", "on").returncode, done)
+        run("check", "principal=alice")
+        self.assertEqual(node.total(principal="alice"), 1)
+        self.assertRegex(run("learning", "on", server="elsewhere").stderr, "403.*found none")
+        os.chmod(file, 0o644)
+        self.assertRegex(run("learning", "on").stderr, r"warning: .*chmod.*\n.*403")
+        self.assertEqual(run("peers").stderr, "")
 
     def test_a_token_file_that_keeps_no_secret(self):
         for content, mode in (("0123456789abcdef", 0o644), ("short", 0o600)):

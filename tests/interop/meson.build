@@ -31,6 +31,7 @@ foreach theme : [
   'nginx_module',
   'page_script',
   'prometheus',
+  'published_page',
   'reference',
   'shapes',
   'shells',

@@ -272,6 +272,10 @@ class Chart(ChartCase):
                     self.assertIn(each, text)
                 self.assertEqual("false counts" in text, "networkPolicy.enabled=true" not in values)
 
+    def test_its_notes_warn_of_refunds_until_there_is_a_network_policy(self):
+        self.assertIn("refund", self.notes(*sets(("keysSecret=a", "adminTokenSecret=b")))[0])
+        self.assertNotIn("refund", self.notes(*sets(("networkPolicy.enabled=true",)))[0])
+
     def test_wrong_values_are_refused_in_words(self):
         for values, said in (
                 (("replicas=three",), "at '/replicas': got string, want integer"),

@@ -242,6 +242,14 @@ class Service(OnMachine):
         self.assertEqual(self.status()["verdict"], "healthy")
         self.assert_an_upgrade_restarts_it()
 
+    def test_only_a_user_who_can_read_the_token_may_write(self):
+        self.unpack(self.package)
+        # A bare machine has no openssl.
+        self.machine.shell(printed("openssl rand").replace("openssl rand -hex 32", "echo " + "t" * 32))
+        self.edit("LoadCredential=admin-token")
+        self.assertIn("403", self.run_on("runuser", "-u", "nobody", "starling", "learning", "on", check=False).stderr)
+        self.run_on("starling", "learning", "on")
+
     def test_tls_files_are_private_and_renewed_without_a_restart(self):
         self.unpack(self.package)
         authority = Authority(pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())))

@@ -63,6 +63,10 @@ std::optional<std::string_view> WriteAccess::refusal(const http::RequestView& re
   if (!token_.empty() && request.find("authorization") != nullptr)
     return "expected `Authorization: Bearer` with the token of this node's --admin-token-file, found "
            "another value; use `starling --token-file` with the same file";
+  if (local_ == Local::needs_token)
+    return "expected `Authorization: Bearer` with the token of --admin-token-file, found none; use `starling "
+           "--token-file`, or run the command on the node's machine as a user who can read "
+           "/etc/starling/admin-token";
   if (!request.from.address.is_loopback())
     return token_.empty()
                ? "expected a client on the node's own machine, found a remote one; run the command there, or "

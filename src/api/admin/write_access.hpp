@@ -6,14 +6,15 @@
 ///   server does not answer. But with DNS rebinding (a domain name of the page that resolves to 127.0.0.1)
 ///   the requests are same-origin and need none. `Host` then has the name of the page, so it must be an IP
 ///   address or "localhost".
-/// - A proxy on this machine forwards requests of remote clients. It adds `Forwarded`, `Via`, or one of the
-///   older headers with the same purpose, and such requests are refused. Do not put a proxy that adds none of
-///   them in front of the admin port.
+/// - A proxy on this machine forwards requests of remote clients. If it adds `Forwarded`, `Via`, or one of
+///   the older headers with the same purpose, they are refused. nginx adds none by default, and then looks
+///   like a local client. Only `Local::needs_token` keeps such requests out.
 #pragma once
 
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "http/handler.hpp"
 
@@ -21,8 +22,11 @@ namespace starling::admin {
 
 class WriteAccess {
  public:
+  enum class Local : bool { trusted, needs_token };
+
   /// With an empty `token` only clients on this machine are allowed.
-  explicit WriteAccess(std::string token = {}) : token_(std::move(token)) {}
+  explicit WriteAccess(std::string token = {}, Local local = Local::trusted)
+      : token_(std::move(token)), local_(local) {}
 
   /// Why the request is refused, and what to do; nothing if it is allowed.
   std::optional<std::string_view> refusal(const http::RequestView& request) const;
@@ -31,6 +35,7 @@ class WriteAccess {
   bool shows_token(const http::RequestView& request) const;
 
   std::string token_;
+  Local local_;
 };
 
 }  // namespace starling::admin

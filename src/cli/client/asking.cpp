@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 #include <poll.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <array>
@@ -11,6 +12,7 @@
 #include <utility>
 
 #include "admin/token_file.hpp"
+#include "base/endpoint.hpp"
 #include "cli/client/server_url.hpp"
 #include "cli/terminal/standard_output.hpp"
 #include "cli/terminal/watch.hpp"
@@ -20,6 +22,11 @@ namespace starling::cli {
 namespace {
 
 constexpr const char* server_variable = "STARLING_SERVER";
+constexpr const char* local_token_file = "/etc/starling/admin-token";
+
+/// --help lists these groups after the command's own flags.
+constexpr const char* output_group = "Output";
+constexpr const char* connection_group = "Connection";
 
 /// Documents of a node nest only a few levels. Copying or printing much deeper JSON would overflow the stack.
 constexpr int nesting_max = 64;
@@ -35,15 +42,25 @@ Json parse_answer(const std::string& text) {
   return too_deep ? Json(Json::value_t::discarded) : document;
 }
 
+/// The token to send to `url`; empty if there is none. This machine's token is never sent to another one. The
+/// node is not asked for the path, because whatever listens at its port could then have any file sent to it.
+tl::expected<std::string, std::string> token_for(const Asking& asking, const http::Url& url) {
+  if (!asking.token_file.empty()) return admin::read_token_file(asking.token_file);
+  const auto address = Address::parse(url.host);
+  const bool is_local = address ? address->is_loopback() : url.host == "localhost";
+  if (!asking.writes || !is_local || ::access(local_token_file, R_OK) != 0) return std::string();
+  const auto token = admin::read_token_file(local_token_file);
+  if (!token) warn(token.error());  // no error, because the node may need no token
+  return token.value_or("");
+}
+
 tl::expected<Json, std::string> exchange(const Asking& asking, const std::string& target,
                                          http::ClientOptions options) {
-  if (!asking.token_file.empty()) {
-    const auto token = admin::read_token_file(asking.token_file);
-    if (!token) return tl::unexpected(fmt::format("--token-file: {}", token.error()));
-    options.headers.emplace_back("Authorization", "Bearer " + *token);
-  }
   auto url = parse_server(asking.server);
   if (!url) return tl::unexpected(fmt::format("--server: {}", url.error()));
+  const auto token = token_for(asking, *url);
+  if (!token) return tl::unexpected(fmt::format("--token-file: {}", token.error()));
+  if (!token->empty()) options.headers.emplace_back("Authorization", "Bearer " + *token);
   url->target = target;
   options.tls = asking.tls;
   const auto answer = http::fetch(*url, options);
@@ -100,6 +117,25 @@ void add_tls_options(CLI::App& command, TlsContext::Options& tls) {
   command.add_option("--cert-key-file", tls.paths.key, "Its private key [default: in --cert-file]")
       ->type_name("FILE")
       ->envname("STARLING_CLIENT_KEY_FILE");
+}
+
+void add_output_options(CLI::App& command, Asking& asking, AsksFor how) {
+  add_choice(command, "-o,--output", asking.format, format_words, "Output format [default: table]");
+  add_choice(command, "--color", asking.colour, colour_words,
+             "When to use colours; auto: on a terminal, unless NO_COLOR is set [default: auto]");
+  command.add_flag_callback(
+      "--no-color", [&asking] { asking.colour = ColourChoice::never; }, "Same as --color never");
+  if (how == AsksFor::once) return;
+  command.add_flag("-w,--watch", asking.watch, "Refresh the output until Ctrl-C");
+  command.add_option("--interval", asking.interval_s, "Seconds between refreshes, with --watch [default: 1]")
+      ->type_name("SECONDS")
+      ->check(expecting([](const std::string& text) {
+        double seconds = 0;
+        const bool fits = CLI::detail::lexical_cast(text, seconds) && seconds >= 0.1 && seconds <= 3600;
+        return fits ? std::string()
+                    : fmt::format("expected seconds from 0.1 to 3600, such as 2, found \"{}\"",
+                                  printable(text));
+      }));
 }
 
 std::string path_of(const CLI::App& command) {
@@ -159,6 +195,10 @@ void add_asking(CLI::App& command, Asking& asking, AsksFor how) {
     }
     asking.server = text;
   };
+  const std::string own_group = command.option_defaults()->get_group();
+  command.option_defaults()->group(output_group);
+  add_output_options(command, asking, how);
+  command.option_defaults()->group(connection_group);
   command
       .add_option_function<std::string>(
           "--server", take_server,
@@ -166,30 +206,18 @@ void add_asking(CLI::App& command, Asking& asking, AsksFor how) {
       ->type_name("URL")
       ->envname(server_variable);
   add_tls_options(command, asking.tls);
-  add_choice(command, "-o,--output", asking.format, format_words, "Output format [default: table]");
-  add_choice(command, "--color", asking.colour, colour_words,
-             "When to use colours; auto: on a terminal, unless NO_COLOR is set [default: auto]");
-  command.add_flag_callback(
-      "--no-color", [&asking] { asking.colour = ColourChoice::never; }, "Same as --color never");
-  if (how == AsksFor::once) return;
-  command.add_flag("-w,--watch", asking.watch, "Refresh the output until Ctrl-C");
-  command.add_option("--interval", asking.interval_s, "Seconds between refreshes, with --watch [default: 1]")
-      ->type_name("SECONDS")
-      ->check(expecting([](const std::string& text) {
-        double seconds = 0;
-        const bool fits = CLI::detail::lexical_cast(text, seconds) && seconds >= 0.1 && seconds <= 3600;
-        return fits ? std::string()
-                    : fmt::format("expected seconds from 0.1 to 3600, such as 2, found \"{}\"",
-                                  printable(text));
-      }));
+  command.option_defaults()->group(own_group);
 }
 
 void add_change_options(CLI::App& command, Asking& asking) {
   add_asking(command, asking, AsksFor::once);
+  asking.writes = true;
   command
       .add_option("--token-file", asking.token_file,
-                  "File with the node's admin token (see --admin-token-file); needed to change a node on "
-                  "another machine")
+                  fmt::format("File with the node's admin token (see --admin-token-file) [default for a node "
+                              "on this machine: {}]",
+                              local_token_file))
+      ->group(connection_group)
       ->type_name("FILE")
       ->envname("STARLING_ADMIN_TOKEN_FILE");
 }

@@ -23,7 +23,8 @@ inline constexpr int exit_denied = 3;
 struct Asking {
   std::string title;  ///< the command: "override list"
   std::string server = "http://127.0.0.1:9090";
-  std::string token_file;  ///< empty: no token
+  std::string token_file;  ///< empty: none was named
+  bool writes = false;     ///< the command needs write access
   TlsContext::Options tls;
   Format format = Format::table;
   bool watch = false;

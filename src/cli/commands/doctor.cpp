@@ -66,7 +66,8 @@ class Doctor {
 };
 
 bool Doctor::fails(std::string_view name, std::initializer_list<std::string_view> codes) {
-  // Notes for a node that runs, but steps for one that is being set up.
+  // Notes for a node that runs, but steps for one that is being set up. The alert
+  // StarlingSetupUnfinished lists them too, and tests/monitoring compares the two.
   const std::set<std::string_view> unfinished{"rules_changing",     "mixed_versions",
                                               "built_in_rule",      "only_learning",
                                               "peers_unlisted",     "callers_named_differently",
@@ -180,6 +181,8 @@ void Doctor::add_notes() {
     if (const std::string code = text_of(item, "code");
         code == "source_unused" || code == "one_private_address" || code == "rule_never_matched")
       add("matching", "note", text_of(item, "text"), code);
+    else if (code == "token_not_required")
+      add("write access", "note", text_of(item, "text"), code);
 }
 
 void Doctor::check_this_node() {

@@ -219,15 +219,10 @@ Expected read_log_format(std::string_view text, Settings& settings) {
   return {};
 }
 
-Expected read_log_denials(std::string_view text, Settings& settings) {
+template <bool Settings::*field>
+Expected read_on_or_off(std::string_view text, Settings& settings) {
   if (text != "on" && text != "off") return "on or off";
-  settings.log_denials = text == "on";
-  return {};
-}
-
-Expected read_state_names(std::string_view text, Settings& settings) {
-  if (text != "on" && text != "off") return "on or off";
-  settings.state_names = text == "on";
+  settings.*field = text == "on";
   return {};
 }
 
@@ -306,6 +301,10 @@ constexpr std::array specs{
                 "File with one line, a secret. Clients that send it may make changes from other machines. If "
                 "not set, only clients on this machine may",
                 read_text<&Settings::admin_token_file>},
+    SettingSpec{
+        "admin-token-required", "", "STARLING_ADMIN_TOKEN_REQUIRED", "on|off", "off",
+        "Clients on this machine need the token too. Turn it on if a proxy there forwards to the admin port",
+        read_on_or_off<&Settings::admin_token_required>},
     SettingSpec{"metrics-port", "", "STARLING_METRICS_PORT", "PORT|off", "off",
                 "A further TCP port that has only /metrics, never with TLS",
                 read_optional_port<&Settings::metrics_port>},
@@ -398,7 +397,7 @@ constexpr std::array specs{
     SettingSpec{"state-names", "", "STARLING_STATE_NAMES", "on|off", "off",
                 "Also save the names of the callers of calendar limits in --state-dir, for `starling usage` "
                 "after a stop of all nodes. Secrets are saved only as fingerprints",
-                read_state_names},
+                read_on_or_off<&Settings::state_names>},
     SettingSpec{"max-counters", "", "STARLING_MAX_COUNTERS", "N", "1000000",
                 "Counters that all rules share; a caller takes two or three for each limit. Each rule also "
                 "has a reserve",
@@ -440,7 +439,7 @@ constexpr std::array specs{
         read_log_format},
     SettingSpec{"log-denials", "", "STARLING_LOG_DENIALS", "on|off", "off",
                 "Log a line at level info when a limit first denies a principal in a window",
-                read_log_denials},
+                read_on_or_off<&Settings::log_denials>},
     SettingSpec{"secret-keys", "", "STARLING_SECRET_KEYS", "KEY,...", "",
                 "Keys whose values are kept and shown only as fingerprints, in addition to api_key, "
                 "authorization, cookie and the like",

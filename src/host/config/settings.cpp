@@ -80,7 +80,8 @@ Given given(const SettingSpec& spec, const std::map<std::string, std::string>& f
 /// The names that an unknown key may mean. All of them are too many for a line, so families are told as one.
 std::string names_for(std::string_view key) {
   const auto family_of = [](std::string_view name) {
-    for (const std::string_view family : {"tls", "xds", "client", "log", "state", "report", "spoe", "grpc"})
+    for (const std::string_view family :
+         {"tls", "xds", "client", "log", "state", "report", "spoe", "grpc", "admin"})
       if (name.starts_with(family)) return family;
     return std::string_view();
   };
@@ -121,7 +122,9 @@ std::vector<std::string> key_faults(std::span<const ConfigSetting> file, const s
 }
 
 /// A node must not run without the protection that half of its settings ask for.
-std::string_view half_a_tls_setting(const Settings& set) {
+std::string_view half_a_protection(const Settings& set) {
+  if (set.admin_token_required && set.admin_token_file.empty())
+    return "--admin-token-file: expected a file beside --admin-token-required, found none";
   if (set.tls_cert_file.empty() && !(set.tls_key_file + set.tls_client_ca_file).empty())
     return "--tls-cert-file: expected a certificate beside --tls-key-file and --tls-client-ca-file, found "
            "none";
@@ -178,7 +181,7 @@ tl::expected<LoadedSettings, SettingError> load_settings(const std::map<std::str
     warn_of_service_links(spec, environment, value, loaded.warnings);
   }
   Settings& settings = loaded.settings;
-  if (const std::string_view wrong = half_a_tls_setting(settings); !wrong.empty())
+  if (const std::string_view wrong = half_a_protection(settings); !wrong.empty())
     return tl::unexpected(SettingError{std::string(wrong), true});
   settings.attributes.set_client_prefixes(settings.client_prefixes);
   settings.attributes.share_secrets(settings.secret_keys);

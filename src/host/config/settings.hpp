@@ -45,6 +45,7 @@ struct Settings {
   std::chrono::milliseconds grpc_max_connection_age{};  ///< 0: never
   std::uint16_t admin_port = 0;
   std::string admin_token_file;  ///< path; empty: only clients on this machine may make changes
+  bool admin_token_required = false;  ///< from clients on this machine too
   std::optional<std::uint16_t> metrics_port;
   std::string tls_cert_file;  ///< empty: no TLS
   std::string tls_key_file;

@@ -1,8 +1,10 @@
 #include "health/advice/setup_advice.hpp"
 
 #include <algorithm>
+#include <string_view>
 
 #include "base/shown_text.hpp"
+#include "config/settings.hpp"
 #include "health/advice/advice_texts.hpp"
 #include "health/advice/caller_naming.hpp"
 #include "rules/limit_window.hpp"
@@ -76,6 +78,17 @@ void advise_on_memory(const NodeStatus& status, AdviceList& out) {
            in_quotes(status.long_rule));
 }
 
+void advise_on_token(const NodeStatus& status, AdviceList& out) {
+  const auto value_of = [&](std::string_view name) {
+    const auto found = std::ranges::find(status.settings, name, &SettingView::name);
+    return found == status.settings.end() ? std::string_view() : std::string_view(found->value);
+  };
+  if (!value_of("admin-token-file").empty() && value_of("admin-token-required") != "on")
+    out.note("token_not_required",
+             "Clients on this machine may change limits without the admin token. So may everyone who reaches "
+             "the admin port through a proxy on this machine. Set --admin-token-required on.");
+}
+
 }  // namespace
 
 std::vector<NodeStatus::Lifted> lifted_rules(const OverrideTable& overrides, WallTime wall) {
@@ -106,6 +119,7 @@ void advise_on_setup(const NodeStatus& status, AdviceList& out) {
   advise_on_lifted(status, out);
   advise_on_unlisted(status, out);
   advise_on_memory(status, out);
+  advise_on_token(status, out);
 }
 
 }  // namespace starling

@@ -1,6 +1,6 @@
 /// Advice about a setup in which all works, and yet a limit does not hold.
 ///
-/// Each of these may be meant, so they are notes and wake no operator. `starling doctor` fails on them.
+/// Each of these may be meant, so they are notes and wake no operator. `starling doctor` fails on most.
 #pragma once
 
 #include <string>

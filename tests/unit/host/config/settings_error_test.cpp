@@ -82,6 +82,7 @@ TEST_SUITE("config.settings_error") {
         {"trusted-hops", {"-1", "33", "1.5", "all", ""}, "a whole number of proxies from 0 to 32"},
         {"log-level", {"INFO", "verbose", "", "info "}, "trace, debug, info, warn or error"},
         {"log-denials", {"true", "ON", "", "on "}, "on or off"},
+        {"admin-token-required", {"true", ""}, "on or off"},
         {"state-names", {"true", ""}, "on or off"},
         {"show-secrets", {"true", ""}, "on or off"},
         {"secret-keys", {"a,", ",a", "a b"}, "keys with commas between them, such as principal,session"},

@@ -91,7 +91,7 @@ TEST_SUITE("config.settings") {
   TEST_CASE("no setting is a secret, which `ps` would show: only files are named that hold one") {
     for (const SettingSpec& spec : setting_specs()) {
       // These take names of entries, and on or off.
-      if (spec.name == "secret-keys" || spec.name == "address-keys" || spec.name == "show-secrets") continue;
+      if (spec.name == "secret-keys" || spec.name == "address-keys" || spec.value_name == "on|off") continue;
       for (const std::string_view secret : {"token", "key", "secret", "password"})
         if (spec.name.find(secret) != std::string_view::npos) CHECK(spec.name.ends_with("-file"));
     }

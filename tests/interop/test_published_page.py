@@ -1,0 +1,72 @@
+#!/usr/bin/env python3
+"""A real nginx on the node's machine publishes the status page, and nobody can write through it."""
+
+import base64
+import contextlib
+import http.client
+import json
+import os
+import re
+
+from gateways import main, need, wait_until
+from gateways.printed import printed
+from gateways.process import Process, program, tree
+from harness import ClusterCase, patience
+
+token = "t" * 32
+login = "Basic " + base64.b64encode(b"reader:secret").decode()
+caller = {"rule": "each", "match": {"principal": "alice"}}
+changes = (("PUT", "/v1/overrides", {"kind": "learning", "learning": True}), ("DELETE", "/v1/overrides", {"kind": "learning"}),
+           ("PUT", "/v1/counters", {**caller, "used": 0}), ("DELETE", "/v1/bans", caller))
+
+
+class PublishedPage(ClusterCase):
+    def publish(self, location, **settings):
+        self.behind = self.node(1, config=self.one_rule(10), **settings).wait_ready()
+        self.behind.hit(3, principal="alice")
+        location = location.replace("127.0.0.1", self.behind.address)
+        location = location.replace("/etc/nginx/starling.htpasswd", self.rules("reader:{PLAIN}secret\n", "htpasswd"))
+        folders = "".join(f"{kind}_temp_path {kind};" for kind in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
+        conf = self.rules(f"daemon off; master_process off; pid pid; error_log stderr; events {{}} http {{ access_log off; {folders}"
+                          f"server {{ listen {self.subnet.host(2)}:8000; {location} }} }}", "nginx.conf")
+        nginx = Process([program("nginx"), "-e", "stderr", "-p", str(self.directory), "-c", conf], str(self.directory / "nginx.log"))
+        self.addCleanup(nginx.close)
+        wait_until("the page", lambda: self.send("GET", "/", Authorization=login) == 200)
+
+    def send(self, method, target, body=None, **headers):
+        with contextlib.closing(http.client.HTTPConnection(self.subnet.host(2), 8000, timeout=20 * patience())) as connection:
+            connection.request(method, target, body and json.dumps(body), {"Content-Type": "application/json", **headers})
+            return connection.getresponse().status
+
+    def assert_nothing_changes(self, refusals, **headers):
+        for change in changes:
+            self.assertIn(self.send(*change, **headers), refusals, change)
+        # A check counts even by GET. nginx matches the third path as /v1/status, and passes it on as it is.
+        for path in ("/v1/check", "/v1/report", "/v1/check/../status"):
+            for method in ("GET", "POST"):
+                self.send(method, path + "?principal=alice&hits=1", **headers)
+        self.assertEqual(self.behind.total(principal="alice"), 3)
+        self.assertEqual(self.behind.status()["overrides"]["used"], 0)
+
+    def test_the_printed_location_serves_the_whole_page_and_is_read_only_even_without_a_token(self):
+        self.publish(printed("securing", "Publish the status page", "nginx"))
+        page = "".join(path.read_text(encoding="utf-8") for kind in ("js", "html") for path in tree.glob(f"src/api/admin/page/*.{kind}"))
+        paths = set(re.findall(r'(?:readJson\(|href=)["`](/v1/\w+)', page))
+        self.assertIn("/v1/page", paths)
+        for path in paths:
+            self.assertEqual(self.send("GET", path + "?rule=each", Authorization=login), 200, path)
+            self.assertEqual(self.send("GET", path), 401, path)
+        self.assertEqual(self.send("GET", "/v1/usage", Authorization=login), 404)
+        self.assert_nothing_changes((404, 405), Authorization=login)
+
+    def test_a_required_token_holds_behind_a_bare_proxy_pass(self):
+        file = self.rules(token, "token")
+        os.chmod(file, 0o600)
+        self.publish("location / { proxy_pass http://127.0.0.1:9090; }", admin_token_file=file, admin_token_required="on")
+        self.assert_nothing_changes((403,))
+        self.assertEqual(self.send(*changes[0], Authorization="Bearer " + token), 200)
+
+
+if __name__ == "__main__":
+    need("published-page", "nginx")
+    main()
