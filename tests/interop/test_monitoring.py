@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """A real Prometheus at three real nodes under load: every query of the dashboard finds data, no alert is even pending while all
-is well, and the right one fires when a node dies, rules are refused, DNS goes, a stranger or a hermit appears, or somebody floods.
+is well, and the right one fires when a node dies, rules are refused, DNS goes, a disk fills, a stranger or a hermit appears, or
+somebody floods.
 
 All waits of the alerts are two seconds here; what they ask is the product's.
 """
@@ -17,7 +18,8 @@ here = pathlib.Path(__file__).resolve()
 sys.path[:0] = [str(here.parents[1] / "integration"), str(here.parents[1] / "monitoring")]
 
 from contract import HISTOGRAMS, METRICS
-from harness import Clients, ClusterCase, main, skip, wait_equal, wait_until
+from harness import Clients, ClusterCase, main, skip, wait_equal, wait_until, why_not
+from harness.breakage import Mounts
 from harness.grpc import RATE_LIMIT, GrpcClient, rate_limit_request
 from product import (
     alerts_file,
@@ -32,6 +34,8 @@ from prometheus import Prometheus, rate_window
 
 # What a machine that is busy with other things may add.
 weather = {"StarlingLoopStalls", "StarlingLoopSaturated", "StarlingCountsLate", "StarlingPeersFlapping", "StarlingStandsStill"}
+# It repeats what a node advises, so it fires beside the alert for a certain fault.
+general = "StarlingNeedsAttention"
 service = "starling-peers.gw.svc.cluster.local"
 prometheus_host = 200
 deadline_s = 60.0
@@ -93,7 +97,7 @@ class Traffic:
         assert not self._problems, self._problems
 
 
-class Monitoring(ClusterCase):
+class Monitoring(Mounts, ClusterCase):
     def setUp(self):
         super().setUp()
         self.pods = {f"n{number}": self.subnet.host(number) for number in (1, 2, 3)}
@@ -126,7 +130,7 @@ class Monitoring(ClusterCase):
                 self.assertNotRegex(text, r"<no value>|<error|%!", alert)
         # One answer in a second that came too late makes a node look down for a second: pending, no more.
         pending = set(self.prometheus.alert_names("pending")) - {"StarlingNodeDown"}
-        return (pending | set(self.prometheus.alert_names("firing"))) - weather
+        return (pending | set(self.prometheus.alert_names("firing"))) - weather - {general}
 
     def results(self):
         """(panel's title, query) -> its values."""
@@ -218,6 +222,8 @@ class Monitoring(ClusterCase):
             for label, value in labels.items():
                 values.setdefault((name, label), set()).add(value)
         expected = {name: set(labels) for name, labels in METRICS.items()}
+        self.assertIn(b"# TYPE starling_budget_unknown_callers gauge", self.nodes[0].get("/metrics").body)
+        del expected["starling_budget_unknown_callers"]  # has no series while all limits are known
         self.assertEqual(names, expected)
         for name, labels in METRICS.items():
             for label, allowed in labels.items():
@@ -252,6 +258,28 @@ class Monitoring(ClusterCase):
         for node in self.nodes:
             node.start()
         self.wait_together(self.nodes)
+        self.wait_quiet()
+
+    def test_a_full_disk_fires_an_alert_until_there_is_room(self):
+        if why_not():
+            self.skipTest(why_not())
+        disk = self.mount("disk", "tmpfs", "size=128k")
+        self.nodes[2].terminate()
+        self.nodes[2] = node = self.start(3, state_dir=str(disk), state_interval="200ms")
+        self.wait_together(self.nodes)
+        node.hit(1, team="first")
+        self.wait_scraped()
+        self.wait_quiet()
+
+        with self.assertRaisesRegex(OSError, "No space left"):
+            (disk / "filler").write_bytes(bytes(1 << 20))
+        with node.session() as session:
+            for number in range(300):  # more than the last block of the file holds
+                self.assertEqual(session.request(f"/v1/report?team={number}&usd=1", "POST").status, 200)
+        firing = f'ALERTS{{alertname="{general}", alertstate="firing", code="counts_not_saved"}}'
+        wait_equal("the pods with the alert", lambda: [labels["pod"] for labels, _ in self.prometheus.query(firing)], ["n3"], deadline_s)
+        self.assertEqual(self.wait_firing(general), set())
+        (disk / "filler").unlink()
         self.wait_quiet()
 
     def test_a_hermit_and_a_stranger_are_noticed(self):

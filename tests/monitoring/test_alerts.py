@@ -14,7 +14,16 @@ import unittest
 import scenarios
 import yaml_here
 from contract import labels_of, values_of
-from product import alert_tests, alerts_file, component, manual, need, run, run_tests
+from product import (
+    alert_tests,
+    alerts_file,
+    component,
+    manual,
+    need,
+    run,
+    run_tests,
+    tree,
+)
 from promql import scan
 
 
@@ -79,6 +88,15 @@ class Rules(unittest.TestCase):
                 self.assertEqual(notes["runbook"], f"k8s/runbook.md#{name.lower()}")
                 self.assertRegex(notes["description"], r"Next: \S")
                 self.assertLess(len(notes["summary"]), 150)
+
+    def test_all_advice_on_which_doctor_fails_has_an_alert(self):
+        doctor = (tree / "src/cli/commands/doctor.cpp").read_text(encoding="utf-8")
+        notes = re.findall(r'"(\w+)"', re.search(r"(?s) unfinished\{(.*?)\}", doctor)[1])
+        left_out = re.findall(r'code!="(\w+)"', alert_rules()["StarlingNeedsAttention"]["expr"])
+        listed = re.search(r'code=~"(.*?)"', alert_rules()["StarlingSetupUnfinished"]["expr"])[1]
+        self.assertCountEqual(listed.split("|"), notes + left_out)
+        # These are no advice of a node, so a new one needs an alert of its own.
+        self.assertCountEqual(re.findall(r'(?m)^ +"([a-z_]+)"\);', doctor), ["no_gateway", "no_match", "not_ready", "other_node"])
 
     def test_no_command_has_a_hole_outside_kubernetes(self):
         for name, rule in alert_rules().items():

@@ -103,6 +103,52 @@ groups:
             {{ or $labels.namespace "NAMESPACE" }} rollout undo WORKLOAD`.
           runbook: k8s/runbook.md#starlingversionsmixed
 
+  # Together with StarlingNodeNotReady, these cover every check on which `starling doctor` fails.
+  - name: starling-doctor
+    rules:
+      - alert: StarlingNeedsAttention
+        # It selects by kind, so that new advice needs no new alert. Codes with an alert of their own stay in, because that alert
+        # may have a higher threshold. The range bridges the pauses of a fault that comes and goes. A quiet night can cause
+        # no_longer_asked, so that code is left to the next alert.
+        expr: max_over_time(starling_advice{job=~"starling.*", kind="to_do", code!="no_longer_asked"}[5m]) == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: Starling node {{ $labels.pod }} ({{ $labels.instance }}) reports {{ $labels.code }}
+          description: >-
+            The node has had something to do for 15 minutes, such as a full disk or an expiring certificate. Another alert may
+            name the same cause. Next: `{{ with $labels.namespace }}kubectl -n {{ . }} exec {{ $labels.pod }} -c starling --
+            {{ end }}starling status` begins with the problem and its remedy.
+          runbook: k8s/runbook.md#starlingneedsattention
+      - alert: StarlingSetupUnfinished
+        expr: >-
+          max by (job, namespace, code) (starling_advice{job=~"starling.*",
+          code=~"built_in_rule|callers_named_differently|mixed_versions|month_in_memory|no_longer_asked|only_learning|peers_unlisted|rules_changing|unlimited_override"})
+        for: 1h
+        labels: {severity: info}
+        annotations:
+          summary: Starling in {{ or $labels.namespace $labels.job }} has reported {{ $labels.code }} for an hour
+          description: >-
+            The nodes work, but a limit may not hold, or a restart may lose counts. Next: `{{ with $labels.namespace }}kubectl -n
+            {{ . }} exec POD -c starling -- {{ end }}starling doctor` names the remedy. If the setup is intended, silence the alert
+            for this code.
+          runbook: k8s/runbook.md#starlingsetupunfinished
+      - alert: StarlingNothingLimited
+        # For no_gateway and no_match, which only `doctor` has.
+        expr: >-
+          sum by (job, namespace) (starling_verdicts_total{job=~"starling.*"})
+          <= sum by (job, namespace) (starling_unmatched_requests_total{job=~"starling.*"})
+          and max by (job, namespace) (starling_counters{job=~"starling.*"}) == 0
+          and time() - min by (job, namespace) (process_start_time_seconds{job=~"starling.*"}) > 86400
+        for: 15m
+        labels: {severity: info}
+        annotations:
+          summary: No request has matched a rule of Starling in {{ or $labels.namespace $labels.job }}
+          description: >-
+            The nodes started more than a day ago. No gateway has asked them, or no rule fits its requests. Next:
+            `{{ with $labels.namespace }}kubectl -n {{ . }} exec POD -c starling -- {{ end }}starling doctor` tells which.
+          runbook: k8s/runbook.md#starlingnothinglimited
+
   - name: starling-neighborhood
     rules:
       - alert: StarlingIsolated
@@ -401,7 +447,7 @@ groups:
             low. Next: `{{ with $labels.namespace }}kubectl -n {{ . }} exec POD -c starling -- {{ end }}starling top` shows the
             callers. `{{ with $labels.namespace }}kubectl -n {{ . }} exec POD -c starling -- {{ end }}starling override set --rule
             '{{ $labels.rule }}' --limit LIMIT --expires 1h` raises the limit for an hour, to a LIMIT such as 2000/10s. Keep the
-            windows of the rule: a limit that LIMIT leaves out is not enforced meanwhile.
+            windows of the rule: a limit that LIMIT leaves out is neither enforced nor billed meanwhile.
           runbook: k8s/runbook.md#starlingdenialssurge
       - alert: StarlingBudgetsNearEnd
         # Each node counts the callers of the whole cluster.

@@ -48,7 +48,24 @@ def repeating(action, seconds_max=180):
         thread.join()
 
 
-class BreakageCase(NetworkCase):
+class Mounts:
+    """For a `ClusterCase` that runs as root."""
+
+    def mount(self, name, kind, options):
+        """A file system that only this test and the nodes that it starts from now on can see."""
+        new_namespace, private_tree, detach = 0x20000, 0x44000, 2
+        if not hasattr(self, "_has_mounts"):
+            self._has_mounts = True
+            checked(libc.unshare(new_namespace))
+            checked(libc.mount(None, b"/", None, private_tree, None))
+        path = self.directory / name
+        path.mkdir(exist_ok=True)
+        checked(libc.mount(b"test", bytes(path), kind.encode(), 0, options.encode()))
+        self.addCleanup(libc.umount2, bytes(path), detach)
+        return path
+
+
+class BreakageCase(Mounts, NetworkCase):
     """`self.n1` stays as it is; `self.n3` is the one to break."""
 
     holds = True  # False: the fault is over before the test looks, or has been held already
@@ -68,19 +85,6 @@ class BreakageCase(NetworkCase):
     def key_file(self, name):
         path = self.rules(self.starling("keygen").stdout, name)
         os.chmod(path, 0o600)
-        return path
-
-    def mount(self, name, kind, options):
-        """A file system that only this test and the nodes that it starts from now on can see."""
-        new_namespace, private_tree, detach = 0x20000, 0x44000, 2
-        if not hasattr(self, "_has_mounts"):
-            self._has_mounts = True
-            checked(libc.unshare(new_namespace))
-            checked(libc.mount(None, b"/", None, private_tree, None))
-        path = self.directory / name
-        path.mkdir(exist_ok=True)
-        checked(libc.mount(b"test", bytes(path), kind.encode(), 0, options.encode()))
-        self.addCleanup(libc.umount2, bytes(path), detach)
         return path
 
     def told(self, node):
