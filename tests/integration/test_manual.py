@@ -8,7 +8,7 @@ import pathlib
 import re
 import subprocess
 
-from harness import ClusterCase, long_window, main
+from harness import ClusterCase, long_window, main, wait_equal
 
 tree = pathlib.Path(__file__).resolve().parents[2]
 pages = {path.stem: path.read_text(encoding="utf-8") for path in [tree / "README.md", *sorted(tree.glob("docs/*.md"))]}
@@ -76,6 +76,18 @@ class Examples(ClusterCase):
 
     def test_the_guide_to_exact_limits_passes_five_of_thirty(self):
         self.run_curl_of("strict", 3)
+
+    def test_the_examples_of_runtime_changes_keep_the_bill(self):
+        rules = 'rules: [{name: api, match: {user: "*"}, limits: [{requests: 99, per: 1m}, {requests: 999, per: month}]}]'
+        node = self.node(1, config=self.rules(rules)).wait_ready()
+        commands = re.findall(r"(?m)^    starling (.*--rule api[^#\n]*)", pages["overrides"])
+        self.assertGreater(len(commands), 3)
+        for command in commands:
+            node.hit(1, user="alice")
+            done = self.starling(*command.split(), "--server", node.address)
+            self.assertEqual(done.returncode, 0, done.stderr)
+            self.assertNotIn("bill", done.stderr, command)
+        wait_equal("the bill", lambda: [row["used"] for row in node.get("/v1/usage").json()["rows"]], [len(commands)])
 
     def test_every_rules_file_is_valid_without_a_warning(self):
         for name in pages:
