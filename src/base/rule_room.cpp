@@ -6,25 +6,35 @@
 
 namespace starling {
 
-void RuleRoom::set_rules_count(std::size_t count) {
-  count = std::max<std::size_t>(count, 1);
+void RuleRoom::set_rules_count(std::size_t count, std::span<const RuleTag> sent) {
+  sent_.assign(sent.begin(), sent.end());
+  std::ranges::sort(sent_);
+  count = std::max(count, sent.size() + 1) - sent.size();
   reserve_ = size_ / 4 / (count + 1);
+  sent_reserve_ = reserve_ / (sent.size() + 1);
   reserves_max_ = (count + 3) * reserve_;  // with the three tags that are no rules
-  shared_ = size_ - reserve_;
+  shared_ = size_ - sent_reserve_;
   shared_used_ = 0;
-  for (const auto& [rule, used] : used_) shared_used_ += above_reserve(used);
+  last_rule_ = no_tag;
+  for (const auto& [rule, used] : used_) shared_used_ += above(reserve_of(RuleTag{rule}), used);
+}
+
+std::size_t RuleRoom::reserve_of(RuleTag rule) const {
+  if (sent_.empty()) return reserve_;
+  return rule == request_limits_tag || std::ranges::binary_search(sent_, rule) ? sent_reserve_ : reserve_;
 }
 
 std::size_t& RuleRoom::select(RuleTag rule) {
   last_used_ = &used_[rule.value];
   last_rule_ = rule;
+  last_reserve_ = reserve_of(rule);
   return *last_used_;
 }
 
 void RuleRoom::give_back(RuleTag rule, std::size_t amount) {
   std::size_t& used = last_rule_ == rule ? *last_used_ : select(rule);
   STARLING_CHECK(amount <= used);
-  shared_used_ -= above_reserve(used) - above_reserve(used - amount);
+  shared_used_ -= above(last_reserve_, used) - above(last_reserve_, used - amount);
   used -= amount;
   total_ -= amount;
   if (used > 0) return;

@@ -7,12 +7,17 @@
 /// Any tag gets a reserve, also that of a rule which only a peer has. So the sum of all reserves in use has a
 /// bound of its own, and the table holds at most 11/8 of the size.
 ///
+/// Limits that requests send may have thousands of names, so they divide a single reserve among them. The
+/// shared part then grows, so that one of them can still hold the whole size, and the bound is 12/8.
+///
 /// Source: "sharing with a minimum allocation" of Kamoun and Kleinrock (1980), for the buffers of a switch.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
+#include <span>
 #include <unordered_map>
+#include <vector>
 
 #include "base/row_label.hpp"
 
@@ -25,7 +30,8 @@ class RuleRoom {
   RuleRoom& operator=(const RuleRoom&) = delete;
 
   /// A quarter of the size is divided among the rules and the limits that come with requests. O(tags in use).
-  void set_rules_count(std::size_t count);
+  /// `sent`: the tags of those among the `count` rules that requests send.
+  void set_rules_count(std::size_t count, std::span<const RuleTag> sent = {});
 
   /// True if the rule may take more.
   bool fits(RuleTag rule) const { return has_shared_room() || has_reserve(rule); }
@@ -35,13 +41,13 @@ class RuleRoom {
   }
   /// True if the rule holds less than its reserve.
   bool has_reserve(RuleTag rule) const {
-    return used_by(rule) < reserve_ && total_ - shared_used_ < reserves_max_;
+    return used_by(rule) < reserve_of(rule) && total_ - shared_used_ < reserves_max_;
   }
 
   /// Also where it does not fit.
   void take(RuleTag rule, std::size_t amount = 1) {
     std::size_t& used = last_rule_ == rule ? *last_used_ : select(rule);
-    shared_used_ += used >= reserve_ ? amount : above_reserve(used + amount);
+    shared_used_ += used >= last_reserve_ ? amount : above(last_reserve_, used + amount);
     used += amount;
     total_ += amount;
   }
@@ -51,20 +57,25 @@ class RuleRoom {
   /// The rule that holds the most. O(tags in use).
   RuleTag fullest() const;
   /// How much of the size that rule cannot take any more. O(1) if any rule is above its reserve.
-  std::size_t filled() const { return shared_used_ > 0 ? reserve_ + shared_used_ : used_by(fullest()); }
+  std::size_t filled() const { return shared_used_ > 0 ? sent_reserve_ + shared_used_ : used_by(fullest()); }
   std::size_t shared_left() const { return shared_ > shared_used_ ? shared_ - shared_used_ : 0; }
   std::size_t total() const { return total_; }
   std::size_t size() const { return size_; }
   std::size_t reserve() const { return reserve_; }
+  std::size_t reserve_of(RuleTag rule) const;
 
  private:
   static constexpr RuleTag no_tag{rule_tag_max + 1};
 
-  std::size_t above_reserve(std::size_t used) const { return used > reserve_ ? used - reserve_ : 0; }
+  static std::size_t above(std::size_t reserve, std::size_t used) {
+    return used > reserve ? used - reserve : 0;
+  }
   std::size_t& select(RuleTag rule);
 
   std::size_t size_;
   std::size_t reserve_ = 0;
+  std::size_t sent_reserve_ = 0;
+  std::vector<RuleTag> sent_;  // sorted
   std::size_t reserves_max_ = 0;
   std::size_t shared_ = 0;
   std::size_t shared_used_ = 0;
@@ -73,6 +84,7 @@ class RuleRoom {
   // A flood is of one rule, so most calls need no lookup.
   RuleTag last_rule_ = no_tag;
   std::size_t* last_used_ = nullptr;
+  std::size_t last_reserve_ = 0;
 };
 
 }  // namespace starling

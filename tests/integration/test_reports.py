@@ -47,9 +47,11 @@ rules:
         above = self.report(node, 800)
         self.assertEqual((above.status, above.headers["X-RateLimit-Remaining"]), (200, "0"))
         self.assertNotIn("Retry-After", above.headers)
+        self.report(node, 0)
         page = Page(request(node.address, ADMIN_PORT, "/metrics").body.decode())
         verdicts = {result: page.value("starling_verdicts_total", result=result) for result in ("allowed", "denied", "exceeded")}
-        self.assertEqual(verdicts, {"allowed": 1, "denied": 0, "exceeded": 1})
+        self.assertEqual(verdicts, {"allowed": 0, "denied": 0, "exceeded": 1})
+        self.assertEqual({result: page.sum("starling_decisions_total", result=result) for result in verdicts}, verdicts)
         row = json.loads(request(node.address, ADMIN_PORT, "/v1/top?by=hits").body)["rows"][0]
         self.assertEqual((row["used"], row["denied_here"], row["exceeded_here"]), (1100, 0, 800))
 

@@ -77,7 +77,8 @@ void add_decisions(const Snapshot& snapshot, FamilyList& out) {
   const EngineCounts& engine = snapshot.node.engine;
   add_verdicts_of(by_name(snapshot.node.rules), out);
   out.counter("starling_verdicts_total",
-              "Requests by overall verdict. failed: could not be decided because of an error, and allowed "
+              "Requests by overall verdict. Reports count only as exceeded. failed: could not be decided "
+              "because of an error, and allowed "
               "unless the gateway blocks requests on errors.");
   out.add({{"result", "allowed"}}, engine.allowed);
   out.add({{"result", "denied"}}, engine.denied);

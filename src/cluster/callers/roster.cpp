@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <tuple>
+#include <vector>
 
 #include "callers/name_book.hpp"
 #include "rules/limit_window.hpp"
@@ -45,6 +46,13 @@ CounterKey key_of_loss(const Window& envelope, std::string_view rule, Roster::Lo
 }
 
 }  // namespace
+
+void Roster::set_rules_count(std::size_t count, std::span<const std::string_view> sent) {
+  std::vector<RuleTag> tags;
+  tags.reserve(sent.size());
+  for (const std::string_view rule : sent) tags.push_back(rule_tag_of(hash_of_rule(rule)));
+  room_.set_rules_count(count, tags);
+}
 
 bool Roster::Before::operator()(const Term& a, const Term& b) const {
   const auto numbers = [](const Term& term) {

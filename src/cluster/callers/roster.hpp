@@ -18,6 +18,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string_view>
 
 #include "base/ids.hpp"
@@ -54,7 +55,8 @@ class Roster {
   using Terms = std::map<Term, std::size_t, Before>;
 
   explicit Roster(std::size_t bytes_max) : room_(bytes_max) {}
-  void set_rules_count(std::size_t count) { room_.set_rules_count(count); }
+  /// As in `RuleRoom`, but `sent` has names.
+  void set_rules_count(std::size_t count, std::span<const std::string_view> sent = {});
 
   static Window envelope_of(const Term& term) {
     return {.length_s = term.window_s, .id = WindowId{term.begins_s / term.window_s}};

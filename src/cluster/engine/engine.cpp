@@ -315,8 +315,12 @@ CountedDecision Engine::conclude(const Request& request, AppliedLimits& applied,
   if (decision.has_banned) [[unlikely]]
     top_.note_bans(request, decision, around.wall);
   secrets_.on_decision(request, decision, around.wall);
-  ++(decision.allowed ? counts_.allowed : decision.exceeded ? counts_.exceeded : counts_.denied);
-  if (decision.learned) ++counts_.learned;
+  if (!only_reports(request)) {
+    ++(decision.allowed ? counts_.allowed : decision.exceeded ? counts_.exceeded : counts_.denied);
+    if (decision.learned) ++counts_.learned;
+  } else if (decision.exceeded) {
+    ++counts_.exceeded;
+  }
   if (decision.truncated) ++counts_.truncated;
   for (const LimitStatus& status : decision.limits) {
     if (!status.counted) ++counts_.uncounted;
@@ -423,8 +427,11 @@ PreparedRules Engine::replace_rules(PreparedRules rules) {
 void Engine::on_rules() {
   upkeep_.on_rules();
   const std::size_t count = limiter_.rules().rules.size();
-  counters_.set_rules_count(count);
-  roster_.set_rules_count(count);
+  counters_.set_rules_count(count, limiter_.sent_tags());
+  std::vector<std::string_view> sent;
+  for (const Rule& rule : rules().rules)
+    if (rule.is_sent) sent.push_back(rule.name);
+  roster_.set_rules_count(count, sent);
   strict_.on_rules();
   pauses_.on_rules(limiter_.rules());
 }

@@ -12,6 +12,7 @@
 #include <absl/container/flat_hash_map.h>
 
 #include <array>
+#include <span>
 
 #include "base/rule_room.hpp"
 #include "gossip/gossip.hpp"
@@ -58,7 +59,9 @@ class Allowances {
   std::size_t size() const { return tickets_.size(); }
   /// True if the rule of the account has no room for another allowance.
   bool full(const Account& account) const { return !room_.fits(account.counter.label.rule()); }
-  void set_rules_count(std::size_t count) { room_.set_rules_count(count); }
+  void set_rules_count(std::size_t count, std::span<const RuleTag> sent = {}) {
+    room_.set_rules_count(count, sent);
+  }
 
  private:
   struct Ticket {

@@ -42,8 +42,8 @@ StrictAdmission::StrictAdmission(Duration wait_max, Limiter& limiter, const Coun
 
 void StrictAdmission::on_rules() {
   const std::vector<Rule>& rules = limiter_.rules().rules;
-  allowances_.set_rules_count(rules.size());
-  waiting_room_.set_rules_count(rules.size());
+  allowances_.set_rules_count(rules.size(), limiter_.sent_tags());
+  waiting_room_.set_rules_count(rules.size(), limiter_.sent_tags());
   has_strict_rule_ =
       std::ranges::any_of(rules, [](const Rule& rule) { return rule.admission == Admission::strict; });
   // Members may come and go before the first request.

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstddef>
+#include <span>
 
 #include "base/rule_room.hpp"
 
@@ -13,9 +14,9 @@ class WaitingRoom {
   static constexpr std::size_t requests_max = 20'000;
   static constexpr std::size_t bytes_max = std::size_t{32} << 20U;
 
-  void set_rules_count(std::size_t count) {
-    requests_.set_rules_count(count);
-    bytes_.set_rules_count(count);
+  void set_rules_count(std::size_t count, std::span<const RuleTag> sent = {}) {
+    requests_.set_rules_count(count, sent);
+    bytes_.set_rules_count(count, sent);
   }
   bool fits(RuleTag rule) const { return requests_.fits(rule) && bytes_.fits(rule); }
   void enter(RuleTag rule, std::size_t bytes) {

@@ -175,7 +175,9 @@ class CounterTable {
   }
   bool has_room_for_own(const CounterId& id) const { return has_room_for_own(find(id), id); }
   const TableRoom& room() const { return room_; }
-  void set_rules_count(std::size_t count) { room_.set_rules_count(count); }
+  void set_rules_count(std::size_t count, std::span<const RuleTag> sent = {}) {
+    room_.set_rules_count(count, sent);
+  }
   /// O(rules).
   TableUse use() const;
 

@@ -39,10 +39,10 @@ TableRoom::TableRoom(std::size_t counters_max, std::size_t numbers_max)
       mark_numbers_max_(for_marks(numbers_max, 4096)),
       caller_rows_max_(rows_max_of(counters_max) - marks_max_) {}
 
-void TableRoom::set_rules_count(std::size_t count) {
-  counters_.set_rules_count(count);
-  numbers_.set_rules_count(count);
-  bans_.set_rules_count(count);
+void TableRoom::set_rules_count(std::size_t count, std::span<const RuleTag> sent) {
+  counters_.set_rules_count(count, sent);
+  numbers_.set_rules_count(count, sent);
+  bans_.set_rules_count(count, sent);
 }
 
 /// Refunds need the mark of their window, and an operator must be able to correct a count in a flood. With
@@ -80,7 +80,9 @@ bool TableRoom::is_crowded() const {
 }
 
 bool TableRoom::needs_shared_room(RuleTag rule) const {
-  const auto needs = [&](const RuleRoom& room) { return 8 * room.used_by(rule) >= 7 * room.reserve(); };
+  const auto needs = [&](const RuleRoom& room) {
+    return 8 * room.used_by(rule) >= 7 * room.reserve_of(rule);
+  };
   return needs(counters_) || needs(numbers_);
 }
 

@@ -16,6 +16,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <span>
 
 #include "base/row_label.hpp"
 #include "base/rule_room.hpp"
@@ -43,7 +44,7 @@ struct TableUse {
 class TableRoom {
  public:
   TableRoom(std::size_t counters_max, std::size_t numbers_max);
-  void set_rules_count(std::size_t count);
+  void set_rules_count(std::size_t count, std::span<const RuleTag> sent = {});
 
   /// All row numbers of a table with this `counters_max` are below it.
   static constexpr std::size_t rows_max_of(std::size_t counters_max) { return 4 * counters_max + 2048; }

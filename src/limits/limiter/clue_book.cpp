@@ -59,7 +59,7 @@ void ClueBook::on_time(std::uint64_t now_s) {
 
 bool ClueBook::may_replace(const Clue& old, const Clue& clue, Source source) const {
   if (old.until_s > now_s_ && old.rule != clue.rule) {
-    if (room_.used_by(old.rule) <= room_.reserve()) return false;
+    if (room_.used_by(old.rule) <= room_.reserve_of(old.rule)) return false;
     if (clue.until_s > now_s_ && room_.has_reserve(clue.rule)) return true;
   }
   // A copy displaces only clues that end earlier, and else leaves the hand where it is. Otherwise two full

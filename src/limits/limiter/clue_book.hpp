@@ -12,6 +12,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <map>
+#include <span>
 #include <utility>
 #include <vector>
 
@@ -34,7 +35,9 @@ class ClueBook {
 
   explicit ClueBook(std::uint32_t clues_max) : clues_max_(clues_max), index_(clues_max), room_(clues_max) {}
 
-  void set_rules_count(std::size_t count) { room_.set_rules_count(count); }
+  void set_rules_count(std::size_t count, std::span<const RuleTag> sent = {}) {
+    room_.set_rules_count(count, sent);
+  }
   /// Clues that are not needed after this second no longer take from the reserve of their rule.
   void on_time(std::uint64_t now_s);
 

@@ -83,13 +83,16 @@ CountedDecision Limiter::decide(const Request& request, AppliedLimits& applied, 
   CountedDecision decision = judge_all(applied, around, counters);
   if (applied.traits.has_calls)
     for (AppliedLimit& limit : applied.all) judge_outcomes(limit, usage_, around, counters);
-  tallies_.on_decision(decision.limits, applied.traits.domain_number);
+  if (only_reports(request))
+    tallies_.on_report(decision.limits, applied.traits.domain_number);
+  else
+    tallies_.on_decision(decision.limits, applied.traits.domain_number);
 
   usage_.charges().clear();
   if (applied.traits.has_bans) bans_.mark_if_late(applied, around, counters);
   for (AppliedLimit& limit : applied.all)
     if (is_countable(limit.status.kind(), begins)) count(limit, decision.allowed, around, counters);
-  if (applied.traits.has_calls || request.is_report || !request.lease.empty())
+  if (applied.traits.has_calls || only_reports(request))
     count_calls_and_refunds(request, applied, begins, around, counters, decision);
   if (!decision.allowed && applied.traits.has_bans && request.hits > 0)  // `hits=0` only looks
     decision.has_banned |= bans_.begin(applied, around.wall, counters);
@@ -238,8 +241,11 @@ void Limiter::count_calls_and_refunds(const Request& request, AppliedLimits& app
 
 void Limiter::on_rules() {
   tallies_.replace_rules(rules(), finder_.rules().index.domain_names());
-  leases_.set_rules_count(rules().rules.size());
-  callers().clues().set_rules_count(rules().rules.size());
+  sent_tags_.clear();
+  for (std::uint32_t rule = 0; rule < rules().rules.size(); ++rule)
+    if (rules().rules[rule].is_sent) sent_tags_.push_back(finder_.rules().index.tag(rule));
+  leases_.set_rules_count(rules().rules.size(), sent_tags_);
+  callers().clues().set_rules_count(rules().rules.size(), sent_tags_);
 }
 
 IndexedRules Limiter::replace_rules(IndexedRules rules) {

@@ -59,6 +59,11 @@ struct CountedDecision : Decision {
   bool has_banned = false;  ///< a limit has `Denial::banned`
 };
 
+/// True if it tells of a call that has ended. No client waits for its verdict.
+inline bool only_reports(const Request& request) {
+  return request.is_report || !request.lease.empty();
+}
+
 /// `no` is for a request whose end no gateway will report.
 enum class BeginsCall : std::uint8_t { no, yes };
 
@@ -143,6 +148,8 @@ class Limiter {
     finder_.set_runtime_overrides(std::move(overrides));
   }
   const RuleSet& rules() const { return *finder_.rules().rules; }
+  /// Of the rules that requests send.
+  std::span<const RuleTag> sent_tags() const { return sent_tags_; }
   /// The same rules for use after a reload, which does not change or delete them.
   std::shared_ptr<const RuleSet> shared_rules() const { return finder_.rules().rules; }
   const std::vector<RuntimeOverride>& runtime_overrides() const { return finder_.runtime_overrides(); }
@@ -167,6 +174,7 @@ class Limiter {
   Bans bans_{hash_, usage_.charges()};
   Turns turns_;
   RuleTallies tallies_;
+  std::vector<RuleTag> sent_tags_;
   std::uint64_t changes_count_ = 0;
   AppliedLimits scratch_;  // the memory for the result of `find`, so that a request allocates nothing
 };

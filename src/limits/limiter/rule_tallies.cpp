@@ -41,6 +41,14 @@ void RuleTallies::replace_rules(const RuleSet& set, std::span<const std::string_
                                    : row_of(domains[i], request_limits_name, false)});
 }
 
+void RuleTallies::on_report(std::span<const LimitStatus> limits, std::uint32_t domain) {
+  ++request_;
+  for (const LimitStatus& limit : limits)
+    if (!limit.allowed && limit.exceeded && limit.enforced)
+      count(limit.rule_index == no_rule ? domains_[domain] : rules_[limit.rule_index], RuleVerdict::exceeded,
+            limit.denial);
+}
+
 const std::string& RuleTallies::key_of(std::string_view domain, std::string_view rule) {
   key_.assign(domain).append(1, '\0').append(rule);  // names have no NUL
   return key_;

@@ -76,6 +76,9 @@ class RuleTallies {
     }
   }
 
+  /// A report is no request, so it counts only where it has exceeded an enforced limit.
+  void on_report(std::span<const LimitStatus> limits, std::uint32_t domain);
+
   /// The tallies of the current rules, and all others that counted something, in the order of their creation.
   std::vector<RuleTally> list() const;
 

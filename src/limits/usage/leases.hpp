@@ -47,7 +47,9 @@ class Leases {
   void settle(const Receipts::YieldsTo& yields_to, const ClusterState& around, CounterTable& counters);
 
   std::size_t open_count() const { return open_.size(); }
-  void set_rules_count(std::size_t count) { open_.room().set_rules_count(count); }
+  void set_rules_count(std::size_t count, std::span<const RuleTag> sent = {}) {
+    open_.room().set_rules_count(count, sent);
+  }
   const CallTotals& totals() const { return totals_; }
 
  private:

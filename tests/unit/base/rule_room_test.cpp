@@ -4,6 +4,7 @@
 
 #include <array>
 #include <cstdint>
+#include <vector>
 
 #include "base/random.hpp"
 
@@ -39,6 +40,19 @@ TEST_SUITE("base.rule_room") {
     room.set_rules_count(5);
     CHECK(take_all(room, 7) == 0);
     for (std::uint32_t rule = 8; rule < 12; ++rule) CHECK(take_all(room, rule) == 50);
+  }
+
+  TEST_CASE("thousands of sent limits divide one reserve, and leave those of the other rules") {
+    RuleRoom room(120'000);
+    std::vector<RuleTag> sent(3000);
+    for (std::uint32_t i = 0; i < sent.size(); ++i) sent[i] = RuleTag{5000 - i};
+    room.set_rules_count(2 + sent.size(), sent);
+    CHECK(take_all(room, 5000) == 120'000);
+    for (std::uint32_t rule = 2001; rule < 5000; ++rule) REQUIRE(take_all(room, rule) == 3);
+    CHECK(take_all(room, 7) == 10'000);
+    CHECK(take_all(room, 8) == 10'000);
+    for (std::uint32_t rule = 9; rule < 100; ++rule) take_all(room, rule);
+    CHECK(room.total() <= 180'000);
   }
 
   TEST_CASE("any number of tags holds at most eleven eighths of the size") {
