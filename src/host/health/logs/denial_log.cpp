@@ -6,15 +6,24 @@
 #include "base/amount_text.hpp"
 #include "callers/principal_text.hpp"
 #include "rules/duration_text.hpp"
+#include "rules/limit_window.hpp"
 #include "rules/sent_limit.hpp"
 
 namespace starling {
 namespace {
 
-constexpr std::uint8_t said_denied = 1;
-constexpr std::uint8_t said_learning = 2;
-constexpr std::uint8_t said_exceeded = 4;
 constexpr std::string_view rule_of_requests = "(request)";  // as in the metrics
+
+/// One bit for each reason and each of the three messages.
+std::uint32_t saying_of(const LimitStatus& status) {
+  static_assert(3 * DenialCounts().size() <= 32);
+  const unsigned message = !status.enforced ? 0 : status.exceeded ? 1 : 2;
+  return 1U << (3 * static_cast<unsigned>(status.denial) + message);
+}
+
+std::uint64_t first_second_of(const Window& window) {
+  return window.id.value * window.length_s;
+}
 
 }  // namespace
 
@@ -27,26 +36,28 @@ void DenialLog::on_denied(const Request& request, const CountedDecision& decisio
                           Instant now, WallTime wall) {
   for (std::size_t i = 0; i < decision.limits.size(); ++i) {
     const LimitStatus& status = decision.limits[i];
-    if (status.allowed || status.unlimited) continue;
-    const std::uint8_t saying = !status.enforced  ? said_learning
-                                : status.exceeded ? said_exceeded
-                                                  : said_denied;
-    if (note(decision.counters[i], saying, now, wall)) say(request, status, rules);
+    if (status.allowed || status.unlimited || (only_reports(request) && !status.exceeded)) continue;
+    if (note(decision.counters[i], status, now, wall)) say(request, status, rules);
   }
 }
 
 /// Remembers the denial. Returns true if it must be logged.
-bool DenialLog::note(const CounterId& counter, std::uint8_t saying, Instant now, WallTime wall) {
+bool DenialLog::note(const CounterId& counter, const LimitStatus& status, Instant now, WallTime wall) {
+  const std::uint32_t saying = saying_of(status);
   const auto found = rows_.find(counter);
-  if (found != rows_.end() && (found->second & saying) != 0) return false;
+  if (found != rows_.end() && (found->second.said & saying) != 0) return false;
   if (found == rows_.end() && rows_.size() >= rows_max && now >= forget_again_) forget(now, wall);
   const bool has_room = found != rows_.end() || rows_.size() < rows_max;
   if (!has_room || !take_line(now)) {
     ++unsaid_;
-    if (saying == said_learning) ++unsaid_learning_;
+    if (!status.enforced) ++unsaid_learning_;
     return false;
   }
-  rows_[counter] |= saying;
+  Row& row = rows_[counter];
+  row.said |= saying;
+  row.lasts_s = status.kind() == LimitKind::calendar
+                    ? static_cast<std::uint32_t>(end_s_of(status) - first_second_of(counter.window))
+                    : counter.window.length_s;
   return true;
 }
 
@@ -90,9 +101,10 @@ void DenialLog::say(const Request& request, const LimitStatus& status, const Rul
 /// Forgets all windows except the current ones. After a clock step, that includes windows in the future.
 void DenialLog::forget(Instant now, WallTime wall) {
   forget_again_ = now + forget_interval_min;
+  const std::uint64_t now_s = ms_since_epoch(wall) / 1000;
   absl::erase_if(rows_, [&](const auto& row) {
-    const Window& window = row.first.window;
-    return Window::at(wall, window.length_s).id != window.id;
+    const std::uint64_t began_s = first_second_of(row.first.window);
+    return now_s < began_s || now_s >= began_s + row.second.lasts_s;
   });
 }
 

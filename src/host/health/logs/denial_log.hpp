@@ -1,5 +1,5 @@
 /// Logs which callers are denied, for `--log-denials`: one line when a limit first denies a principal in a
-/// window, and none for further denials in that window.
+/// window for a reason, and none for further such denials in that window.
 ///
 /// The id of a counter identifies limit, principal and window, so a set of these ids is enough to remember
 /// what was logged. Each limit of a rule has its own lines. Reloading the rules does not repeat a line; a new
@@ -59,16 +59,21 @@ class DenialLog {
   std::size_t rows_count() const { return rows_.size(); }
 
  private:
+  struct Row {
+    std::uint32_t said = 0;     ///< bit set: the kinds of line that were logged
+    std::uint32_t lasts_s = 0;  ///< from the beginning of its window; a calendar period may outlast that
+  };
+
   void on_denied(const Request& request, const CountedDecision& decision, const RuleSet& rules, Instant now,
                  WallTime wall);
-  bool note(const CounterId& counter, std::uint8_t saying, Instant now, WallTime wall);
+  bool note(const CounterId& counter, const LimitStatus& status, Instant now, WallTime wall);
   bool take_line(Instant now);
   void say(const Request& request, const LimitStatus& status, const RuleSet& rules);
   void forget(Instant now, WallTime wall);
 
   Log log_;
   SecretKeys secret_keys_;
-  absl::flat_hash_map<CounterId, std::uint8_t> rows_;  ///< bit set: the kinds of line that were logged
+  absl::flat_hash_map<CounterId, Row> rows_;
   Instant forget_again_{};
   Instant second_ends_{};
   std::uint32_t lines_in_second_ = 0;

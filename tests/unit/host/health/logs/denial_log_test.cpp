@@ -160,6 +160,7 @@ TEST_SUITE("health.denial_log") {
         bench.taken() ==
         Lines{
             R"(denied rule=both principal="user=alice" limit=3 per=1s reason=cost learning=false amount=3 unit=requests)",
+            R"(denied rule=both principal="user=alice" limit=5 per=1h reason=cost learning=false amount=5 unit=requests)",
             R"(denied rule=other principal="user=alice" limit=100 per=1m reason=cost learning=false amount=100 unit=requests)"});
   }
 
