@@ -6,8 +6,10 @@
 #include <array>
 #include <cstdint>
 #include <string_view>
+#include <utility>
 
 #include "admin/override_reach.hpp"
+#include "base/endpoint.hpp"
 #include "health/logs/override_texts.hpp"
 #include "metrics/page.hpp"
 
@@ -19,6 +21,38 @@ std::string NodeService::metrics() {
                         .requests = views_.requests(),
                         .loop_busy = loop_meter_.busy(),
                         .process = metrics::process_usage()});
+}
+
+tl::expected<std::span<const Entry>, std::string> NodeService::resolve(std::string_view domain,
+                                                                       std::span<const Entry> given,
+                                                                       std::string_view only_rule) {
+  std::vector<Entry> caller(given.begin(), given.end());
+  spelling_.apply(caller);
+  // A gateway may mark any value as an address. Only the counts tell whether it has done so.
+  networks_.clear();
+  for (Entry& entry : caller) {
+    const auto address = Address::parse(entry.value);
+    if (!address || !entry.counted_as.empty()) continue;
+    Entry other = entry;
+    networks_.assign(other, *address);
+    if (other.counted_as.empty() && other.value == entry.value) continue;
+    const std::size_t as_text = traces_of(domain, caller, only_rule);
+    std::swap(entry, other);
+    if (traces_of(domain, caller, only_rule) <= as_text) entry = other;
+  }
+  return node_.resolve(domain, caller, only_rule);
+}
+
+std::size_t NodeService::traces_of(std::string_view domain, std::span<const Entry> caller,
+                                   std::string_view only_rule) {
+  const auto resolved = node_.resolve(domain, caller, only_rule);
+  if (!resolved) return 0;
+  const Descriptor descriptor{.entries = *resolved};
+  const Request about{.domain = domain, .descriptors = std::span(&descriptor, 1), .hits = 0};
+  const auto is_meant = [&](const auto& view) { return only_rule.empty() || view.rule == only_rule; };
+  const auto is_ban = [&](const LimitView& view) { return is_meant(view) && view.banned_for_ms > 0; };
+  return static_cast<std::size_t>(std::ranges::count_if(node_.counters(about), is_meant) +
+                                  std::ranges::count_if(node_.limits(about), is_ban));
 }
 
 void NodeService::watch() {

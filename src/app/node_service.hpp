@@ -12,6 +12,7 @@
 #include "admin/admin_service.hpp"
 #include "app/second_tries.hpp"
 #include "check/caller_spelling.hpp"
+#include "check/given_addresses.hpp"
 #include "frontend/check_service.hpp"
 #include "frontend/request_count.hpp"
 #include "io/loop_meter.hpp"
@@ -33,6 +34,7 @@ class NodeService final : public CheckService, public admin::AdminService {
               Views views)
       : node_(node),
         spelling_(settings.secret_keys, settings.address_keys, settings.client_prefixes),
+        networks_(settings.client_prefixes),
         second_tries_(loop, node),
         loop_meter_(loop_meter),
         log_(std::move(log)),
@@ -72,9 +74,7 @@ class NodeService final : public CheckService, public admin::AdminService {
   }
   tl::expected<std::span<const Entry>, std::string> resolve(std::string_view domain,
                                                             std::span<const Entry> given,
-                                                            std::string_view only_rule) override {
-    return node_.resolve(domain, given, only_rule);
-  }
+                                                            std::string_view only_rule) override;
   tl::expected<const SentLimit*, std::string> take_limit(const SentTexts& texts,
                                                          std::span<const Entry> entries,
                                                          bool is_kept) override {
@@ -101,6 +101,7 @@ class NodeService final : public CheckService, public admin::AdminService {
   std::vector<FrontEndStatus> front_ends() const override { return views_.front_ends(); }
   std::string metrics() override;
   std::vector<CounterView> counters(const Request& request) override { return node_.counters(request); }
+  std::vector<LimitView> limits(const Request& request) override { return node_.limits(request); }
   tl::expected<std::size_t, std::string> correct(const Request& request, std::string_view rule, Hits used,
                                                  std::string_view by,
                                                  std::optional<std::uint32_t> window_s) override {
@@ -123,9 +124,12 @@ class NodeService final : public CheckService, public admin::AdminService {
  private:
   /// Passes the front ends' totals of errors and of what checks have lacked to the node.
   void watch();
+  /// How many counters and bans this caller has.
+  std::size_t traces_of(std::string_view domain, std::span<const Entry> caller, std::string_view only_rule);
 
   EngineDriver& node_;
   check::CallerSpelling spelling_;
+  check::GivenAddresses networks_;  // the texts for `resolve`
   SecondTries second_tries_;
   const LoopMeter& loop_meter_;
   Log log_;

@@ -5,7 +5,7 @@ import json
 import urllib.error
 import urllib.request
 
-from harness import ClusterCase, main, wait_equal, wait_until
+from harness import HTTP_PORT, ClusterCase, main, request, wait_equal, wait_until
 
 
 class Counters(ClusterCase):
@@ -58,6 +58,125 @@ class Counters(ClusterCase):
             urllib.request.urlopen(request, timeout=10)
         self.assertEqual(refused.exception.code, 403)
         refused.exception.close()
+
+
+RULES = """
+rules:
+  - {name: search, match: {route: search, user: "*"}, limits: [{requests: 2, per: year}]}
+  - {name: door, match: {ip: "*"}, limits: [{requests: 1, per: 300d}], ban: 1h}
+  - {name: login, match: {account: "*"}, limits: [{requests: 2, per: 300d}], count_statuses: [401]}
+  - {name: money, match: {team: "*"}, limits: [{usd: 25, per: year}, {usd: 99, per: 300d}], expected_cost: 1}
+  - {name: keys, match: {api_key: "*"}, limits: [{requests: 5, per: year}], overrides: [{match: {api_key: "sk-pro-*"}, limits: [{requests: 50, per: year}]}]}
+  - {name: plans, match: {org: "*"}, limits: [{requests: 5, per: year}], overrides: [{match: {plan: pro}, limits: [{requests: 50, per: year}]}]}
+  - {name: quick, match: {job: "*"}, limits: [{requests: 1, per: 2s}], overrides: [{match: {job: big}, limits: [{requests: 50, per: 2s}]}]}
+"""
+
+
+class Answers(ClusterCase):
+    """Why a caller is denied, and which limit it has now."""
+
+    def start(self, **settings):
+        self.one = self.node(1, config=self.rules(RULES), **settings).wait_ready()
+
+    def said(self, command):
+        done = self.starling(*command.split(), "--server", self.one.address)
+        self.assertEqual(done.returncode, 0, done.stderr + done.stdout)
+        return " ".join(done.stdout.split())
+
+    def report(self, query):
+        self.assertEqual(request(self.one.address, HTTP_PORT, "/v1/report?" + query, method="POST").status, 200)
+
+    def test_missing_keys_overrides_and_unknown_rules_are_named(self):
+        self.start()
+        self.one.hit(2, route="search", user="x")
+        self.assertIn("rule search also needs route", self.said("counters show user=x"))
+        self.assertIn("denies this caller: the limit of 2 per year is used up", self.said("counters show user=x route=search"))
+        self.assertIn("no rule", self.said("counters show user=x route=other"))
+        self.assertIn("rule plans has overrides that depend on plan", self.said("counters show org=a"))
+        self.assertIn("50 per year by an override in the rules file", self.said("counters show org=a plan=pro"))
+        self.said("override set --rule keys --match api_key=sk-secret --limit 0/year --expires 1h")
+        shown = self.said("counters show api_key=sk-secret")
+        self.assertRegex(shown, "blocked by a limit of 0.*by a runtime override, until 2")
+        self.assertNotIn("sk-secret", shown)
+        self.assertIn('no rule named "nosuch"', self.said("top --rule nosuch"))
+
+    def test_a_ban_is_shown_and_lifted_by_the_address_that_the_gateway_has_sent(self):
+        self.start()
+        for address, headers in (("2001:db8::5", {"Starling-Address": "ip"}), ("2001:db8:1::5", {})):
+            def check(address=address, headers=headers):
+                return request(self.one.address, HTTP_PORT, f"/v1/check?ip={address}", headers=headers).status
+
+            self.assertEqual([check(), check()], [200, 429])
+            self.assertIn("before: 1 used", self.said(f"counters reset --rule door ip={address}"))
+            shown = self.said(f"counters show ip={address}")
+            self.assertIn("it is banned for another", shown)
+            self.assertEqual("/64" in shown, bool(headers))
+            self.assertIn("banned", self.said("top"))
+            self.assertIn("before: banned for another", self.said(f"ban lift --rule door ip={address}"))
+            self.assertNotIn("banned", self.said("top"))
+            self.assertEqual(check(), 200)
+
+    def test_open_requests_are_told_from_failures_and_each_reason_is_logged_once(self):
+        self.start(log_denials="on")
+        leases = [self.one.check(account="a").headers["Starling-Lease"] for _ in range(2)]
+        for lease, words in zip(leases, ("running calls hold.*1 failed, 1 still open", "is used up.*2 failed, 0 still open")):
+            self.report(f"starling-lease={lease}&status=401")
+            self.assertRegex(self.said("counters show account=a"), words)
+            self.assertEqual([self.one.check(account="a").status for _ in range(3)], [429] * 3)
+        self.assertEqual(self.one.metrics().value("starling_verdicts_total", result="allowed"), 2)
+        self.one.terminate()
+        log = self.one.wait_log("reason=limit")
+        self.assertEqual([log.count("reason=in_flight"), log.count("reason=limit")], [1, 1])
+
+    def test_a_spent_period_is_logged_once_whenever_it_has_begun(self):
+        rules = [{"name": f"r{month}", "match": {"user": "*"}, "limits": [{"requests": 0, "per": "year", "starts_on": f"{month:02}-01"}]}
+                 for month in range(1, 13)]
+        rules.append({"name": "clock", "match": {"user": "*"}, "limits": [{"requests": 0, "per": "1s"}]})
+        node = self.node(1, config=self.rules(json.dumps({"rules": rules})), log_denials="on").wait_ready()
+        wait_until("several windows", lambda: node.check(user="a").status == 429 and node.wait_log().count("denied rule=clock") > 3)
+        self.assertEqual(node.wait_log().count("denied rule=r"), 12)
+
+    def test_a_change_that_lowers_a_bill_says_so(self):
+        self.start()
+        self.report("team=a&usd=10")
+        self.assertRegex(self.said("counters reset --rule money --per 300d team=a"), "before: 10 usd used of the limit per 300d$")
+        self.assertNotIn("bill", self.said("counters set --rule money --used 12 team=a"))
+        self.assertRegex(self.said("counters reset --rule money team=a"), "takes 12 usd off the bill.*--per year --used 12.*ignore add")
+
+    def test_top_has_the_present_limit_or_none_also_after_a_restart(self):
+        def limits():
+            return {row["used"]: row["limit"] for row in self.one.get("/v1/top?by=usage").json()["rows"] if row["principal"]}
+
+        saved = {"state_dir": f"{self.rules(RULES)}.state", "state_names": "on"}
+        self.start(**saved)
+        self.one.hit(4, api_key="sk-a")
+        self.one.hit(6, api_key="sk-pro-b")
+        self.one.hit(5, org="a")
+        self.one.hit(2, org="a", plan="pro")
+        self.said("override set --rule keys --match api_key=sk-a --limit 1000/year")
+        sent = {"starling-name": "kong", "starling-limit": "9/year", "consumer": "c"}
+        self.one.hit(1, **sent)
+        self.said("override set --rule kong --match consumer=c --limit 70/year")
+        self.one.hit(1, **sent)
+        self.assertEqual(limits(), {4: 1000, 6: 50, 7: 50, 2: 70})
+        self.said("override delete --rule kong --match consumer=c")
+        self.assertEqual(limits()[2], 9)
+        self.one.terminate()
+        self.start(**saved)
+        wait_equal("the limits", limits, {4: 1000, 6: 50, 7: None, 2: None})
+        self.assertIn("consumer=c kong ?/year 2", self.said("top --rule kong"))
+        wait_equal("unknown budgets", lambda: self.one.metrics().sum("starling_budget_unknown_callers"), 2)
+        self.assertEqual(self.one.metrics().sum("starling_budget_callers"), 0)
+
+    def test_suggest_does_not_take_a_larger_limit_for_a_reached_one(self):
+        def figures():
+            return self.one.get("/v1/suggest?rule=quick").json()["limits"][0]
+
+        self.start()
+        self.one.hit(5, job="big")
+        self.one.hit(1, job="small")
+        wait_equal("finished windows", lambda: figures()["total"], 6)
+        self.assertEqual(figures()["cut_off"], 1)
 
 
 if __name__ == "__main__":

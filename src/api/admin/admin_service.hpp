@@ -54,6 +54,8 @@ class AdminService {
   virtual std::string warning_about(const RuntimeOverride& /*what*/) const { return {}; }
   /// The counters that apply to a request. The request itself is not counted.
   virtual std::vector<CounterView> counters(const Request& request) = 0;
+  /// The same for its limits, also those under which nothing is counted.
+  virtual std::vector<LimitView> limits(const Request& /*request*/) { return {}; }
   /// Sets what a caller has used of the limits of `rule`, on all nodes. Returns the number of limits. Error:
   /// one line for the client; nothing has changed.
   virtual tl::expected<std::size_t, std::string> correct(const Request& request, std::string_view rule,
@@ -79,7 +81,7 @@ class AdminService {
   /// Sets or replaces an override, here and by gossip on all nodes. Error: one line for the client; nothing
   /// has changed.
   virtual tl::expected<OverrideView, std::string> set_override(const OverrideChange& change) = 0;
-  /// Deletes the override with the same subject. False: there is none.
+  /// Deletes and returns the override with the same subject, if there is one.
   virtual std::optional<OverrideView> clear_override(const RuntimeOverride& subject,
                                                      const std::string& by) = 0;
 

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "admin/admin_json.hpp"
+#include "admin/caller_json.hpp"
 #include "admin/json_body.hpp"
 #include "base/shown_text.hpp"
 #include "rules/matching.hpp"
@@ -92,15 +93,18 @@ BanAnswer lift_ban(AdminService& service, std::string_view body) {
   const auto resolved = service.resolve(rule->domain, entries, rule->name);
   if (!resolved) return ban_refusal(404, resolved.error());
   const Descriptor descriptor{.entries = *resolved};
-  const auto lifted =
-      service.lift_ban({.domain = rule->domain, .descriptors = std::span(&descriptor, 1), .hits = 0},
-                       rule->name, by.get_ref<const std::string&>());
+  const Request about{.domain = rule->domain, .descriptors = std::span(&descriptor, 1), .hits = 0};
+  Json answer = {{"rule", rule->name}, {"lifted", true}};
+  answer.update(replaced_counts_document(service.counters(about), rule->name, 0, {}));
+  for (const LimitView& limit : service.limits(about))
+    if (limit.rule == rule->name && limit.banned_for_ms > 0) answer["banned_for_ms"] = limit.banned_for_ms;
+  const auto lifted = service.lift_ban(about, rule->name, by.get_ref<const std::string&>());
   if (!lifted) return ban_refusal(400, lifted.error());
   if (!*lifted)
     return ban_refusal(404, fmt::format("rule {} has not banned this caller; give each KEY=VALUE that "
                                         "`starling ban list` shows as a word of its own",
                                         in_quotes(rule->name)));
-  return Json{{"rule", rule->name}, {"lifted", true}};
+  return answer;
 }
 
 }  // namespace

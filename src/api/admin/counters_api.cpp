@@ -6,6 +6,7 @@
 #include <optional>
 #include <vector>
 
+#include "admin/caller_json.hpp"
 #include "admin/json_body.hpp"
 #include "admin/override_document.hpp"
 #include "base/amount_text.hpp"
@@ -163,6 +164,9 @@ void CountersApi::show(const http::RequestView& request, http::Response& respons
   }
   const auto rules = service_.rules();
   std::vector<CounterView> views;
+  Json limits = Json::array();
+  Json missing = Json::array();
+  Json counted_as = Json::object();
   std::string refusal;
   for (const std::string_view domain : domains_to_show(*query, *rules)) {
     const auto resolved = service_.resolve(domain, query->entries, {});
@@ -171,18 +175,29 @@ void CountersApi::show(const http::RequestView& request, http::Response& respons
       continue;
     }
     const Descriptor descriptor{.entries = *resolved};
-    for (CounterView& view :
-         service_.counters({.domain = domain, .descriptors = std::span(&descriptor, 1), .hits = 0}))
-      views.push_back(std::move(view));
+    const Request about{.domain = domain, .descriptors = std::span(&descriptor, 1), .hits = 0};
+    const std::vector<CounterView> found = service_.counters(about);
+    views.insert(views.end(), found.begin(), found.end());
+    // Thousands of sent limits may have the keys of this caller, although it has never used them.
+    for (const LimitView& limit : service_.limits(about))
+      if (limit.source != LimitSource::request || !found.empty() || limit.denial != Denial::none)
+        limits.push_back(limit_view_document(limit));
+    if (domain == query->domain)
+      missing = missing_keys_document(*rules, domain, descriptor, service_.runtime_overrides());
+    for (const Entry& entry : *resolved)
+      if (!entry.counted_as.empty() && !entry.is_secret)
+        counted_as[std::string(entry.key)] = entry.counted_as;
   }
-  if (views.empty() && !refusal.empty())
+  const auto denies = [](const Json& limit) { return limit["denial"] != "none"; };
+  if (views.empty() && !refusal.empty() && std::none_of(limits.begin(), limits.end(), denies)) {
     response.set_message(404, refusal);
-  else
-    set_document(response, counters_document(service_.status(), views));
-}
-
-void CountersApi::tell(const Request& about, http::Response& response) {
-  set_document(response, counters_document(service_.status(), service_.counters(about)));
+    return;
+  }
+  Json document = counters_document(service_.status(), views);
+  document["limits"] = std::move(limits);
+  document["missing_keys"] = std::move(missing);
+  document["counted_as"] = std::move(counted_as);
+  set_document(response, document);
 }
 
 void CountersApi::set(const http::RequestView& request, http::Response& response) {
@@ -202,6 +217,7 @@ void CountersApi::set(const http::RequestView& request, http::Response& response
   }
   const Descriptor descriptor{.entries = *resolved};
   const Request about{.domain = rule.domain, .descriptors = std::span(&descriptor, 1), .hits = 0};
+  const std::vector<CounterView> before = service_.counters(about);
   const auto corrected =
       service_.correct(about, change->rule, change->used, change->set_by, change->window_s);
   if (!corrected) {
@@ -216,7 +232,9 @@ void CountersApi::set(const http::RequestView& request, http::Response& response
                          change->window_s ? ", and a `per` that the rule has" : ""));
     return;
   }
-  tell(about, response);
+  Json document = counters_document(service_.status(), service_.counters(about));
+  document.update(replaced_counts_document(before, rule.name, change->used, change->window_s));
+  set_document(response, document);
 }
 
 }  // namespace starling::admin

@@ -29,7 +29,6 @@ class CountersApi {
  private:
   void show(const http::RequestView& request, http::Response& response);
   void set(const http::RequestView& request, http::Response& response);
-  void tell(const Request& about, http::Response& response);
 
   AdminService& service_;
   const WriteAccess& access_;

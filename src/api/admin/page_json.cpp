@@ -77,7 +77,7 @@ Json hottest_of(const TopView& hottest) {
   for (const TopRow& row : hottest.rows)
     list.push_back({{"rule", row.rule},
                     {"principal", row.principal},
-                    {"limit", row.limit},
+                    {"limit", row.is_limit_known ? Json(row.limit) : Json(nullptr)},
                     {"window_s", row.window_s},
                     {"used", row.used}});
   return list;
@@ -127,6 +127,7 @@ Json page_document(const PageView& view, std::string_view page) {
   document["nodes"] = std::move(nodes_document(status)["nodes"]);
   document["top"] = top_document(status, view.query, cut_shares(view.top));
   document["hottest"] = hottest_of(view.hottest);
+  if (view.hottest.lags) document["hottest_lags"] = true;
   Json corrections = corrections_document(view.corrections, *status.rules);
   if (corrections.size() > page_corrections_max)
     corrections.erase(corrections.begin() + page_corrections_max, corrections.end());

@@ -61,10 +61,17 @@ std::string why_unwatched(const Rule& rule, const SuggestQuery& query) {
       }))
     return fmt::format("a node watches only its first {} limits; move rule {} up in the file",
                        Survey::limits_max, in_quotes(rule.name));
+  const auto bucket = std::ranges::find_if(rule.limits, [&](const Limit& limit) {
+    return limit.window_s == query.window_s.value_or(limit.window_s);
+  });
+  const std::string why =
+      bucket != rule.limits.end()
+          ? "is a token bucket, which has no windows to compare"
+          : "has no limit per " + (query.window_s ? format_limit_window(*query.window_s) : "time");
   return fmt::format(
-      "rule {} has no limit per {} without `burst`; add a rule with such a limit and `learning: true`, and "
-      "ask for that one",
-      in_quotes(rule.name), query.window_s ? format_limit_window(*query.window_s) : "time");
+      "rule {} {}; add a rule with the same `match`, a limit without `burst` and `learning: true`, and ask "
+      "for that one",
+      in_quotes(rule.name), why);
 }
 
 Json suggestion_document(const Suggestion& each) {
@@ -87,6 +94,7 @@ Json suggestion_document(const Suggestion& each) {
           {"callers", each.callers},
           {"total", each.total},
           {"cut_off", each.cut_off},
+          {"limit_unknown", each.limit_unknown},
           {"incomplete", each.is_incomplete},
           {"median", each.median},
           {"p99", each.p99},

@@ -66,21 +66,23 @@ Json row_document(const TopRow& row, const std::map<OriginId, std::string_view>&
                       {"node", found == names.end() ? Json(nullptr) : Json(found->second)},
                       {"hits", share.hits}});
   }
+  const bool has_limit = row.named && row.is_limit_known;
   Json document = {{"rule", row.named ? Json(row.rule) : Json(nullptr)},
                    {"principal", row.named ? Json(row.principal) : Json(nullptr)},
                    {"key", hex(row.key.value)},
-                   {"limit", row.named ? Json(row.limit) : Json(nullptr)},
+                   {"limit", has_limit ? Json(row.limit) : Json(nullptr)},
                    {"unit", name(row.window_s == 0 ? LimitUnit::requests : unit)},
                    {"window_s", row.window_s},
                    {"window_id", row.window_id},
                    {"used", row.used},
-                   {"usage", row.named && row.limit > 0 ? Json(row.usage()) : Json(nullptr)},
+                   {"usage", has_limit && row.limit > 0 ? Json(row.usage()) : Json(nullptr)},
                    {"denied_here", row.denied_here},
                    {"learned_here", row.learned_here},
                    {"exceeded_here", row.exceeded_here},
                    {"nodes", row.nodes_count},
                    {"shares", std::move(shares)}};
   if (period_of_window(row.window_s) != Period::none) document["per"] = format_limit_window(row.window_s);
+  if (row.banned_for_s > 0) document["banned_for_s"] = row.banned_for_s;
   if (row.bucket.burst > 0)
     document.update({{"rate", row.bucket.rate}, {"per", format_limit_window(row.bucket.per_s)}});
   return document;
@@ -111,16 +113,20 @@ Json top_document(const NodeStatus& status, const TopQuery& query, const TopView
     const auto unit = units.find(row.rule);
     rows.push_back(row_document(row, names, unit == units.end() ? LimitUnit::requests : unit->second));
   }
-  return {{"node", status.name},
-          {"by", name(query.by)},
-          {"rule", query.rule.empty() ? Json(nullptr) : Json(query.rule)},
-          {"complete", view.complete},
-          {"rows", std::move(rows)},
-          {"unnamed", view.unnamed},
-          {"asking", view.asking},
-          {"scanned", view.scanned},
-          {"decisions_per_s", status.figures.decisions_per_s},
-          {"denied_per_s", status.figures.denied_per_s}};
+  Json document = {{"node", status.name},
+                   {"by", name(query.by)},
+                   {"rule", query.rule.empty() ? Json(nullptr) : Json(query.rule)},
+                   {"complete", view.complete},
+                   {"rows", std::move(rows)},
+                   {"unnamed", view.unnamed},
+                   {"asking", view.asking},
+                   {"scanned", view.scanned},
+                   {"decisions_per_s", status.figures.decisions_per_s},
+                   {"denied_per_s", status.figures.denied_per_s}};
+  if (!query.rule.empty() && view.rows.empty() && status.rules &&
+      std::ranges::count(status.rules->rules, query.rule, &Rule::name) == 0)
+    document["rule_unknown"] = true;
+  return document;
 }
 
 }  // namespace starling::admin

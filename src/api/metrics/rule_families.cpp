@@ -100,6 +100,12 @@ void add_budgets(const LabelledRule& rule, const Nearness& nearness, FamilyList&
     out.add({{"domain", rule.domain}, {"rule", rule.name}, {"per", name(period)}, {"used", used}}, count);
 }
 
+void add_unknown_budgets(const LabelledRule& rule, const Nearness& nearness, FamilyList& out) {
+  if (nearness.budgets.unknown == 0) return;
+  out.add({{"domain", rule.domain}, {"rule", rule.name}, {"per", name(period_of_window(nearness.window_s))}},
+          nearness.budgets.unknown);
+}
+
 }  // namespace
 
 void add_rules(const Snapshot& snapshot, FamilyList& out) {
@@ -118,6 +124,10 @@ void add_rules(const Snapshot& snapshot, FamilyList& out) {
             "Callers of the cluster that have used at least this part of their calendar budget. Do not sum "
             "over nodes.");
   of_each_limit(add_budgets);
+  out.gauge("starling_budget_unknown_callers",
+            "Callers that starling_budget_callers leaves out, because this node knows no present limit for "
+            "them. Do not sum over nodes.");
+  of_each_limit(add_unknown_budgets);
 }
 
 }  // namespace starling::metrics

@@ -8,6 +8,7 @@
 
 #include "cli/client/asking.hpp"
 #include "cli/client/whoami.hpp"
+#include "cli/views/counters_view.hpp"
 #include "http/query.hpp"
 
 namespace starling::cli {
@@ -60,8 +61,8 @@ int lift_ban(const BanCall& call) {
   const auto answer = tell(call.asking, "DELETE", "/v1/bans", body);
   if (!answer) return complain(answer.error());
   return show(call.asking, *answer, [](const Json& document) {
-    return fmt::format("the ban is lifted, and the caller's counts under rule {} are reset\n",
-                       text_of(document, "rule"));
+    return fmt::format("the ban is lifted, and the caller's counts under rule {} are reset\n{}",
+                       text_of(document, "rule"), render_replaced_counts(document));
   });
 }
 

@@ -82,7 +82,8 @@ void add_counters(CLI::App& app, int& exit_code) {
   parent->require_subcommand(1);
 
   const auto showing = std::make_shared<CountersCall>();
-  CLI::App* show_command = parent->add_subcommand("show", "Show what a caller has used, and where");
+  CLI::App* show_command =
+      parent->add_subcommand("show", "Show what a caller has used, and why it is denied");
   add_asking(*show_command, showing->asking, AsksFor::watching);
   add_caller(show_command, showing);
   show_command->callback([showing, &exit_code] {

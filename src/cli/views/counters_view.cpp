@@ -50,9 +50,7 @@ std::string reset_of(const Json& counter) {
   return ms <= 0 ? "over" : render_age(ms);
 }
 
-}  // namespace
-
-std::string render_counters(const Json& document, const Paint& paint) {
+std::string table_of_counters(const Json& document, const Paint& paint) {
   std::vector<std::vector<std::string>> rows;
   bool has_parts = false;
   for (const Json& counter : member_of(document, "counters")) {
@@ -70,11 +68,96 @@ std::string render_counters(const Json& document, const Paint& paint) {
     rows.push_back({text_of(calls, "rule"), "at once",
                     fmt::format("{} of {}", number_of(calls, "running"), number_of(calls, "limit")), "calls",
                     "-", "-", ""});
-  if (rows.empty()) return "nothing is counted for this caller\n";
+  if (rows.empty())
+    return member_of(document, "missing_keys").empty() ? "nothing is counted for this caller\n"
+                                                       : "nothing is counted under these keys alone\n";
   if (has_parts)
     return render_table({"RULE", "PER", "USED", "UNIT", "ENDS IN", "COUNTED BY", "MADE OF"}, rows, paint);
   for (auto& row : rows) row.pop_back();
   return render_table({"RULE", "PER", "USED", "UNIT", "ENDS IN", "COUNTED BY"}, rows, paint);
+}
+
+/// "25 usd per month".
+std::string terms_in_words(const Json& limit) {
+  if (flag_of(limit, "unlimited")) return "no limit";
+  return amount_of(limit, "limit", true) +
+         (member_of(limit, "per").is_null() ? " at once" : " per " + text_of(limit, "per"));
+}
+
+std::string denial_in_words(const Json& limit) {
+  const std::string denial = text_of(limit, "denial");
+  if (denial == "banned")
+    return fmt::format("it is banned for another {}; `starling ban lift` ends that",
+                       render_age(number_of(limit, "banned_for_ms")));
+  if (number_of(limit, "limit", 1) == 0) return "it is blocked by a limit of 0";
+  if (denial == "in_flight") return "running calls hold the rest of " + terms_in_words(limit);
+  if (denial == "limit") return fmt::format("the limit of {} is used up", terms_in_words(limit));
+  return fmt::format("the reason is `{}`; `starling doctor` tells more", denial);
+}
+
+/// What the table does not tell. Each sentence lacks its subject, the rule.
+std::vector<std::string> remarks_on_limit(const Json& limit) {
+  std::vector<std::string> remarks;
+  const bool is_enforced = flag_of(limit, "enforced");
+  if (text_of(limit, "denial") != "none")
+    remarks.push_back(
+        fmt::format("{} this caller: {}", is_enforced ? "denies" : "would deny", denial_in_words(limit)));
+  if (!is_enforced) remarks.emplace_back("is in learning mode for this caller, so it denies nothing");
+  const std::string source = text_of(limit, "source");
+  if (source == "live" || source == "override")
+    remarks.push_back(
+        fmt::format("gives this caller {} by {}{}", terms_in_words(limit),
+                    source == "live" ? "a runtime override" : "an override in the rules file",
+                    limit.contains("expires_at") ? ", until " + text_of(limit, "expires_at") : ""));
+  if (source == "request" && member_of(limit, "limit").is_null())
+    remarks.emplace_back("gets its limit from requests, and this node does not know that of this caller");
+  if (limit.contains("open"))
+    remarks.push_back(fmt::format("counts per {}: {} failed, {} still open, {} without a status",
+                                  text_of(limit, "per"), amount_of(limit, "failed"), amount_of(limit, "open"),
+                                  amount_of(limit, "without_status")));
+  return remarks;
+}
+
+std::string remarks_on_caller(const Json& document) {
+  std::string out;
+  const auto add = [&](const Json& about, const std::string& remark) {
+    const std::string line = fmt::format("rule {} {}\n", text_of(about, "rule"), remark);
+    if (out.find(line) == std::string::npos) out += line;  // the limits of a rule share bans and calls
+  };
+  const Json& networks = member_of(document, "counted_as");
+  if (networks.is_object() && !networks.empty())
+    out += fmt::format("the address counts as {}\n", match_text(networks));
+  for (const Json& limit : member_of(document, "limits"))
+    for (const std::string& remark : remarks_on_limit(limit)) add(limit, remark);
+  for (const Json& counter : member_of(document, "counters"))
+    if (const std::int64_t running = number_of(counter, "running"); running > 0)
+      add(counter, fmt::format("waits for the cost of {} running call(s)", running));
+  const Json& missing = member_of(document, "missing_keys");
+  for (const Json& each : missing)
+    add(each, fmt::format("{} {}; add KEY=VALUE as the gateway sends it",
+                          flag_of(each, "for_overrides") ? "has overrides that depend on" : "also needs",
+                          list_of(each, "keys")));
+  if (missing.empty() && member_of(document, "limits") == Json::array())
+    out += "no rule of the rules file matches these keys; `starling rules` lists them\n";
+  return out;
+}
+
+}  // namespace
+
+std::string render_counters(const Json& document, const Paint& paint) {
+  return table_of_counters(document, paint) + remarks_on_caller(document) + render_replaced_counts(document);
+}
+
+std::string render_replaced_counts(const Json& document) {
+  std::string out;
+  if (const std::int64_t ms = number_of(document, "banned_for_ms"); ms > 0)
+    out += fmt::format("before: banned for another {}\n", render_age(ms));
+  if (member_of(document, "replaced") == Json::array()) out += "before: nothing was counted\n";
+  for (const Json& each : member_of(document, "replaced"))
+    out += fmt::format("before: {} used of the limit per {}\n", amount_of(each, "used", true),
+                       text_of(each, "per"));
+  if (document.contains("warning")) out += fmt::format("warning: {}\n", text_of(document, "warning"));
+  return out;
 }
 
 std::string render_corrections(const Json& document, const Paint& paint) {

@@ -91,6 +91,10 @@ std::string SuggestionText::caveats() const {
         "An enforced limit cuts these figures off: callers have reached it {} time(s), and denied requests "
         "are not counted.\nTo see what they want, use learning mode.\n",
         text_of(limit_, "cut_off"));
+  if (number_of(limit_, "limit_unknown") > 0)
+    out += fmt::format(
+        "Callers whose own limit this node does not know have reached that of the rule {} time(s).\n",
+        text_of(limit_, "limit_unknown"));
   if (flag_of(document_, "sliding"))
     out += "These figures are of fixed windows. The rule's sliding window denies somewhat more.\n";
   if (flag_of(limit_, "incomplete"))

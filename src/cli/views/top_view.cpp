@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <charconv>
 #include <cmath>
 #include <set>
@@ -29,7 +30,14 @@ std::string rule_cell(const Json& row) {
   return member_of(row, "rule") == Json("") ? "(request)" : text_of(row, "rule");
 }
 
+bool lacks_limit(const Json& row) {
+  return member_of(row, "principal").is_string() && member_of(row, "limit").is_null();
+}
+
 std::string limit_of(const Json& row) {
+  if (lacks_limit(row))
+    return "?/" +
+           text_of(row, "per", format_limit_window(static_cast<std::uint32_t>(number_of(row, "window_s"))));
   if (number_of(row, "window_s", 1) == 0) return text_of(row, "limit") + " at once";
   if (row.contains("rate"))
     return fmt::format("{}/{} (burst {})", amount_of(row, "rate", true), text_of(row, "per"),
@@ -39,6 +47,7 @@ std::string limit_of(const Json& row) {
 }
 
 std::string usage_of(const Json& row) {
+  if (number_of(row, "banned_for_s") > 0) return "banned";
   const Json& usage = member_of(row, "usage");
   if (!usage.is_number()) return "-";
   const double percent = 100 * usage.get<double>();
@@ -55,6 +64,7 @@ constexpr std::size_t usage_column = 4;
 
 /// Marks callers that are at their limit or near it.
 Hue hue_of_usage(std::string_view usage) {
+  if (usage == "banned") return Hue::bad;
   constexpr int near_percent = 80;
   int percent = 0;
   std::from_chars(usage.data(), usage.data() + usage.size(),
@@ -89,6 +99,9 @@ Json joined_top(std::span<const Json> lists, std::size_t rows_max) {
 }
 
 std::string render_top(const Json& document, bool wide, const Paint& paint) {
+  if (flag_of(document, "rule_unknown"))
+    return fmt::format("this node has no rule named \"{}\"; `starling rules` lists them\n",
+                       text_of(document, "rule"));
   std::vector<std::string> header{"PRINCIPAL", "RULE", "LIMIT", "USED", "USAGE", "DENIED(HERE)"};
   if (wide) header.insert(header.end(), {"LEARNED(HERE)", "EXCEEDED(HERE)", "KEY", "SHARES"});
   std::vector<std::vector<std::string>> rows;
@@ -116,6 +129,8 @@ std::string render_top(const Json& document, bool wide, const Paint& paint) {
   const std::int64_t unnamed = number_of(document, "unnamed");
   if (!flag_of(document, "complete"))
     out += "the node has not read its whole table yet: run this again, or use --watch\n";
+  if (const Json& all = member_of(document, "rows"); std::any_of(all.begin(), all.end(), lacks_limit))
+    out += "?: this node knows no present limit for the caller; `starling counters show` tells more\n";
   if (unnamed > 0)
     out +=
         fmt::format("{} without a name: the nodes that know it are gone or have not answered yet\n", unnamed);

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "rules/limit_window.hpp"
+#include "usage/outcomes.hpp"
 
 namespace starling {
 namespace {
@@ -65,6 +66,31 @@ void add_counter_views(const LimitStatus& status, std::optional<Hits> limit, con
   if (account.kind == LimitKind::fixed && previous != account.counter && from.counters.value(previous) > 0 &&
       !from.usage.gave_way_before(account.counter.window, from.counters))
     views.push_back(with_window(blank, previous, from));
+}
+
+LimitView limit_view(const AppliedLimit& limit, std::optional<Hits> amount, const CounterSources& from) {
+  const LimitStatus& status = limit.status;
+  const bool is_sent = limit.rule->is_sent && status.source == LimitSource::rule;
+  LimitView view{.rule = std::string(status.rule),
+                 .kind = status.kind(),
+                 .per_s = limit.per_s(),
+                 .limit = amount && status.rate > 0 ? status.rate : amount,
+                 .unit = status.unit,
+                 .source = is_sent ? LimitSource::request : status.source,
+                 .enforced = status.enforced,
+                 .denial = status.allowed ? Denial::none : status.denial,
+                 .banned_for_ms = limit.ban_ms};
+  // It was judged by the amount that was sent for another caller.
+  if (amount != status.limit && limit.ban_ms == 0)
+    view.denial = amount && status.used >= *amount ? Denial::limit : Denial::none;
+  if (!has_outcomes(limit)) return view;
+  const auto hits_of = [&](Outcome outcome) {
+    return from.usage.balance(outcomes_of(limit.account(), outcome), from.around, from.counters).counted();
+  };
+  view.failed = hits_of(Outcome::failed);
+  view.without_status = hits_of(Outcome::unknown);
+  view.open = saturating_sub(limit.judged.balance.counted(), view.failed + view.without_status);
+  return view;
 }
 
 }  // namespace starling

@@ -142,6 +142,20 @@ std::vector<CounterView> EngineAdmin::counters(const Request& request, WallTime 
   return views;
 }
 
+std::vector<LimitView> EngineAdmin::limits(const Request& request, Instant now, WallTime wall) {
+  parts_.overrides.apply_if_changed(now, wall);
+  const ClusterState around = parts_.live_origins.cluster_state(now, wall);
+  const CounterSources from{parts_.limiter.usage(), around, parts_.counters, parts_.gossip};
+  const CountedDecision decision = parts_.limiter.look(request, around, parts_.counters);
+  std::vector<LimitView> views;
+  for (const AppliedLimit& limit : decision.applied) {
+    views.push_back(limit_view(limit, parts_.top.limit_of(limit.status, limit.counter.key), from));
+    if (limit.status.source == LimitSource::live)
+      views.back().expires_at = parts_.limiter.runtime_overrides()[limit.status.override_index].ends_at;
+  }
+  return views;
+}
+
 Hits EngineAdmin::look(const CounterId& id, std::vector<CounterView::Share>& shares) const {
   shares.clear();
   parts_.counters.for_each_component(id, [&](const Component& component) {

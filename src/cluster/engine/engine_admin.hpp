@@ -89,6 +89,8 @@ class EngineAdmin {
   /// The counters that apply to this request, for the current and the previous window, if anything counts in
   /// them.
   std::vector<CounterView> counters(const Request& request, WallTime wall);
+  /// All limits that apply to this request. It is not counted.
+  std::vector<LimitView> limits(const Request& request, Instant now, WallTime wall);
 
   /// Returns the merged value of a counter, and fills `shares` with its components, in no particular order.
   Hits look(const CounterId& id, std::vector<CounterView::Share>& shares) const;

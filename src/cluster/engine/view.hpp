@@ -106,6 +106,24 @@ struct CounterView {
   bool is_limit_known = true;  ///< false: requests send it, and this node has heard of none for the caller
 };
 
+/// One limit of a caller, and what it would say to the next request.
+struct LimitView {
+  std::string rule;
+  LimitKind kind = LimitKind::fixed;
+  std::uint32_t per_s = 0;
+  std::optional<Hits> limit = {};  ///< of a bucket its rate; not set: as `CounterView::is_limit_known`
+  LimitUnit unit = LimitUnit::requests;
+  LimitSource source = LimitSource::rule;
+  bool enforced = true;
+  Denial denial = Denial::none;
+  std::uint64_t banned_for_ms = 0;
+  std::optional<WallTime> expires_at = {};  ///< of its runtime override
+  // The parts of the count under `count_statuses`.
+  Hits open = 0;
+  Hits failed = 0;
+  Hits without_status = 0;
+};
+
 /// A runtime override, and how it was set: by which client, on which node and when.
 struct OverrideView {
   RuntimeOverride what;

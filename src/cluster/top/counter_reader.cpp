@@ -4,7 +4,6 @@
 #include <cmath>
 #include <utility>
 
-#include "rules/matching.hpp"
 #include "usage/corrections.hpp"
 
 namespace starling {
@@ -16,17 +15,17 @@ bool outlasts_window(const Rule& rule) {
 
 }  // namespace
 
-void CounterReader::note_override(const Rule& rule, const std::vector<Matcher>& match,
-                                  const std::vector<Limit>& limits) {
+double CounterReader::Reading::usage_rank() const {
+  constexpr double above_all_limits = 1e40;
+  return static_cast<double>(used) /
+         (is_limit_known ? static_cast<double>(std::max<Hits>(account.limit, 1)) : above_all_limits);
+}
+
+void CounterReader::note_limits(const std::vector<Limit>& limits) {
   for (const Limit& limit : limits) {
     if (may_be_call_window(limit.window_s)) lengths_.insert(limit.window_s);
     if (const Bucket bucket = limit.bucket(); bucket.burst > 0)
       buckets_[{bucket.burst, bucket.window_s()}].emplace(bucket.digest(), bucket);
-  }
-  for (const Matcher& matcher : match) {
-    bool is_in_name = false;
-    for_each_caller_key(rule, [&](std::string_view key) { is_in_name = is_in_name || key == matcher.key; });
-    if (!is_in_name) by_other_keys_.insert(&rule);
   }
 }
 
@@ -35,7 +34,7 @@ void CounterReader::prepare(const ClusterState& around) {
   if (std::exchange(changes_count_, limiter_.changes_count()) == limiter_.changes_count()) return;
   const std::vector<Rule>& rules = limiter_.rules().rules;
   at_once_.clear();
-  by_other_keys_.clear();
+  terms_.on_rules();
   by_tag_.clear();
   buckets_.clear();
   for (std::uint32_t index = 0; index < rules.size(); ++index) {
@@ -46,12 +45,11 @@ void CounterReader::prepare(const ClusterState& around) {
     if (rule.lease_s > 0) call_lengths_.insert({call_window_s(rule.lease_s), cost_window_s});
     looks_back_ = looks_back_ || outlasts_window(rule);
     if (rule.at_once) at_once_[call_window_s(rule.lease_s)] = *rule.at_once;
-    note_override(rule, {}, rule.limits);
-    for (const Override& other : rule.overrides) note_override(rule, other.match, other.limits);
+    note_limits(rule.limits);
+    for (const Override& other : rule.overrides) note_limits(other.limits);
   }
   for (const RuntimeOverride& runtime : limiter_.runtime_overrides())
-    if (const auto rule = limiter_.find_rule(runtime.rule))
-      note_override(rules[*rule], runtime.match, runtime.limits);
+    if (limiter_.find_rule(runtime.rule)) note_limits(runtime.limits);
 }
 
 const Rule* CounterReader::rule_of(const CounterId& id) const {
@@ -70,24 +68,32 @@ bool CounterReader::looks_back(const CounterId& id) const {
   return own == nullptr ? looks_back_ : outlasts_window(*own);
 }
 
-std::optional<Terms> CounterReader::terms_of(std::uint32_t rule, std::string_view principal) const {
-  if (const Terms* terms = limiter_.index().terms_of_all(rule)) return *terms;
-  // A fingerprint, a network or a text that was cut is not the value that overrides match.
-  const Rule& own = limiter_.rules().rules[rule];
-  if (by_other_keys_.contains(&own) || principal.find_first_of("~/") != std::string_view::npos ||
-      principal.ends_with("..."))
-    return {};
-  std::array<Entry, match_keys_max> entries;
-  std::size_t count = 0;
-  bool is_clear = true;
-  for_each_caller_key(own, [&](std::string_view key) {
-    const std::string_view part = principal.substr(0, principal.find(','));
-    principal.remove_prefix(std::min(part.size() + 1, principal.size()));
-    is_clear = is_clear && count < entries.size() && part.starts_with(key) && part.size() > key.size() + 1;
-    if (is_clear) entries[count++] = {.key = key, .value = part.substr(key.size() + 1)};
-  });
-  if (!is_clear || !principal.empty()) return {};
-  return limiter_.index().terms(rule, {.entries = std::span(entries).first(count)});
+std::optional<CounterReader::PresentLimit> CounterReader::present_limit(std::uint32_t rule,
+                                                                        const CounterId& id) const {
+  std::optional<std::string_view> principal;
+  std::optional<Hits> last;
+  if (limiter_.index().terms_of_all(rule) == nullptr || limiter_.rules().rules[rule].is_sent) {
+    if (const auto name = names_.peek(id.key)) {
+      principal = name->principal;
+      last = name->limit;
+    } else if (const auto entry = roster_.find(id.key)) {
+      principal = entry->principal;
+    }
+  }
+  const auto found = terms_.find(rule, principal);
+  if (!found) return std::nullopt;
+  const auto amount = terms_.limit(rule, *found, id.window.length_s, last);
+  if (!amount) return std::nullopt;
+  return PresentLimit{.amount = *amount, .is_learning = found->terms.learning};
+}
+
+std::uint64_t CounterReader::banned_for_s(const Reading& reading) const {
+  if (!reading.name || reading.name->caller == 0) return 0;
+  const auto rule = limiter_.find_rule(reading.name->rule);
+  if (!rule || limiter_.rules().rules[*rule].ban_s.empty()) return 0;
+  const CounterId ban =
+      ban_counter(limiter_.hash(), {reading.name->caller, limiter_.index().tag(*rule)}, around_.wall);
+  return (Ban::read(ban, counters_).left_ms(around_.wall) + 999) / 1000;
 }
 
 std::optional<CounterReader::Reading> CounterReader::read(const CounterId& id, bool needs_name) const {
@@ -103,7 +109,7 @@ std::optional<CounterReader::Reading> CounterReader::read(const CounterId& id, b
   // The previous window stands for a caller that has no row in this one, but may have hits slid in or held.
   if (now != id && (!looks_back(id) || counters_.find(now) != no_counter_row)) return std::nullopt;
   if (needs_name || looks_back_ || is_calendar || may_be_call_window(id.window.length_s))
-    if (const auto name = names_.peek(id.key)) return read_named(now, *name);
+    if (const auto name = names_.peek(id.key)) return read_named(now, *name, name->limit);
   if (const auto entry = is_calendar ? roster_.find(id.key) : std::nullopt) return read_listed(id, *entry);
   return read_unnamed(now);
 }
@@ -133,12 +139,13 @@ std::optional<CounterReader::Reading> CounterReader::read_bucket(const CounterId
   if (!index || alike == buckets_.end()) return std::nullopt;
   for (const auto& [digest, bucket] : alike->second) {
     if (bucket_counter(limiter_.hash(), {.state = name->caller}, digest, id.window) != id) continue;
-    apply_rule(*index, *name, account);
-    account.limit = name->limit = bucket.burst;
     account.meter = Meter(bucket);
+    const bool is_known = apply_rule(*index, bucket.burst, *name, account);
+    account.limit = bucket.burst;
     return Reading{.account = account,
                    .name = name,
-                   .used = limiter_.usage().balance(account, around_, counters_).used()};
+                   .used = limiter_.usage().balance(account, around_, counters_).used(),
+                   .is_limit_known = is_known};
   }
   return std::nullopt;
 }
@@ -147,19 +154,16 @@ std::optional<CounterReader::Reading> CounterReader::read_bucket(const CounterId
 std::optional<CounterReader::Reading> CounterReader::read_listed(const CounterId& id,
                                                                  const Roster::Entry& entry) const {
   if (ms_since_epoch(around_.wall) / 1000 >= entry.term->ends_s && !is_prolonged(id)) return std::nullopt;
-  const auto index = limiter_.find_rule(entry.term->rule);
-  if (!index || !entry.principal || limiter_.rules().rules[*index].is_sent) return read_unnamed(id);
-  // The roster has no limits.
-  const std::optional<Terms> terms = terms_of(*index, *entry.principal);
-  const auto is_its_limit = [&](const Limit& limit) { return limit.window_s == id.window.length_s; };
-  if (!terms || std::ranges::none_of(terms->limits, is_its_limit)) return read_unnamed(id);
+  if (!entry.principal) return read_unnamed(id);
   auto reading = read_named(
-      id, {.rule = entry.term->rule, .principal = *entry.principal, .window_s = id.window.length_s});
+      id, {.rule = entry.term->rule, .principal = *entry.principal, .window_s = id.window.length_s},
+      std::nullopt);
   if (reading) reading->lacks_holder = true;
   return reading;
 }
 
-std::optional<CounterReader::Reading> CounterReader::read_named(const CounterId& id, CounterName name) const {
+std::optional<CounterReader::Reading> CounterReader::read_named(const CounterId& id, CounterName name,
+                                                                std::optional<Hits> last) const {
   if (name.ends_s != 0 && ms_since_epoch(around_.wall) / 1000 >= name.ends_s && !is_prolonged(id))
     return std::nullopt;
   Account account{.counter = id, .kind = kind_of(id.window)};
@@ -167,7 +171,7 @@ std::optional<CounterReader::Reading> CounterReader::read_named(const CounterId&
       id == call_counter(limiter_.hash(), {.state = name.caller}, RowKind::calls_begun, id.window))
     account.kind = LimitKind::at_once;
   const auto index = limiter_.find_rule(name.rule);
-  if (index) apply_rule(*index, name, account);
+  const bool is_known = index ? apply_rule(*index, last, name, account) : last.has_value();
   account.limit = name.limit;
   const Hits used = limiter_.usage().balance(account, around_, counters_).used();
   const bool lacks_holder = index && name.caller == 0 && limiter_.rules().rules[*index].expected_cost > 0;
@@ -175,42 +179,49 @@ std::optional<CounterReader::Reading> CounterReader::read_named(const CounterId&
                  .name = name,
                  .used = used,
                  .doubt = used == 0 && lacks_holder ? 1.0 : 0.0,
-                 .lacks_holder = lacks_holder};
+                 .lacks_holder = lacks_holder,
+                 .is_limit_known = is_known};
 }
 
 bool CounterReader::is_prolonged(const CounterId& id) const {
   const auto entry = roster_.find(id.key);
   if (!entry || !entry->principal) return false;
   const auto index = limiter_.find_rule(entry->term->rule);
-  const std::optional<Terms> terms = index ? terms_of(*index, *entry->principal) : std::nullopt;
-  return terms && std::ranges::any_of(terms->limits, [&](const Limit& limit) {
+  const auto found = index ? terms_.find(*index, entry->principal) : std::nullopt;
+  return found && found->is_certain && std::ranges::any_of(found->terms.limits, [&](const Limit& limit) {
            return limit.window_s == id.window.length_s && limit.calendar != no_calendar &&
                   period_at(limit.calendar, around_.wall).start_s == entry->term->begins_s;
          });
 }
 
-void CounterReader::apply_rule(std::uint32_t index, CounterName& name, Account& account) const {
+bool CounterReader::apply_rule(std::uint32_t index, std::optional<Hits> last, CounterName& name,
+                               Account& account) const {
   const Rule& rule = limiter_.rules().rules[index];
-  const std::optional<Terms> terms = terms_of(index, name.principal);
+  const auto found = terms_.find(index, name.principal);
+  const Terms* terms = found && found->is_certain ? &found->terms : nullptr;
   name.rule = rule.name;
   if (account.kind == LimitKind::at_once) {
-    if (terms) name.limit = terms->at_once.value_or(name.limit);
+    if (terms != nullptr) name.limit = terms->at_once.value_or(name.limit);
     // After an edit of `lease`, calls run in windows of several lengths. They are one account.
     if (rule.lease_s > 0) account.counter.window = call_window_at(around_.wall, rule.lease_s);
-    return;
+    return true;
   }
-  const bool has_own_amount = rule.is_sent && terms && terms->source != LimitSource::live;
-  if (terms && !has_own_amount) {
-    name.group = limiter_.finder().group_of(index, terms->limits);
-    for (const Limit& limit : terms->limits)
-      if (limit.window_s == account.counter.window.length_s && limit.burst == 0) name.limit = limit.requests;
-  }
-  account.meter = {rule.algorithm, account.kind};
+  const bool has_amounts = terms != nullptr && (!rule.is_sent || terms->source == LimitSource::live);
+  if (has_amounts) name.group = limiter_.finder().group_of(index, terms->limits);
   if (name.caller != 0)
     account.holder = {.caller = name.caller,
                       .group = name.group,
                       .lease_s = rule.lease_s,
                       .expected_cost = rule.expected_cost};
+  if (account.meter.is_bucket())
+    return !has_amounts || std::ranges::any_of(terms->limits, [&](const Limit& limit) {
+      return limit.burst > 0 && limit.bucket().digest() == account.meter.bucket().digest();
+    });
+  account.meter = {rule.algorithm, account.kind};
+  const auto limit =
+      found ? terms_.limit(index, *found, account.counter.window.length_s, last) : std::nullopt;
+  name.limit = limit.value_or(name.limit);
+  return limit.has_value();
 }
 
 std::optional<CounterReader::Reading> CounterReader::read_unnamed(const CounterId& id) const {

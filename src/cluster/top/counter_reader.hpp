@@ -14,14 +14,16 @@
 #include "callers/name_book.hpp"
 #include "callers/roster.hpp"
 #include "limiter/limiter.hpp"
+#include "top/caller_terms.hpp"
 
 namespace starling {
 
 class CounterReader {
  public:
   /// All arguments must outlive this.
-  CounterReader(const CounterTable& counters, Limiter& limiter, const NameBook& names, const Roster& roster)
-      : counters_(counters), limiter_(limiter), names_(names), roster_(roster) {}
+  CounterReader(const CounterTable& counters, Limiter& limiter, const NameBook& names, const Roster& roster,
+                SecretCallers& secrets)
+      : counters_(counters), limiter_(limiter), names_(names), roster_(roster), terms_(limiter, secrets) {}
 
   struct Reading {
     Account account;                       ///< in the current window
@@ -31,6 +33,10 @@ class CounterReader {
     double doubt = 0;
     bool lacks_holder =
         false;  ///< the name leads to no calls: it is from the roster, or older than `expected_cost`
+    bool is_limit_known = true;  ///< false: the limit in `name` has no meaning
+
+    /// For sorting by the used part of the limit. Callers whose limit is not known come last.
+    double usage_rank() const;
   };
   /// Call before `read`, whenever the time or the rules may have changed.
   void prepare(const ClusterState& around);
@@ -46,24 +52,35 @@ class CounterReader {
     const auto name = names_.peek(key);
     return name ? std::optional(name->limit) : std::nullopt;
   }
+  struct PresentLimit {
+    Hits amount = 0;
+    bool is_learning = false;
+  };
+  /// That of the caller of a counter under this rule; nothing if this node does not know it.
+  std::optional<PresentLimit> present_limit(std::uint32_t rule, const CounterId& id) const;
+  /// Seconds until the ban of this caller ends; 0: it has none.
+  std::uint64_t banned_for_s(const Reading& reading) const;
   /// False if the label of the counter names another rule. Then its name need not be asked for.
   bool may_be_of(const CounterId& id, std::string_view rule) const;
+  /// As in `CallerTerms`. Also true if the rules have changed since `prepare`.
+  bool has_hidden_limits() const {
+    return terms_.has_hidden_limits() || changes_count_ != limiter_.changes_count();
+  }
   bool has_calls() const { return !call_lengths_.empty() || limiter_.usage().calls().has_former_leases(); }
 
  private:
   /// True if its caller can use something without a hit in the current window.
   bool looks_back(const CounterId& id) const;
-  std::optional<Reading> read_named(const CounterId& id, CounterName name) const;
+  /// `last`: the limit of the last request of the caller.
+  std::optional<Reading> read_named(const CounterId& id, CounterName name, std::optional<Hits> last) const;
   std::optional<Reading> read_bucket(const CounterId& id) const;
   std::optional<Reading> read_listed(const CounterId& id, const Roster::Entry& entry) const;
   std::optional<Reading> read_unnamed(const CounterId& id) const;
   /// True if an edit has given the ended period of this counter a later end, and kept its beginning.
   bool is_prolonged(const CounterId& id) const;
-  /// Brings name and account up to date with the rule.
-  void apply_rule(std::uint32_t index, CounterName& name, Account& account) const;
-  /// The terms that the caller has now; nothing if its name does not tell.
-  std::optional<Terms> terms_of(std::uint32_t rule, std::string_view principal) const;
-  void note_override(const Rule& rule, const std::vector<Matcher>& match, const std::vector<Limit>& limits);
+  /// Brings name and account up to date with the rule. Returns false if the limit is not known.
+  bool apply_rule(std::uint32_t index, std::optional<Hits> last, CounterName& name, Account& account) const;
+  void note_limits(const std::vector<Limit>& limits);
   /// For a row without a kind.
   double doubt_in_call_window(const CounterId& id) const;
 
@@ -71,6 +88,7 @@ class CounterReader {
   Limiter& limiter_;
   const NameBook& names_;
   const Roster& roster_;
+  CallerTerms terms_;
   ClusterState around_;
   std::optional<std::uint64_t> changes_count_;  // of the limiter, which the following is about
   std::set<std::uint32_t> call_lengths_;        // they stay, because their counters outlive an edit
@@ -79,7 +97,6 @@ class CounterReader {
   // Of all limits, by burst and window, which a name tells, and then by digest.
   std::map<std::pair<Hits, std::uint32_t>, std::map<std::uint64_t, Bucket>> buckets_;
   std::set<std::uint32_t> lengths_;        // of limits whose windows look like those of calls
-  std::set<const Rule*> by_other_keys_;    // with overrides for keys that are not in the names of callers
   std::map<std::uint32_t, Hits> at_once_;  // by the length of the window of calls
 };
 

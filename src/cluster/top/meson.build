@@ -1,4 +1,5 @@
 top_sources = files(
+  'caller_terms.cpp',
   'counter_reader.cpp',
   'denied_sketch.cpp',
   'name_exchange.cpp',

@@ -81,10 +81,12 @@ void Survey::add(Watched& watched, const CounterId& id, UseProfile::Sample sampl
     counters_.for_each_share(counters_.find(id),
                              [&](OriginIndex origin, Hits) { sample.counted_by = origin; });
   watched.profile.add(sample, capacity_);
-  const auto limit = watched.is_sent ? reader_.last_limit(id.key) : watched.limit.requests;
-  if (!limit) return;
-  if (!watched.is_learning && sample.used >= *limit) ++watched.cut_off;
-  const double part = static_cast<double>(sample.used) / static_cast<double>(std::max<Hits>(*limit, 1));
+  const auto own = reader_.present_limit(watched.nearness.rule, id);
+  if (own && !own->is_learning && sample.used >= own->amount) ++watched.cut_off;
+  if (!own && !watched.is_learning && sample.used >= watched.limit.requests) ++watched.limit_unknown;
+  if (!own && watched.is_sent) return;
+  const Hits limit = own && watched.is_sent ? own->amount : watched.limit.requests;
+  const double part = static_cast<double>(sample.used) / static_cast<double>(std::max<Hits>(limit, 1));
   std::size_t index = 0;
   while (index < Nearness::bounds.size() && part > Nearness::bounds[index]) ++index;
   ++watched.nearness.samples[index];
@@ -101,9 +103,13 @@ void Survey::read_period(Watched& watched, const CounterId& id) const {
         entry->principal ? PrincipalHasher(limiter_.hash(), {}, *entry->principal).state() : id.key.value;
     return add(watched, id, {.caller = caller, .key = id.key, .used = used}, entry->term->begins_s);
   }
-  const auto reading = reader_.read(id, true);
-  if (!reading || used == 0 || (watched.is_sent && !reading->name)) return;
-  const Hits limit = reading->name ? reading->name->limit : watched.limit.requests;
+  if (used == 0 || !reader_.read(id, true)) return;
+  const auto own = reader_.present_limit(watched.nearness.rule, id);
+  if (!own) {
+    ++watched.budgets.unknown;
+    return;
+  }
+  const Hits limit = own->amount;
   if (used >= limit - limit / 5) ++watched.budgets.nearly_used;
   if (used >= limit) ++watched.budgets.used_up;
 }
@@ -119,7 +125,7 @@ bool Survey::read_slice(const ClusterState& around) {
     if (watched.walks.empty()) continue;
     const bool is_calendar = watched.limit.kind() == LimitKind::calendar;
     for (CounterTable::Walk& walk : watched.walks) {
-      if (is_calendar && !walk.is_done) reader_.prepare(around);
+      if (!walk.is_done) reader_.prepare(around);
       counters_.walk_on(walk, budget, [&](const CounterId& id, Hits stored) {
         if (is_calendar) return read_period(watched, id);
         const Hits used = usage.has_refunds() ? usage.booked(id, counters_).sum() : stored;
@@ -156,6 +162,7 @@ std::vector<Suggestion> Survey::suggest(const SuggestQuery& query, WallTime wall
     out.watched_s = watched.since_s == 0 ? 0 : saturating_sub(running.start_s, watched.since_s);
     out.next_in_s = saturating_sub(running.end_s, ms_since_epoch(settled) / 1000);
     out.cut_off = watched.cut_off;
+    out.limit_unknown = watched.limit_unknown;
     watched.profile.describe(query.candidates, out);
   }
   return all;

@@ -42,6 +42,7 @@ class Survey {
     UseProfile profile;
     Nearness nearness;
     std::uint64_t cut_off = 0;
+    std::uint64_t limit_unknown = 0;
     bool is_incomplete = false;
     std::uint64_t since_s = 0;  // the beginning of the first sample
     std::uint64_t until_s = 0;  // what has ended by then is read

@@ -46,6 +46,7 @@ struct Suggestion {
   std::uint64_t next_in_s = 0;  ///< until the next window is read
   std::uint64_t samples = 0;
   std::uint64_t cut_off = 0;  ///< samples that had reached an enforced limit
+  std::uint64_t limit_unknown = 0;  ///< samples at the rule's limit or above, whose own limit was not known
   std::uint64_t callers = 0;
   Hits total = 0;
   Hits median = 0;
@@ -64,6 +65,7 @@ struct Nearness {
   struct Budgets {
     std::uint64_t nearly_used = 0;  ///< 80 % or more
     std::uint64_t used_up = 0;
+    std::uint64_t unknown = 0;  ///< this node knows no limit for them
   };
 
   std::uint32_t rule = 0;  ///< its index

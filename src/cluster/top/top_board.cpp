@@ -10,6 +10,16 @@ namespace starling {
 namespace {
 
 constexpr Duration forget_interval = std::chrono::milliseconds(250);
+/// In shorter windows, the first hit of the next one brings the limit soon enough.
+constexpr std::uint32_t refreshed_above_s = 60;
+
+/// What a name keeps. Of a sent limit that is the sent amount, which applies again when an override ends.
+Hits amount_to_keep(const Request& request, const AppliedLimit& limit) {
+  if (request.sent != nullptr && !limit.meter.is_bucket() && has_window(limit.status.kind()))
+    for (const Limit& sent : request.sent->rule.limits)
+      if (sent.window_s == limit.per_s()) return sent.requests;
+  return limit.status.limit;
+}
 
 }  // namespace
 
@@ -22,7 +32,7 @@ TopBoard::TopBoard(Options options, const CounterTable& counters, Limiter& limit
       secrets_(secrets),
       roster_(roster),
       names_(options.names_max),
-      reader_(counters, limiter, names_, roster.roster()),
+      reader_(counters, limiter, names_, roster.roster(), secrets),
       survey_(counters, limiter, reader_, roster.roster()),
       exchange_(options.self, membership, names_, secrets) {}
 
@@ -33,14 +43,17 @@ void TopBoard::note(const Request& request, const CountedDecision& decision, std
   if (status.period != Period::none) [[unlikely]]
     roster_.note(request, decision, index);
   // An operator's correction does not know the amount that is sent for this caller.
-  if (status.source == LimitSource::rule && limit.rule->is_sent) return;
-  const bool gives_leases = limit.rule->lease_s != 0;
-  const Holder holder = gives_leases || limit.meter.is_bucket() ? limit.account().holder : Holder{};
-  const bool is_known = names_.touch(id.key, status.limit);
+  if (request.sent == nullptr && limit.rule->is_sent) return;
+  const bool has_more_rows =
+      limit.rule->lease_s != 0 || !limit.rule->ban_s.empty() || limit.meter.is_bucket();
+  const Holder holder = has_more_rows ? limit.account().holder : Holder{};
+  const Hits amount = amount_to_keep(request, limit);
+  const bool is_known = names_.touch(id.key, amount);
   if (is_known) {
     if (holder.caller == 0) return;
     const auto known = names_.peek(id.key);
-    if (known && known->group == holder.group && known->window_s == id.window.length_s) return;
+    if (known && known->caller != 0 && known->group == holder.group && known->window_s == id.window.length_s)
+      return;
   }
   const auto first = static_cast<std::size_t>(std::countr_zero(status.descriptors));
   if (first >= request.descriptors.size()) return;
@@ -49,7 +62,7 @@ void TopBoard::note(const Request& request, const CountedDecision& decision, std
   const CounterName name{.rule = rule == nullptr ? status.rule : rule->counted_name(),
                          .principal = text_,
                          .window_s = id.window.length_s,
-                         .limit = status.limit,
+                         .limit = amount,
                          .ends_s = status.period == Period::none ? 0 : status.window_id + status.window_s,
                          .caller = holder.caller,
                          .group = holder.group};
@@ -85,7 +98,7 @@ void TopBoard::record(const Request& request, const CountedDecision& decision) {
   if (decision.allowed && !decision.learned) return;  // then every limit allowed it
   for (std::size_t i = 0; i < decision.limits.size(); ++i) {
     const LimitStatus& status = decision.limits[i];
-    if (status.allowed || status.unlimited) continue;
+    if (status.allowed || status.unlimited || (only_reports(request) && !status.exceeded)) continue;
     const CounterId& id = decision.counters[i];
     const DeniedSketch::Kind kind = !status.enforced  ? DeniedSketch::Kind::learned
                                     : status.exceeded ? DeniedSketch::Kind::exceeded
@@ -94,6 +107,12 @@ void TopBoard::record(const Request& request, const CountedDecision& decision) {
     // too.
     if (denied_.add(id, std::max<Hits>(status.hits, 1), kind)) note(request, decision, i);
   }
+}
+
+void TopBoard::refresh_limits(const Request& request, const CountedDecision& decision) {
+  for (const AppliedLimit& limit : decision.applied)
+    if (limit.counter.window.length_s > refreshed_above_s && request.sent == nullptr && !limit.rule->is_sent)
+      names_.touch(limit.counter.key, limit.status.limit);
 }
 
 std::optional<Hits> TopBoard::limit_of(const LimitStatus& status, CounterKey key) const {
@@ -133,6 +152,7 @@ std::vector<CounterId> TopBoard::candidates(const TopQuery& query, Instant now, 
     view.complete = false;
   }
   view.scanned = scan.scanned();
+  view.lags = counters_.rows_count() > TopScan::slice_rows_max;
   return scan.candidates();
 }
 
@@ -143,13 +163,13 @@ double TopBoard::score_of(TopQuery::By by, const CounterReader::Reading& reading
   }
   const auto used = static_cast<double>(reading.used);
   if (by == TopQuery::By::hits) return has_window(reading.account.kind) ? used : 0;
-  return used / static_cast<double>(std::max<Hits>(reading.account.limit, 1));
+  return reading.usage_rank();
 }
 
 TopRow TopBoard::row_of(const CounterReader::Reading& reading, bool with_shares) {
   const CounterId& id = reading.account.counter;
   const auto& name = reading.name;
-  if (name) names_.touch(id.key, name->limit);
+  if (name) names_.find(id.key);  // keeps it in the book
   TopRow row{.key = id.key,
              .named = name.has_value(),
              .rule = std::string(name ? name->rule : ""),
@@ -158,7 +178,9 @@ TopRow TopBoard::row_of(const CounterReader::Reading& reading, bool with_shares)
              .window_s = reading.account.kind == LimitKind::at_once ? 0 : id.window.length_s,
              .window_id = id.window.id.value,
              .used = reading.used,
-             .bucket = reading.account.meter.bucket()};
+             .bucket = reading.account.meter.bucket(),
+             .is_limit_known = reading.is_limit_known,
+             .banned_for_s = reader_.banned_for_s(reading)};
   if (const DeniedSketch::Row* denied = denied_.find(id)) {
     row.denied_here = denied->denied;
     row.learned_here = denied->learned;
@@ -229,7 +251,10 @@ TopView TopBoard::top(const TopQuery& query, const ClusterState& around, Effects
   std::vector<Ranked> unnamed;
   std::vector<CounterId> doubtful;
   reader_.prepare(around);
-  for (const CounterId& id : candidates(query, now, view)) {
+  for (CounterId id : candidates(query, now, view)) {
+    // Those who were busiest in a window that has ended since the scan are the best guess for this one.
+    if (view.lags && kind_of(id.window) == LimitKind::fixed)
+      id = id.in(Window::at(around.wall, id.window.length_s));
     const auto reading = reader_.read(id, true);
     if (!reading || reading->account.counter != id) continue;
     if (reading->doubt > 0 && query.by != TopQuery::By::denied) {
@@ -302,6 +327,7 @@ void TopBoard::on_tick(const ClusterState& around) {
   const Instant now = around.now;
   if (now >= next_forget_) {
     denied_.forget_ended(around.wall);
+    reader_.prepare(around);
     std::erase_if(scans_, [&](const Scan& each) { return now - each.asked_at > scan_kept_for; });
     next_forget_ = now + forget_interval;
     if (!is_surveying_ && survey_.read_slice(around)) {

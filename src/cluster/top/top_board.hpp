@@ -59,6 +59,7 @@ class TopBoard {
     if (!decision.allowed || decision.learned || !decision.lease.empty() || request.sent != nullptr ||
         std::ranges::any_of(decision.charges, is_first))
       record(request, decision);
+    if (reader_.has_hidden_limits()) refresh_limits(request, decision);
   }
   /// Records the name of the caller under limit `index` of the last decision; for a calendar limit also in
   /// the roster.
@@ -95,6 +96,8 @@ class TopBoard {
   };
 
   void record(const Request& request, const CountedDecision& decision);
+  /// A caller may change its plan within a long window, and only its requests tell that.
+  void refresh_limits(const Request& request, const CountedDecision& decision);
   TopView bans(const TopQuery& query, const ClusterState& around, Effects& effects);
   TopScan& scan_for(const TopQuery& query, Instant now);
   std::vector<CounterId> candidates(const TopQuery& query, Instant now, TopView& view);

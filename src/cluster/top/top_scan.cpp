@@ -57,8 +57,7 @@ void TopScan::look_at(const CounterReader::Reading& reading) {
   const auto& name = reading.name;
   if (!name) return unnamed_.offer(hits, id);
   if (!rule_.empty() && name->rule != rule_) return;
-  const auto limit = static_cast<double>(std::max<Hits>(name->limit, 1));
-  const double score = by_ == TopQuery::By::usage ? hits / limit : hits;
+  const double score = by_ == TopQuery::By::usage ? reading.usage_rank() : hits;
   if (one_per_rule_)
     offer_for_rule(name->rule, score, id);
   else

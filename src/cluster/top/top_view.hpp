@@ -42,7 +42,7 @@ struct TopRow {
   bool named = false;     ///< false: the name is not known; `rule`, `principal` and `limit` have no meaning
   std::string rule;       ///< empty: the request itself contained the limit
   std::string principal;  ///< "client_ip=10.0.0.1,user=alice"; empty: all callers share the counter
-  Hits limit = 0;         ///< hits per window, as last known to the node that the name comes from
+  Hits limit = 0;         ///< hits per window, as `CallerTerms` finds it
   std::uint32_t window_s = 0;
   std::uint64_t window_id = 0;
   /// `Balance::used`.
@@ -57,9 +57,12 @@ struct TopRow {
   Bucket bucket = {};
   std::uint32_t ban_step =
       0;  ///< above 0: the row is a ban, `used` has its seconds left, and `rule` needs no name
+  bool is_limit_known = true;      ///< false: `limit` has no meaning, although the row is `named`
+  std::uint64_t banned_for_s = 0;  ///< above 0: the rule has banned this caller
 
   /// 1 is the whole limit. For a limit of 0, any hit gives the largest value.
   double usage() const {
+    if (!is_limit_known) return 0;
     if (limit == 0) return used == 0 ? 0.0 : static_cast<double>(hits_max);
     return static_cast<double>(used) / static_cast<double>(limit);
   }
@@ -74,6 +77,7 @@ struct TopView {
   std::size_t unnamed = 0;
   std::size_t asking = 0;
   std::size_t scanned = 0;  ///< counters that were read
+  bool lags = false;        ///< the callers are those of an earlier scan, so a new window may lack its own
 };
 
 }  // namespace starling

@@ -283,8 +283,8 @@ tl::expected<std::size_t, std::string> EngineDriver::correct(const Request& requ
       corrected.error() == Error{ErrorCode::table_full, static_cast<std::uint32_t>(Uncounted::too_much)})
     return tl::unexpected<std::string>(
         "the count cannot be lowered, and nothing is changed: at most 1.8e14 hits (180 million of a "
-        "currency) can be given back in one window; set other windows with --per, or use an override with "
-        "--unlimited until it ends");
+        "currency) can be given back in one window; set other windows with --per, or let the caller pass "
+        "with `starling ignore add`");
   if (!corrected &&
       corrected.error() == Error{ErrorCode::table_full, static_cast<std::uint32_t>(Uncounted::no_limit)})
     return tl::unexpected<std::string>(

@@ -97,6 +97,9 @@ class EngineDriver final : private Effects,
   std::vector<CounterView> counters(const Request& request) {
     return engine_->admin().counters(request, Loop::wall());
   }
+  std::vector<LimitView> limits(const Request& request) {
+    return engine_->admin().limits(request, Loop::now(), Loop::wall());
+  }
   TopView top(const TopQuery& query) { return engine_->admin().top(query, Loop::now(), Loop::wall(), *this); }
   std::vector<Suggestion> suggest(const SuggestQuery& query) {
     return engine_->admin().suggest(query, Loop::now(), Loop::wall(), *this);
@@ -132,7 +135,7 @@ class EngineDriver final : private Effects,
   tl::expected<OverrideView, std::string> set_override(const RuntimeOverride& what,
                                                        std::optional<std::chrono::milliseconds> expires_in,
                                                        std::string_view set_by);
-  /// Deletes the override with the same subject. False: there is none.
+  /// Deletes and returns the override with the same subject, if there is one.
   std::optional<OverrideView> clear_override(const RuntimeOverride& subject, std::string_view by);
 
   /// Sets what a caller has used of the limits of `rule`. Returns the number of limits. Error: one line for

@@ -111,7 +111,7 @@ function show(page) {
   putNodes(page.nodes ?? []);
   chart.put(series);
   putVitals(page, rate);
-  rules.putHottest(page.hottest, page.others_at_most ?? 0);
+  rules.putHottest(page.hottest, page.others_at_most ?? 0, page.hottest_lags);
   callers.put(page.top);
   putFacts(page, status);
   lastPage = page;

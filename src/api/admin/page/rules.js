@@ -1,6 +1,7 @@
 // The table of rules: their limits, the hottest caller of each, and the source of every value.
 
 const rulesShownMax = 100;
+const pollsMissedMax = 2;
 
 const bucketText = (limit) => (limit.burst === undefined ? "" : ` (burst ${limit.burst}${limit.delay === undefined ? "" : `, delay ${limit.delay}`})`);
 
@@ -37,9 +38,11 @@ class RulesTable {
   }
 
   /** `othersAtMost`: upper bound of the usage in rules that `rows` does not contain. */
-  putHottest(rows, othersAtMost) {
+  putHottest(rows, othersAtMost, lags) {
     this.othersAtMost = othersAtMost;
-    this.hottest = new Map(rows.map((row) => [row.rule, row]));
+    // A node with a large table finds the callers of a new window only with its next scan.
+    const earlier = lags ? [...this.hottest.values()].map((row) => ({ ...row, missed: (row.missed ?? 0) + 1 })) : [];
+    this.hottest = new Map([...earlier.filter(({ missed }) => missed <= pollsMissedMax), ...rows].map((row) => [row.rule, row]));
     if (this.rules !== null) this.draw();
   }
 
@@ -51,7 +54,7 @@ class RulesTable {
 
   usage(rule) {
     const row = this.hottest.get(rule.name);
-    return row === undefined ? 0 : share(row.used, row.limit);
+    return row === undefined || row.limit === null ? 0 : share(row.used, row.limit);
   }
 
   /** Text for a rule that the list of hottest callers does not contain. */

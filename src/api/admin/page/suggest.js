@@ -36,6 +36,7 @@ function suggestionOf(found, { unit, sliding }) {
   if (found.samples === 0) return el("div", {}, title, el("p", { class: "empty" }, `No window with a caller has ended yet. The next figures come in ${duration(found.next_in_s * 1000)}.`));
   const notes = [`${counted(found.callers, "caller")} in ${duration(found.watched_s * 1000)}. The bars count a caller once for each window.`];
   if (found.cut_off > 0) notes.push(`An enforced limit cut the figures off ${counted(found.cut_off, "time")}, so callers may want more.`);
+  if (found.limit_unknown > 0) notes.push(`Callers whose own limit this node does not know reached that of the rule ${counted(found.limit_unknown, "time")}.`);
   if (found.incomplete) notes.push("Some counters were gone before they were read, so callers are missing.");
   if (sliding) notes.push("A sliding window may deny more than these fixed ones.");
   const figures = el("dl", { class: "quantiles" });

@@ -1,0 +1,28 @@
+/// The parts of `/v1/counters` and `/v1/bans` that explain: why a caller is denied, which keys the operator
+/// has left out, and what a change has replaced.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string_view>
+
+#include "admin/admin_json.hpp"
+#include "engine/view.hpp"
+#include "rules/rules.hpp"
+
+namespace starling::admin {
+
+Json limit_view_document(const LimitView& limit);
+
+/// The rules that may count this caller, but whose `match`, `by`, overrides or domain need further keys. It
+/// names no values, because those in rules may be secrets.
+Json missing_keys_document(const RuleSet& set, std::string_view domain, const Descriptor& given,
+                           std::span<const OverrideView> live);
+
+/// The members `replaced` and, if a bill has become lower, `warning`. `before`: the caller's counters before
+/// those of `rule` were set to `used`. `window_s`: the only limit that was set.
+Json replaced_counts_document(std::span<const CounterView> before, std::string_view rule, Hits used,
+                              std::optional<std::uint32_t> window_s);
+
+}  // namespace starling::admin

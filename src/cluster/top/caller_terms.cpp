@@ -1,0 +1,107 @@
+#include "top/caller_terms.hpp"
+
+#include <algorithm>
+
+#include "base/endpoint.hpp"
+#include "callers/principal_text.hpp"
+#include "rules/matching.hpp"
+
+namespace starling {
+namespace {
+
+/// Matchers need an address. Returns true if an entry was a network.
+bool replace_networks(std::vector<Entry>& entries) {
+  bool has_network = false;
+  for (Entry& entry : entries) {
+    const std::string_view first = entry.value.substr(0, entry.value.find('/'));
+    if (first == entry.value || !Address::parse(first)) continue;
+    entry.counted_as = std::exchange(entry.value, first);
+    has_network = true;
+  }
+  return has_network;
+}
+
+}  // namespace
+
+void CallerTerms::on_rules() {
+  reaches_.clear();
+  has_hidden_limits_ = false;
+  const std::vector<Rule>& rules = limiter_.rules().rules;
+  for (std::uint32_t rule = 0; rule < rules.size(); ++rule)
+    for (const Override& other : rules[rule].overrides)
+      if (other.unlimited || other.at_once || !other.limits.empty()) note(rule, other.match, other.limits);
+  for (const RuntimeOverride& runtime : limiter_.runtime_overrides())
+    if (const auto rule = limiter_.find_rule(runtime.rule);
+        rule && runtime.kind == RuntimeOverride::Kind::limits && !runtime.match.empty())
+      note(*rule, runtime.match, runtime.limits);
+}
+
+void CallerTerms::note(std::uint32_t rule, const std::vector<Matcher>& match,
+                       const std::vector<Limit>& limits) {
+  std::size_t in_name = 0;
+  for_each_caller_key(limiter_.rules().rules[rule], [&](std::string_view key) {
+    if (std::ranges::count(match, key, &Matcher::key) > 0) ++in_name;
+  });
+  const bool has_other_key = in_name < match.size();
+  const bool has_address = std::ranges::any_of(
+      match, [](const Matcher& matcher) { return matcher.network || Address::parse(matcher.text); });
+  Reach& reach = reaches_[rule];
+  reach.has_other_keys |= has_other_key;
+  reach.has_mixed_keys |= has_other_key && in_name > 0;
+  reach.has_addresses |= has_address;
+  if (!has_other_key && !has_address) return;
+  has_hidden_limits_ = true;
+  for (const Limit& each : limits) reach.hidden_limits.emplace(each.window_s, each.requests);
+}
+
+bool CallerTerms::is_personal(const Rule& rule, const Terms& terms) const {
+  if (terms.source == LimitSource::rule) return false;
+  const std::vector<Matcher>& match = terms.source == LimitSource::live
+                                          ? limiter_.runtime_overrides()[terms.override_index].match
+                                          : rule.overrides[terms.override_index].match;
+  bool has_all = !match.empty();
+  for_each_caller_key(rule, [&](std::string_view key) {
+    const auto matcher = std::ranges::find(match, key, &Matcher::key);
+    has_all = has_all && matcher != match.end() && matcher->kind == Matcher::Kind::equal;
+  });
+  return has_all;
+}
+
+std::optional<CallerTerms::Found> CallerTerms::find(std::uint32_t rule,
+                                                    std::optional<std::string_view> principal) const {
+  const RuleIndex& index = limiter_.index();
+  const auto reach = reaches_.find(rule);
+  const auto usual = reach == reaches_.end() ? std::optional(Found{index.usual_terms(rule)}) : std::nullopt;
+  if (!principal || index.terms_of_all(rule) != nullptr) return usual;
+  const Rule& own = limiter_.rules().rules[rule];
+  std::vector<Entry> entries = read_principal(&own, *principal);
+  const bool has_network = replace_networks(entries);
+  Descriptor caller{.entries = entries};
+  if (std::ranges::any_of(entries, is_fingerprint, &Entry::value)) {
+    const SecretCallers::Resolved resolved = secrets_.resolve(own.domain, entries, own.name);
+    if (resolved.unknown != nullptr) return usual;
+    caller.entries = resolved.entries;
+  }
+  Found found{index.terms(rule, caller)};
+  if (usual) return found;
+  const Reach& overrides = reach->second;
+  found.is_certain = !is_cut_principal(*principal) && !(has_network && overrides.has_addresses) &&
+                     !overrides.has_mixed_keys &&
+                     (!overrides.has_other_keys || is_personal(own, found.terms));
+  return found;
+}
+
+std::optional<Hits> CallerTerms::limit(std::uint32_t rule, const Found& found, std::uint32_t window_s,
+                                       std::optional<Hits> last) const {
+  std::optional<Hits> amount;
+  for (const Limit& each : found.terms.limits)
+    if (each.window_s == window_s && each.burst == 0 && !found.terms.unlimited) amount = each.requests;
+  if (limiter_.rules().rules[rule].is_sent && found.terms.source != LimitSource::live)
+    return amount && found.is_certain ? last : std::nullopt;
+  if (found.is_certain) return amount;
+  return last && (last == amount || reaches_.at(rule).hidden_limits.contains({window_s, *last}))
+             ? last
+             : std::nullopt;
+}
+
+}  // namespace starling
