@@ -1,5 +1,6 @@
 // A file of saved counts. The first byte decides what follows: the bytes after the first line of a file, or
-// records with correct check values, which the engine must survive.
+// records with correct check values, which the engine must survive. It also decides whether one bit of the
+// file is wrong.
 #include "node/saved_file.hpp"
 
 #include <fmt/format.h>
@@ -21,6 +22,13 @@ constexpr std::string_view first_line = "starling counts 1\n";
 
 void put(int file, const void* bytes, std::size_t count) {
   REQUIRE_THAT(::write(file, bytes, count) == static_cast<ssize_t>(count));
+}
+
+void flip_bit(int file, std::size_t bit) {
+  unsigned char byte = 0;
+  REQUIRE_THAT(::pread(file, &byte, 1, static_cast<off_t>(bit / 8)) == 1);
+  byte ^= static_cast<unsigned char>(1U << (bit % 8));
+  REQUIRE_THAT(::pwrite(file, &byte, 1, static_cast<off_t>(bit / 8)) == 1);
 }
 
 }  // namespace
@@ -47,6 +55,10 @@ int try_input(const std::uint8_t* data, std::size_t bytes_count) {
   } else {
     put(file, rest.data(), rest.size());
   }
+  const bool is_damaged = (*data & 2U) != 0 && !rest.empty();
+  const std::size_t file_bytes = first_line.size() + (has_records ? framed.size() : rest.size());
+  if (is_damaged)
+    flip_bit(file, (std::size_t{data[bytes_count - 2]} << 8U | data[bytes_count - 1]) % (8 * file_bytes));
   EngineOptions options;
   options.origin = OriginId{7};
   options.counters_max = 64;
@@ -61,9 +73,11 @@ int try_input(const std::uint8_t* data, std::size_t bytes_count) {
         engine.saver().inherit(record);
       });
   ::close(file);
-  REQUIRE_THAT(read.last_begins <= read.size);
+  REQUIRE_THAT(read.last_begins <= read.size && read.size <= file_bytes);
   REQUIRE_THAT(engine.sizes().counters <= options.counters_max);
-  if (has_records) REQUIRE_THAT(read.end == SavedRead::End::whole && seen == records);
+  if (has_records && is_damaged)
+    REQUIRE_THAT(read.end == SavedRead::End::damaged && seen <= records && seen + 1 >= records);
+  if (has_records && !is_damaged) REQUIRE_THAT(read.end == SavedRead::End::whole && seen == records);
   return 0;
 }
 

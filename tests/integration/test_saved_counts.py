@@ -3,6 +3,7 @@
 
 STARLING_ROUNDS=300 STARLING_SEED=1 tests/integration/test_saved_counts.py Kills runs the drawn test for longer."""
 
+import json
 import os
 import random
 import shutil
@@ -153,6 +154,77 @@ class SavedCounts(SavedCase):
         folder.mkdir()
         wait_equal("the error", lambda: node.status()["saved"]["error"], None)
         node.hit(3, principal="alice")
+
+
+class Damage(SavedCase):
+    def setUp(self):
+        super().setUp()
+        self.config = self.rules('rules: [{name: each, match: {principal: "*"}, limits: [{requests: 9, per: year}]}]')
+        self.first = self.saving_node(1, config=self.config).wait_ready()
+        for number in range(100):
+            self.first.check(principal=str(number))
+        self.assertEqual(self.first.terminate(), 0)
+        self.path, = self.state_dir(1).iterdir()
+
+    def bill(self, node):
+        bill = json.loads(node.get("/v1/usage").body)
+        return sum(row["used"] for row in bill["rows"]), [gap["code"] for gap in bill["incomplete"]]
+
+    def pair(self, **settings):
+        nodes = [self.saving_node(number, config=self.config, neighborhood_host=self.neighborhood(2), **settings) for number in (1, 2)]
+        self.wait_together(nodes)
+        return nodes
+
+    def wait_bills(self, nodes, *bill):
+        wait_equal("the bills", lambda: [self.bill(node) for node in nodes], [bill] * len(nodes))
+
+    def test_all_nodes_tell_of_a_damaged_file_until_it_is_removed(self):
+        content = bytearray(self.path.read_bytes())
+        content[20] ^= 1  # the length of the first record
+        self.path.write_bytes(content)
+        aside = self.path.with_suffix(".counts.damaged")
+        nodes = self.pair()
+        self.wait_bills(nodes, 100, ["damaged_file"])
+        wait_until("the file to be set aside", aside.exists)
+        self.assertEqual([node.terminate() for node in nodes], [0, 0])
+        nodes = self.pair()
+        self.wait_bills(nodes, 100, ["damaged_file"])
+        doctor = self.starling("doctor", "--server", nodes[0].address)
+        self.assertNotEqual(doctor.returncode, 0)
+        self.assertIn("*.damaged", doctor.stdout)
+        self.assertEqual(aside.read_bytes(), content)
+        aside.unlink()
+        self.wait_bills(nodes, 100, [])
+
+    def test_all_nodes_tell_of_a_file_of_another_cluster_until_it_is_removed(self):
+        nodes = self.pair(cluster="other")
+        self.wait_bills(nodes, 0, ["unread_file"])
+        self.path.unlink()
+        self.wait_bills(nodes, 0, [])
+
+    def test_a_torn_last_record_raises_no_alarm(self):
+        self.path.write_bytes(self.path.read_bytes()[:-5])
+        self.assertEqual(self.first.start().wait_ready().status()["saved"]["problems"], [])
+        self.assertEqual(self.bill(self.first), (100, []))
+        wait_equal("the torn file", lambda: list(self.state_dir(1).glob(self.path.name + "*")), [])
+
+    def test_a_thousand_files_with_one_wrong_bit_are_kept_and_told(self):
+        """The unit tests of the reader show which records a wrong bit costs."""
+        seed = int(os.environ.get("STARLING_SEED") or random.randrange(1 << 32))
+        draw, intact, folder = random.Random(seed), self.path.read_bytes(), self.state_dir(1)
+        places = range(len(intact))
+        for _ in range(10):  # a node lists 100 files
+            for path in list(folder.iterdir()):
+                path.unlink()
+            written = {}
+            for number in range(100):
+                content = written[f"{number}.counts.damaged"] = bytearray(intact)
+                content[draw.choice(draw.choice((places[:26], places, places, places[-300:])))] ^= 1 << draw.randrange(8)
+                (folder / f"{number}.counts").write_bytes(content)
+            self.assertEqual(len(self.first.start().wait_ready().status()["saved"]["problems"]), 100, f"seed {seed}")
+            self.assertEqual(self.bill(self.first), (100, ["damaged_file"]), f"seed {seed}")
+            self.assertEqual(self.first.terminate(), 0)
+            self.assertTrue({path.name: path.read_bytes() for path in folder.glob("*.damaged")} == written, f"seed {seed}")
 
 
 class Kills(SavedCase):

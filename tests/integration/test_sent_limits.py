@@ -110,12 +110,34 @@ class SentLimits(ClusterCase):
         self.command(node, "counters", "reset", "--rule", "plan", "api_key=" + self.fingerprint(key))
         self.assertEqual(ask(node, query + "&hits=0").status, 200)
 
+    def bill(self, node):
+        """Its gaps, its rows, and those with an amount."""
+        bill = json.loads(self.starling("usage", "-o", "json", "--server", node.address).stdout)
+        return [gap["code"] for gap in bill["incomplete"]], len(bill["rows"]), sum(row["amount"] == "1" for row in bill["rows"])
+
+    def use_names(self, node, count):
+        with node.session() as session:
+            return {session.check(user="a", **{"starling-name": f"n{number}", "starling-limit": "1/year"}).status for number in range(count)}
+
+    def test_three_thousand_routes_have_amounts_overrides_and_commands(self):
+        one, other = self.cluster(2)
+        self.assertEqual(self.use_names(one, 3000), {200})
+        for node in (one, other):
+            wait_equal("the rules", lambda node=node: node.status()["rules_count"], 3001)
+        wait_equal("the bill", lambda: self.bill(other), ([], 3000, 3000))
+        last = sent("1/year", "n2999", user="a")
+        self.command(other, "counters", "reset", "--rule", "n2999", "user=a")
+        wait_equal("a new count", lambda: ask(one, last).status, 200)
+        self.command(other, "override", "set", "--rule", "n2999", "--match", "user=a", "--limit", "7/year")
+        wait_equal("the override", lambda: ask(one, last + "&hits=6").status, 200)
+
     def test_too_many_names_are_enforced_but_not_kept(self):
         node, = self.cluster(1)
-        self.assertEqual([passed(node, sent("1/year", f"n{number}"), 2) for number in range(1100)], [1] * 1100)
-        wait_equal("the rules", lambda: node.status()["rules_count"], 1001)
-        self.wait_shown(node, "more than 1000 names", "status")
-        self.assertNotIn('"n1099"', node.get("/metrics").body.decode())
+        self.assertEqual([self.use_names(node, 10_100) for _ in range(2)], [{200}, {429}])
+        wait_equal("the rules", lambda: node.status()["rules_count"], 10_001)
+        self.wait_shown(node, "more than 10000 names", "status")
+        self.assertNotIn('"n10099"', node.get("/metrics").body.decode())
+        self.assertEqual(self.bill(node), (["no_amount"], 10_100, 10_000))
 
     def test_each_mistake_is_named(self):
         node, = self.cluster(1, config=self.one_rule(1))

@@ -7,6 +7,7 @@
 #include <charconv>
 #include <iterator>
 #include <optional>
+#include <set>
 
 #include "admin/admin_json.hpp"
 #include "base/amount_text.hpp"
@@ -14,6 +15,7 @@
 #include "base/json_text.hpp"
 #include "base/shown_text.hpp"
 #include "callers/name_book.hpp"
+#include "health/advice/advice.hpp"
 
 namespace starling::admin {
 namespace {
@@ -23,7 +25,7 @@ struct GapText {
   std::string_view text;
 };
 /// By `UsageGap`.
-constexpr std::array<GapText, 7> gap_texts{{
+constexpr std::array<GapText, 10> gap_texts{{
     {"gave_way",
      "a nearly full table has dropped counts of ended periods; raise --max-counters to keep the next ones"},
     {"uncounted", "a full table has not counted some hits; raise --max-counters"},
@@ -38,7 +40,27 @@ constexpr std::array<GapText, 7> gap_texts{{
      "ask again"},
     {"not_in_sync",
      "this node may lack counts of other nodes; see `starling status`, and ask again or ask another node"},
+    {"no_amount",
+     "some rows have no amount and no unit, because this node does not have their rule; `used` is right. The "
+     "rule was deleted, or it is a sent limit whose name is on the way or has found no room"},
+    {"damaged_file",
+     "a node has found a damaged file of counts; `starling nodes` shows which, and `starling doctor` there "
+     "says what to do"},
+    {"unread_file",
+     "a node has not read a file of counts, such as one with another --cluster name; `starling nodes` shows "
+     "which, and `starling doctor` there says why"},
 }};
+
+/// What one node could not read may be missing at all of them.
+void add_file_gaps(const NodeStatus& status, std::set<UsageGap>& gaps) {
+  if (status.saved.damaged_count > 0) gaps.insert(UsageGap::damaged_file);
+  if (status.saved.problems.size() > status.saved.damaged_count) gaps.insert(UsageGap::unread_file);
+  for (const PeerView& peer : status.peers) {
+    if (!peer.figures) continue;
+    if (peer.figures->to_do.find(damaged_file_code) != std::string::npos) gaps.insert(UsageGap::damaged_file);
+    if (peer.figures->to_do.find(unread_file_code) != std::string::npos) gaps.insert(UsageGap::unread_file);
+  }
+}
 
 std::optional<UsageCursor> parse_usage_cursor(std::string_view text) {
   std::array<std::uint64_t, 3> numbers{};
@@ -174,8 +196,9 @@ void answer_usage(AdminService& service, std::string_view raw, http::QueryScratc
     response.set_message(400, query.error());
     return;
   }
-  const auto page = service.usage(*query);
+  auto page = service.usage(*query);
   if (!page) return refuse_usage(page.error(), *query, response);
+  add_file_gaps(service.status(), page->gaps);
   set_document(response, usage_head(*query, *page));
   std::string& body = response.body();
   body.pop_back();  // the closing brace

@@ -132,6 +132,7 @@ tl::expected<UsagePage, UsageRefusal> UsageList::page(const UsageQuery& query, W
     auto row = row_of(id, selection);
     if (!row) return;
     if (row->rule.empty()) page.gaps.insert(UsageGap::unknown_rule);
+    if (!row->rule.empty() && !row->unit) page.gaps.insert(UsageGap::no_amount);
     page.rows.push_back(std::move(*row));
   };
   for (std::size_t scanned = 0; cursor.row < counters_.rows_count(); ++scanned) {

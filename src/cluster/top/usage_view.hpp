@@ -48,7 +48,10 @@ enum class UsageGap : std::uint8_t {
   older_node,
   table_full,
   unknown_rule,
-  not_in_sync
+  not_in_sync,
+  no_amount,
+  damaged_file,
+  unread_file
 };
 
 struct UsagePage {

@@ -34,7 +34,8 @@ struct SavedCounts {
   std::string directory;  ///< empty: counts are not saved
   std::size_t files_read = 0;
   std::size_t counters_read = 0;
-  std::vector<std::string> problems;         ///< with files at the start, one line each
+  std::vector<std::string> problems;         ///< with files that are still there, one line each
+  std::size_t damaged_count = 0;             ///< the last so many of `problems` are damaged files
   std::string error;                         ///< of the last write; empty: it succeeded
   std::optional<std::int64_t> saved_ms_ago;  ///< everything that was counted before is in the file
   std::uint64_t failures = 0;                ///< failed writes since the start

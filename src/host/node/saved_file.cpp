@@ -7,12 +7,14 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <bit>
 #include <cerrno>
 #include <cstdio>
 #include <cstring>
 #include <fstream>
 #include <memory>
 #include <string_view>
+#include <utility>
 
 #include "base/keyed_hash.hpp"
 #include "wire/messages.hpp"
@@ -89,6 +91,11 @@ class LockedFile {
   bool is_open() const { return descriptor_ >= 0; }
   /// The writer holds the lock as long as it runs.
   bool lock() const { return is_open() && ::flock(descriptor_, LOCK_EX | LOCK_NB) == 0; }
+  /// Looks at the path: the writer may have put a new file there before it gave up the lock of this one.
+  bool lock_unchanged(const std::string& path, const SavedStamp& read) const {
+    struct stat found {};
+    return lock() && ::stat(path.c_str(), &found) == 0 && saved_stamp_of(found) == read;
+  }
 
  private:
   int descriptor_;
@@ -99,6 +106,90 @@ std::string sync_folder_of(const std::string& path) {
   const std::string folder = path.substr(0, path.rfind('/') + 1);
   const LockedFile opened(folder, O_RDONLY | O_DIRECTORY);
   return opened.is_open() && ::fsync(opened.get()) == 0 ? "" : reason(errno);
+}
+
+/// Reads the first `size` bytes of a file, and shows enough of them at a time for the longest record.
+class ReadAhead {
+ public:
+  ReadAhead(std::FILE* file, std::uint64_t size) : file_(file), unread_bytes_(size) {}
+
+  /// Empty at the end. Valid until the next call.
+  std::span<const std::byte> peek() {
+    if (unread_bytes_ > 0 && bytes_.size() - at_ < shown_bytes_max) fill();
+    return std::span(bytes_).subspan(at_, std::min(shown_bytes_max, bytes_.size() - at_));
+  }
+  void skip(std::size_t count) { at_ += count; }
+  std::uint64_t position() const { return dropped_bytes_ + at_; }
+
+ private:
+  static constexpr std::size_t shown_bytes_max = record_head_bytes + wire::datagram_bytes_max;
+  static constexpr std::uint64_t piece_bytes = std::uint64_t{1} << 16;
+
+  void fill() {
+    bytes_.erase(bytes_.begin(), bytes_.begin() + static_cast<std::ptrdiff_t>(at_));
+    dropped_bytes_ += std::exchange(at_, 0);
+    const std::size_t kept = bytes_.size();
+    const auto wanted = static_cast<std::size_t>(std::min(unread_bytes_, piece_bytes));
+    bytes_.resize(kept + wanted);
+    const std::size_t got = std::fread(bytes_.data() + kept, 1, wanted, file_);
+    bytes_.resize(kept + got);
+    unread_bytes_ = got == wanted ? unread_bytes_ - got : 0;
+  }
+
+  std::FILE* file_;
+  std::uint64_t unread_bytes_;
+  std::uint64_t dropped_bytes_ = 0;
+  std::vector<std::byte> bytes_;
+  std::size_t at_ = 0;
+};
+
+SavedRead::End judge_first_line(std::span<const std::byte> bytes) {
+  if (bytes.size() < first_line.size()) return SavedRead::End::other;
+  const std::string_view line(reinterpret_cast<const char*>(bytes.data()), first_line.size());
+  if (line == first_line) return SavedRead::End::whole;
+  int wrong_bits = 0;
+  for (std::size_t i = 0; i < line.size(); ++i)
+    wrong_bits += std::popcount(static_cast<unsigned char>(line[i] ^ first_line[i]));
+  const bool is_later_format = wrong_bits > 1 && line.starts_with("starling counts ");
+  return is_later_format ? SavedRead::End::other : SavedRead::End::damaged;
+}
+
+/// True if `bytes` begin with a head that has the hash of the next `size` bytes.
+bool has_record_of(std::size_t size, std::span<const std::byte> bytes) {
+  return size > 0 && size <= bytes.size() - record_head_bytes &&
+         check_of(bytes.subspan(record_head_bytes, size)) == number_at(bytes.data() + 4);
+}
+
+/// The size of a record of which only the length is damaged; else 0.
+std::size_t size_by_hash(std::span<const std::byte> bytes) {
+  std::size_t size = bytes.size() - record_head_bytes;
+  while (size > 0 && !has_record_of(size, bytes)) --size;
+  return size;
+}
+
+/// The next intact record; empty at the end of the file. Notes in `end` what it has passed.
+std::span<const std::byte> next_saved_record(ReadAhead& file, SavedRead::End& end) {
+  for (bool is_at_head = true;; is_at_head = false) {
+    const std::span<const std::byte> bytes = file.peek();
+    if (bytes.empty()) return {};
+    if (bytes.size() < record_head_bytes) break;
+    const std::size_t stated = number_at(bytes.data());
+    std::size_t size = has_record_of(stated, bytes) ? stated : 0;
+    // Near the end of the file, a wrong length would otherwise look like a crash.
+    if (size == 0 && is_at_head) size = size_by_hash(bytes);
+    if (size > 0) {
+      if (size != stated) end = SavedRead::End::damaged;
+      file.skip(record_head_bytes + size);
+      return bytes.subspan(record_head_bytes, size);
+    }
+    // A record of known length is not searched, because a caller's name in it could imitate a record.
+    const bool has_length = is_at_head && stated > 0 && stated <= wire::datagram_bytes_max;
+    if (has_length && record_head_bytes + stated > bytes.size()) break;
+    end = SavedRead::End::damaged;
+    file.skip(has_length ? record_head_bytes + stated : 1);
+  }
+  if (end == SavedRead::End::whole) end = SavedRead::End::cut_off;
+  return {};
 }
 
 }  // namespace
@@ -161,39 +252,25 @@ SavedRead read_saved_file(const std::string& path,
     return read;
   }
   read.stamp = saved_stamp_of(::fileno(file.get()));
-  std::setvbuf(file.get(), nullptr, _IOFBF, std::size_t{1} << 20);
-  std::array<char, first_line.size()> line{};
-  const std::size_t line_bytes = std::fread(line.data(), 1, line.size(), file.get());
-  if (line_bytes < line.size() || std::string_view(line.data(), line.size()) != first_line) {
-    read.end = SavedRead::End::other;
-    return read;
-  }
-  read.size = read.last_begins = line.size();
-  std::array<std::byte, wire::datagram_bytes_max> record;
+  ReadAhead ahead(file.get(), read.stamp.size);
+  read.end = judge_first_line(ahead.peek());
+  if (read.end == SavedRead::End::other) return read;
+  bool has_counts = read.end == SavedRead::End::whole;
+  ahead.skip(first_line.size());
+  read.size = read.last_begins = ahead.position();
   for (;;) {
-    std::array<std::byte, record_head_bytes> head;
-    const std::size_t head_bytes = std::fread(head.data(), 1, head.size(), file.get());
-    if (head_bytes == 0) break;
-    const std::size_t size = head_bytes == head.size() ? number_at(head.data()) : 0;
-    if (head_bytes == head.size() && (size == 0 || size > record.size())) {
-      read.end = SavedRead::End::damaged;  // where the next record begins is unknown
-      return read;
-    }
-    if (size == 0 || std::fread(record.data(), 1, size, file.get()) != size) {
-      if (read.end == SavedRead::End::whole) read.end = SavedRead::End::cut_off;
-      break;
-    }
-    read.last_begins = read.size;
-    read.size += head.size() + size;
-    const std::span<const std::byte> bytes = std::span(record).first(size);
+    const std::span<const std::byte> record = next_saved_record(ahead, read.end);
+    if (record.empty()) break;
+    has_counts = true;
+    read.size = ahead.position();
+    read.last_begins = read.size - record_head_bytes - record.size();
     read.will.clear();
-    if (check_of(bytes) != number_at(head.data() + 4))
-      read.end = SavedRead::End::damaged;
-    else if (record_begins_with(bytes, std::as_bytes(std::span(will_mark))))
-      read.will.assign(bytes.begin(), bytes.end());
+    if (record_begins_with(record, std::as_bytes(std::span(will_mark))))
+      read.will.assign(record.begin(), record.end());
     else
-      on_record(bytes);
+      on_record(record);
   }
+  if (!has_counts) read.end = SavedRead::End::other;
   if (std::ferror(file.get()) != 0) {
     read.end = SavedRead::End::unreadable;
     read.error = reason(errno);
@@ -220,10 +297,17 @@ std::optional<SavedStamp> stamp_if_abandoned(const std::string& path) {
 
 void remove_saved_file(const std::string& path, const SavedStamp& read) {
   const LockedFile file(path, O_RDWR);
-  // By its path: the writer may have put a new file there before it gave up the lock of this one.
-  struct stat found {};
-  if (file.lock() && ::stat(path.c_str(), &found) == 0 && saved_stamp_of(found) == read)
-    ::unlink(path.c_str());
+  if (file.lock_unchanged(path, read)) ::unlink(path.c_str());
+}
+
+void set_saved_file_aside(const std::string& path, const SavedStamp& read) {
+  const LockedFile file(path, O_RDWR);
+  if (!file.lock_unchanged(path, read)) return;
+  std::string aside = path + std::string(damaged_file_ending);
+  // A restored backup has the same name, and may be damaged too.
+  for (int number = 2; ::access(aside.c_str(), F_OK) == 0; ++number)
+    aside = fmt::format("{}.{}{}", path, number, damaged_file_ending);
+  (void)::rename(path.c_str(), aside.c_str());  // if it fails, the file stays and is still reported
 }
 
 }  // namespace starling

@@ -2,6 +2,7 @@
 /// the format.
 ///
 /// A file only grows, until a new one replaces it. So whatever stops the writer, everything before is intact.
+/// Each record has a hash, by which a reader finds the next one behind any damage.
 ///
 /// It may end with a *will*, which only one node may ever take (`gossip/succession.hpp`). So the will names
 /// the inode that it was written to, and is void in a copy or a restored backup.
@@ -21,6 +22,8 @@ namespace starling {
 inline constexpr std::string_view saved_file_ending = ".counts";
 /// Of a file before its first commit.
 inline constexpr std::string_view unfinished_file_ending = ".counts.new";
+/// Of a damaged file that was set aside. No version reads or deletes it.
+inline constexpr std::string_view damaged_file_ending = ".damaged";
 
 /// Where a will is valid.
 enum class WillScope : std::uint8_t {
@@ -69,7 +72,7 @@ struct SavedRead {
   enum class End : std::uint8_t {
     whole,
     cut_off,     ///< in the middle of the last record: the writer was killed, or the machine lost power
-    damaged,     ///< some records were left out
+    damaged,     ///< records may be missing; the intact ones were read
     other,       ///< not a file of counts, or of a later version
     unreadable,  ///< `error` says why
   };
@@ -91,5 +94,7 @@ std::vector<std::byte> take_will(const std::string& path, SavedRead& read, WillS
 std::optional<SavedStamp> stamp_if_abandoned(const std::string& path);
 /// Deletes the file unless it has changed since `read`, or a running process is writing it.
 void remove_saved_file(const std::string& path, const SavedStamp& read);
+/// Under the same conditions, gives the file a new name with `damaged_file_ending`.
+void set_saved_file_aside(const std::string& path, const SavedStamp& read);
 
 }  // namespace starling

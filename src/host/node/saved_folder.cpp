@@ -33,16 +33,35 @@ std::vector<std::string> SavedFolder::list(std::error_code& error) const {
 }
 
 bool SavedFolder::on_room() {
-  return std::erase_if(read_, [](const auto& item) { return item.second.fate == Fate::waits_for_room; }) > 0;
+  bool has_any = false;
+  for (auto& [path, read] : read_) {
+    if (read.outcome.fate != Fate::waits_for_room) continue;
+    read.stamp = {};  // its problem lasts until it is read
+    has_any = true;
+  }
+  return has_any;
 }
 
-void SavedFolder::remove_superseded() {
-  for (const auto& [path, read] : read_)
-    if (read.fate == Fate::superseded) remove_saved_file(path, read.stamp);
-  std::erase_if(read_, [](const auto& item) {
-    std::error_code error;
-    return !std::filesystem::exists(item.first, error);
-  });
+void SavedFolder::tidy() {
+  for (const auto& [path, read] : read_) {
+    if (read.outcome.fate == Fate::superseded) remove_saved_file(path, read.stamp);
+    if (read.outcome.fate == Fate::damaged) set_saved_file_aside(path, read.stamp);
+  }
+  look_again();
+}
+
+void SavedFolder::look_again() {
+  std::error_code error;
+  std::erase_if(read_,
+                [&](const auto& item) { return !std::filesystem::exists(item.first, error) && !error; });
+  std::vector<std::string> found;
+  for (auto entry =
+           std::filesystem::directory_iterator(std::filesystem::path(own_path_).parent_path(), error);
+       !error && entry != std::filesystem::directory_iterator(); entry.increment(error))
+    if (entry->path().native().ends_with(damaged_file_ending) && found.size() < reported_files_max)
+      found.push_back(entry->path().string());
+  std::sort(found.begin(), found.end());
+  if (!error) set_aside_ = std::move(found);
 }
 
 std::optional<SavedFolder::Loaded> SavedFolder::load_unread() const {
@@ -59,6 +78,21 @@ std::optional<SavedFolder::Loaded> SavedFolder::load_unread() const {
     return loaded;
   }
   return std::nullopt;
+}
+
+std::vector<std::string> SavedFolder::problems() const {
+  std::vector<std::string> lines;
+  for (const auto& [path, read] : read_)
+    if (!read.outcome.problem.empty() && lines.size() < reported_files_max)
+      lines.push_back(read.outcome.problem);
+  return lines;
+}
+
+std::vector<std::string> SavedFolder::damaged_paths() const {
+  std::vector<std::string> paths = set_aside_;
+  for (const auto& [path, read] : read_)
+    if (read.outcome.fate == Fate::damaged && paths.size() < reported_files_max) paths.push_back(path);
+  return paths;
 }
 
 }  // namespace starling

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <chrono>
-#include <map>
 #include <set>
 #include <tuple>
 #include <utility>
@@ -17,7 +16,7 @@ namespace starling {
 namespace {
 
 /// Reading a definition takes as long as many decisions. Each takes about 1 KiB.
-constexpr std::size_t known_definitions_max = 16'384;
+constexpr std::size_t known_definitions_max = 2 * sent_names_max;
 /// A name in use is recorded again after this time. After twice the time it gives way to a new one.
 constexpr std::chrono::minutes name_renewed_after{30};
 
@@ -113,18 +112,26 @@ void SentRules::record(const SentLimit& limit, Instant now) {
   }
   // To look for room takes time, and a flood of names would do so for each request.
   if (held == nullptr && now < full_until_) return;
+  // Each name is renewed twice an hour. To list all names each time would take quadratic time.
+  const bool is_renewal = held != nullptr && held->holds_at(wall) && held->definition == limit.definition;
   if (engine_.record_sent_limit(
           {.what = subject, .expires_at = name_expiry(limit.rule, wall), .definition = limit.definition},
-          wall - 2 * name_renewed_after, now, wall, effects_))
-    return tend();
+          wall - 2 * name_renewed_after, now, wall, effects_)) {
+    if (!is_renewal) tend();
+    return;
+  }
   full_until_ = now + std::chrono::seconds(1);
   monitor_.report(Incident::sent_names_full, 1, name);
 }
 
 std::vector<SentRules::Shared> SentRules::listed() {
-  std::map<std::pair<std::string_view, std::string_view>, Shared> former;
+  absl::flat_hash_map<std::pair<std::string_view, std::string_view>, Shared> former;
+  former.reserve(enforced_.size());
   for (const Shared& limit : enforced_) former[{limit->rule.name, limit->definition}] = limit;
-  auto entries = engine_.sent_limits().holding(Loop::wall()).entries;
+  OverrideTable::Holding holding = engine_.sent_limits().holding(Loop::wall());
+  listed_digest_ = engine_.sent_limits().digest();
+  listed_until_ = holding.next_expiry;
+  auto& entries = holding.entries;
   std::sort(entries.begin(), entries.end(), [](const OverrideEntry* a, const OverrideEntry* b) {
     return std::tie(a->what.rule, b->stamp) < std::tie(b->what.rule, a->stamp);
   });
@@ -159,6 +166,8 @@ void SentRules::enforce(std::vector<Shared> limits) {
 
 void SentRules::tend() {
   constexpr int pause_factor = 10;
+  const bool has_expired = listed_until_ && Loop::wall() >= *listed_until_;
+  if (listed_digest_ == engine_.sent_limits().digest() && !has_expired) return;
   const Instant began = Loop::now();
   if (busy_until_ > began + std::chrono::seconds(1)) return;
   if (auto limits = listed(); limits != enforced_) enforce(std::move(limits));
@@ -166,6 +175,7 @@ void SentRules::tend() {
 }
 
 void SentRules::on_files() {
+  listed_digest_.reset();  // the files may have freed a name
   if (!enforced_.empty()) enforce(listed());
 }
 

@@ -7,7 +7,9 @@
 
 #include <absl/container/flat_hash_map.h>
 
+#include <cstdint>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -60,6 +62,8 @@ class SentRules {
   absl::flat_hash_map<std::string, Instant> redefined_until_;  // by name, as in the GCRA
   Instant busy_until_{};  // likewise, for the time that indexing has taken
   Instant full_until_{};
+  std::optional<std::uint64_t> listed_digest_;  // of the table of names when it was last listed
+  std::optional<WallTime> listed_until_;        // when the first of those names expires
 };
 
 }  // namespace starling

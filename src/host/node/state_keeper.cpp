@@ -30,7 +30,6 @@ constexpr std::uint64_t turn_every_ms = 2;
 constexpr std::size_t bytes_per_job = std::size_t{1} << 20;
 /// A file is replaced when it has more than this beside what it began with, and is twice as large.
 constexpr std::uint64_t growth_min = std::uint64_t{1} << 20;
-constexpr std::size_t file_problems_max = 100;
 constexpr Duration disk_patience = std::chrono::seconds(5);
 
 /// Names of nodes come from users, those of files must be harmless.
@@ -70,13 +69,15 @@ void StateKeeper::read() {
     std::filesystem::permissions(options_.directory, std::filesystem::perms::owner_all, error);
   const std::vector<std::string> paths = folder_.list(error);
   if (error) {
-    counts_.problems.push_back(fmt::format("{}: {}", in_quotes(options_.directory), error.message()));
-    log_->warn("--state-dir: {}", counts_.problems.back());
+    listing_problem_ = fmt::format("{}: {}", in_quotes(options_.directory), error.message());
+    log_->warn("--state-dir: {}", listing_problem_);
   }
   if (counts_.is_temporary)
     log_->warn("--state-dir: systemd deletes {} when the service stops; use /var/lib/starling",
                in_quotes(options_.directory));
   for (const std::string& path : paths) read_file(path);
+  folder_.look_again();
+  note_problems();
   counts_.counters_read = engine_.sizes().counters;
   for (const std::string& line : replaceable_by_all(path_)) log_->warn("{}", line);
   log_->info(
@@ -86,9 +87,10 @@ void StateKeeper::read() {
 
 void StateKeeper::read_file(const std::string& path) {
   SavedRead read = read_saved_file(path, [this](std::span<const std::byte> record) { restore(record); });
-  const SavedFolder::Fate fate = conclude(path, read);
-  if (fate == SavedFolder::Fate::superseded) engine_.saver().inherit(take_will(path, read, will_scope()));
-  folder_.on_read(path, read.stamp, fate);
+  SavedFolder::Outcome outcome = conclude(path, read);
+  if (outcome.fate == SavedFolder::Fate::superseded)
+    engine_.saver().inherit(take_will(path, read, will_scope()));
+  folder_.on_read(path, read.stamp, std::move(outcome));
 }
 
 void StateKeeper::restore(std::span<const std::byte> record) {
@@ -100,37 +102,43 @@ void StateKeeper::restore(std::span<const std::byte> record) {
   if (engine_.saver().is_from_the_future(record, wall)) refused_.ahead = true;
 }
 
-SavedFolder::Fate StateKeeper::conclude(const std::string& path, const SavedRead& read) {
+SavedFolder::Outcome StateKeeper::conclude(const std::string& path, const SavedRead& read) {
   using Fate = SavedFolder::Fate;
   const Refused refused = std::exchange(refused_, {});
-  const std::string subject = fmt::format("{}: ", in_quotes(path));
-  std::erase_if(counts_.problems, [&](const std::string& former) { return former.starts_with(subject); });
   const auto problem = [&](std::string_view what, Fate fate = Fate::kept) {
-    log_->warn("--state-dir: {}{}", subject, what);
-    if (counts_.problems.size() < file_problems_max) counts_.problems.push_back(subject + std::string(what));
-    return fate;
+    SavedFolder::Outcome outcome{.fate = fate, .problem = fmt::format("{}: {}", in_quotes(path), what)};
+    log_->warn("--state-dir: {}", outcome.problem);
+    return outcome;
   };
   switch (read.end) {
     case SavedRead::End::whole:
     case SavedRead::End::cut_off:
-      break;
     case SavedRead::End::damaged:
-      problem("damaged; its counts are missing as far as no other file has them");
       break;
     case SavedRead::End::other:
-      if (read.stamp.size == 0 && path.ends_with(unfinished_file_ending)) return Fate::superseded;
+      if (read.stamp.size == 0 && path.ends_with(unfinished_file_ending)) return {Fate::superseded};
       return problem("expected counts that this version can read, found something else; it is left alone");
     case SavedRead::End::unreadable:
       // Another node may have renamed or deleted it since it was listed.
-      if (std::error_code error; !std::filesystem::exists(path, error) && !error) return Fate::kept;
+      if (std::error_code error; !std::filesystem::exists(path, error) && !error) return {Fate::kept};
       return problem(read.error);
   }
   ++counts_.files_read;
+  if (read.end == SavedRead::End::damaged)
+    log_->error({{"file", path}}, "a file of counts is damaged; its intact records are read, and it is kept");
   if (refused.foreign) return problem("of a cluster with another --cluster name; it is left alone");
   if (refused.ahead)
     return problem("has counts from the future: set this machine's clock, and start the node again");
   if (refused.full) return problem("has more counters than --max-counters allows", Fate::waits_for_room);
-  return Fate::superseded;
+  return {read.end == SavedRead::End::damaged ? Fate::damaged : Fate::superseded};
+}
+
+void StateKeeper::note_problems() {
+  counts_.problems = folder_.problems();
+  if (!listing_problem_.empty()) counts_.problems.push_back(listing_problem_);
+  const std::vector<std::string> damaged = folder_.damaged_paths();
+  for (const std::string& path : damaged) counts_.problems.push_back(in_quotes(path) + ": damaged");
+  counts_.damaged_count = damaged.size();
 }
 
 bool StateKeeper::take_in(SavedFolder::Loaded& loaded) {
@@ -139,10 +147,12 @@ bool StateKeeper::take_in(SavedFolder::Loaded& loaded) {
     loaded.records.pop_front();
   }
   if (!loaded.records.empty()) return false;
-  SavedFolder::Fate fate = conclude(loaded.path, loaded.read);
+  SavedFolder::Outcome outcome = conclude(loaded.path, loaded.read);
   // Only a node that starts can use a will.
-  if (fate == SavedFolder::Fate::superseded && !loaded.read.will.empty()) fate = SavedFolder::Fate::kept;
-  folder_.on_read(loaded.path, loaded.read.stamp, fate);
+  if (outcome.fate == SavedFolder::Fate::superseded && !loaded.read.will.empty())
+    outcome.fate = SavedFolder::Fate::kept;
+  folder_.on_read(loaded.path, loaded.read.stamp, std::move(outcome));
+  note_problems();
   return true;
 }
 
@@ -166,7 +176,7 @@ void StateKeeper::Job::run() {
   if (error.empty() && commits) error = file->commit();
   if (error.empty() && commits) {
     in_place = file;
-    folder.remove_superseded();
+    folder.tidy();
     if (!is_last) loaded = folder.load_unread();
   }
   is_done = true;
@@ -205,6 +215,8 @@ void StateKeeper::harvest() {
   loaded_ = std::move(job->loaded);
   if (!job->error.empty()) return failed(job->error);
   if (!job->commits) return;
+  listing_problem_.clear();  // from now on, jobs look for unread files
+  note_problems();
   saved_at_ = pass_began_;
   counts_.file_bytes = file_->size();
   if (first_bytes_ == 0) first_bytes_ = file_->size();

@@ -7,6 +7,9 @@
 /// files that it has read are deleted, unless they have changed since or a running node writes them. After
 /// each write it looks for a file that a stopped node has left, and merges it in small parts.
 ///
+/// A damaged file is renamed instead, and reported until the operator removes it. It is not read again,
+/// because it would bring back overrides that were deleted long ago.
+///
 /// A failed write never stops the node. It begins a new file with the next interval.
 #pragma once
 
@@ -84,8 +87,10 @@ class StateKeeper {
   WillScope will_scope() const { return options_.has_neighborhood ? WillScope::boot : WillScope::file; }
   void read_file(const std::string& path);
   void restore(std::span<const std::byte> record);
-  /// Call after the last record of a file. Reports its problem, if it has one.
-  SavedFolder::Fate conclude(const std::string& path, const SavedRead& read);
+  /// Call after the last record of a file. Logs its problem, if it has one.
+  SavedFolder::Outcome conclude(const std::string& path, const SavedRead& read);
+  /// Copies the problems of `folder_` into the status.
+  void note_problems();
   /// Merges the next records. False if there are more.
   bool take_in(SavedFolder::Loaded& loaded);
   void wake_after(std::chrono::milliseconds delay);
@@ -104,6 +109,7 @@ class StateKeeper {
   Options options_;
   Log log_;
   std::string path_;
+  std::string listing_problem_;  ///< of the directory, at the start
   Handle<uv_timer_t> timer_;
   std::shared_ptr<SavedFile> file_;  ///< null: the next pass begins a new one
   std::shared_ptr<Job> job_;         ///< that is running

@@ -16,7 +16,8 @@
 
 namespace starling {
 
-inline constexpr std::size_t sent_names_max = 1'000;
+/// Kong sends a name for each route, and an ordinary installation has thousands.
+inline constexpr std::size_t sent_names_max = 10'000;
 inline constexpr std::size_t sent_name_bytes_max = 128;
 inline constexpr std::size_t sent_definition_bytes_max = 640;
 /// The name follows. It is in the keys of counters, and must never change.

@@ -20,6 +20,7 @@
 #include "health/advice/rule_advice.hpp"
 #include "health/advice/setup_advice.hpp"
 #include "health/advice/table_advice.hpp"
+#include "rules/sent_limit.hpp"
 
 namespace starling {
 namespace {
@@ -118,9 +119,10 @@ void Adviser::on_calls() {
       Incident::reports_refused, "reports_refused", AdviceList::over_later,
       "{} report(s) of calls {} were refused, so their costs are missing.",
       "The log has the reason. If it is not a full table of counters, check the log format of the gateway.");
+  static_assert(sent_names_max == 10'000);
   event(Incident::sent_names_full, "too_many_names", AdviceList::over_later,
-        "For {} second(s) {}, requests have sent limits under more than 1000 names. Further ones are "
-        "enforced, but have no metrics or overrides of their own.",
+        "For {} second(s) {}, requests have sent limits under more than 10000 names. Further ones are "
+        "enforced, but have no overrides, and no amounts in `starling usage`.",
         "Let `starling-name` name a plan or a route, and put the caller into a key.");
   static_assert(limits_per_request_max == 128);
   event(Incident::truncated, "truncated", AdviceList::over_later,
@@ -246,12 +248,19 @@ void Adviser::on_saving() {
     out_.add("counts_not_saved",
              "systemd deletes --state-dir {} when the service stops. Use /var/lib/starling instead.",
              saved.directory);
-  if (saved.error.empty() && !saved.problems.empty())
-    out_.note(
-        "saved_counts_incomplete",
-        "At its start this node could not read everything in --state-dir: {}. Counts that no peer has are "
-        "missing. If you can fix the cause, restart the node afterwards.",
-        some_of(saved.problems));
+  const auto first_damaged = saved.problems.end() - static_cast<std::ptrdiff_t>(saved.damaged_count);
+  if (saved.damaged_count > 0)
+    out_.add(damaged_file_code,
+             "--state-dir {} has {} damaged file(s), which are kept as *.damaged. The intact records were "
+             "read. The others are missing from limits and bills, unless a peer had them. Check `starling "
+             "usage` or restore a backup. Then move the damaged files out of the directory.",
+             saved.directory, saved.damaged_count);
+  if (saved.error.empty() && first_damaged != saved.problems.begin())
+    out_.add(
+        unread_file_code,
+        "This node could not read everything in --state-dir: {}. Counts that no peer has are missing. Fix "
+        "the cause and restart the node, or move the file out of the directory if it does not belong there.",
+        some_of({saved.problems.begin(), first_damaged}));
 }
 
 void Adviser::on_notes() {

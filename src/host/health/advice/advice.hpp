@@ -18,6 +18,10 @@ struct Advice {
   bool is_note = false;   ///< good to know; nothing is wrong
 };
 
+/// `starling usage` looks for these among the codes that peers send.
+inline constexpr std::string_view damaged_file_code = "saved_counts_damaged";
+inline constexpr std::string_view unread_file_code = "saved_counts_incomplete";
+
 std::vector<Advice> advice_of(const NodeStatus& status);
 
 /// Only the texts.

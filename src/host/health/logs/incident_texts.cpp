@@ -107,7 +107,7 @@ Words words_of(Incident incident) {
       return {LogLevel::warn, seconds(60),
               "requests passed a strict limit without a proof, because a node or its counts were missing"};
     case Incident::sent_names_full:
-      return {LogLevel::warn, seconds(60), "requests send limits under more than 1000 names"};
+      return {LogLevel::warn, seconds(60), "requests send limits under more than 10000 names"};
     case Incident::reports_refused:
       return {LogLevel::warn, seconds(60), "reports of calls were refused and dropped"};
     default:

@@ -357,12 +357,16 @@ TEST_SUITE("health.status") {
         "allowed, unless"));
   }
 
-  TEST_CASE("counts that are not saved are a thing to do, files that could not be read are not") {
+  TEST_CASE("counts that are not saved and files that could not be read are things to do") {
     NodeStatus status = well();
     status.saved.directory = "/state";
     CHECK(advice(status).empty());
     status.saved.problems = {"\"/state/a.counts\": damaged"};
-    CHECK(advice_of(status).front().is_note);
+    status.saved.damaged_count = 1;
+    CHECK(codes_to_do(advice_of(status)) == "saved_counts_damaged");
+    status.saved.problems = {"\"/state/a.counts\": Permission denied"};
+    status.saved.damaged_count = 0;
+    CHECK(codes_to_do(advice_of(status)) == "saved_counts_incomplete");
     status.saved.error = "No space left on device";
     status.saved.saved_ms_ago = 61'000;
     CHECK(only_advice(status).find("No space left on device") != std::string::npos);
