@@ -136,10 +136,19 @@ class AdvisedRules(ClusterCase):
         self.then(rule(ONE, BAN), "user=a: ok banned")
         self.advises(rule(ONE) + second(THREE, BAN), "add `count_denied: all`")
         self.then(rule(ONE) + second(THREE, BAN, ALL), "user=a: ok limit limit banned")
-        self.advises(rule(BUCKET) + second(limits("requests: 2, per: 1h, burst: 9"), BAN), "lower this limit to that rule's")
-        self.then(rule(BUCKET) + second(BUCKET, BAN), "user=a: ok ok banned")
+        self.advises(rule(BUCKET) + second(limits("requests: 2, per: 1h, burst: 9"), BAN), "remove `burst` from this rule, and add")
+        self.then(rule(BUCKET) + second(TWO, BAN, ALL), "user=a: ok ok banned")
         self.advises(rule(TWO) + second(THREE, FAILURES, BAN), "lower this limit to that rule's")
         self.then(rule(TWO) + second(TWO, FAILURES, BAN), "user=a > status=401: ok ok banned")
+
+    def test_advice_that_another_key_would_refuse(self):
+        self.advises(rule(DELAY, "admission: guarded"), "remove `admission`")
+        self.advises(rule(DELAY, ALL), "move `count_denied` to a rule of its own")
+        self.then(rule(DELAY) + second(THREE, ALL, BAN), f"{PATIENT}: ok delayed delayed banned")
+        self.advises(rule(limits("requests: 1, per: 1w"), BAN), "write a `per` of at most 1d")
+        self.then(rule(limits("requests: 1, per: 1d"), "ban: 1d"), "user=a: ok banned")
+        self.advises(rule(limits("requests: 1, tokens: 100, per: 1h")), "write a rule for each unit")
+        self.then(rule(ONE) + second(TOKENS), "user=a: ok limit")
 
     def test_a_ban_that_hits_too_many(self):
         self.advises(rule(ONE, BAN, match="path: /login"), 'add a key such as `client_ip: "*"`')
@@ -250,6 +259,10 @@ class AdvisedRules(ClusterCase):
             ("method", "post", "POST", "POST", "POST", "GET"),
             ("path", "/a|/b", "[/a, /b]", "/a", "/b", "/c"),
             ("path", "^/a/.*$", '"/a/*"', "/a/1", "/a/2/3", "/b/1"),
+            ("path", "^/api.*", '"/api*"', "/api", "/api/x", "/b"),
+            ("path", "^/api/", '"/api/*"', "/api/", "/api/x", "/b"),
+            ("path", "^/(a|b)$", '["/a", "/b"]', "/a", "/b", "/c"),
+            ("path", r"^/a/.*\.php$", '"/a/*.php"', "/a/1.php", "/a/2/3.php", "/a/1"),
             ("path", "/a/[^/]+/b", '"/a/*/b"', "/a/1/b", "/a/2/b", "/a/1/c"),
             ("path", "/a/{id}/b", '"/a/*/b"', "/a/1/b", "/a/2/b", "/a/1/c"),
             ("path", "/a/:id", '"/a/*"', "/a/1", "/a/2", "/b/1"),
@@ -258,7 +271,7 @@ class AdvisedRules(ClusterCase):
             ("peer", "2001:DB8:0::1", "2001:db8::1", "2001:db8::1", "2001:db8::1", "2001:db8::2"),
             ("peer", "2001:DB8:0::1", "2001:db8::1/128", "2001:db8::1", "2001:DB8:0::1", "2001:db8::2"),
         ):
-            self.advises(rule(ONE, "by: []", match=f'{key}: "{faulty}"'), advised)
+            self.advises(rule(ONE, "by: []", match=f"{key}: '{faulty}'"), advised)
             self.then(rule(ONE, "by: []", match=f"{key}: {advised}"), f"{key}={fits}: ok; {key}={fits_too}: limit; {key}={other}: ok")
 
 

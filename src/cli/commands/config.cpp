@@ -52,6 +52,10 @@ std::string strict_note(const RuleSet& rules) {
     if (rule.admission == Admission::strict || rule.unit != LimitUnit::requests || rule.expected_cost > 0 ||
         !rule.counted_path.empty() || std::ranges::none_of(rule.limits, is_small))
       continue;
+    // These are refused with `strict`.
+    if (!rule.count_open ||
+        std::ranges::any_of(rule.limits, [](const Limit& limit) { return limit.delay_ms > 0; }))
+      continue;
     if (count++ == 0) first = &rule;
   }
   if (first == nullptr) return {};

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 
+#include "counter/row_ids.hpp"
 #include "rules/duration_text.hpp"
 #include "rules/matching.hpp"
 
@@ -37,18 +38,23 @@ auto clashes_of(const Rule& rule) {
   const RuleTrait quota_mode{"`quota_mode`", rule.quota_mode};
   const RuleTrait expected_cost{"`expected_cost`", rule.expected_cost > 0};
   const RuleTrait holds_no_place{"`count_open: false`", !rule.count_open};
+  const RuleTrait guarded{"`admission: guarded`", rule.admission == Admission::guarded};
   const RuleTrait strict{"`admission: strict`", rule.admission == Admission::strict};
   constexpr std::string_view own_rule =
       "give `ban` a rule of its own, with a higher limit per second, minute or hour and `count_denied: all`";
   constexpr std::string_view two_rules = "write a rule for each of the two";
+  constexpr std::string_view no_alternative =
+      "write a rule for each of the two; the one without `quota_mode` then always applies";
   return std::to_array<Clash>({
       {burst,
        {"`algorithm: sliding_window`", rule.algorithm == Algorithm::sliding_window},
        "remove `algorithm`, because a bucket has no window"},
-      {burst, {"`admission: guarded`", rule.admission == Admission::guarded}, "use `admission: strict`"},
+      {delay, guarded, "remove `admission`"},
+      {delay, counts_denied, "move `count_denied` to a rule of its own, with a higher limit and `ban`"},
+      {burst, guarded, "use `admission: strict`"},
       {burst, {"`when_isolated: share`", rule.when_isolated == WhenIsolated::share}, "use `local` or `deny`"},
       {burst, counts_denied, "use `ban` instead of `count_denied` to keep a caller denied"},
-      {burst, quota_mode, two_rules},
+      {burst, quota_mode, no_alternative},
       {delay, statuses, two_rules},
       {delay, ban, own_rule},
       {delay, strict,
@@ -60,14 +66,14 @@ auto clashes_of(const Rule& rule) {
       {statuses, no_limits, "add a limit for such requests"},
       {statuses,
        {"other units than `requests`", rule.unit != LimitUnit::requests},
-       "report a cost of 0 for calls that are free"},
+       "replace `count_statuses` with `expected_cost`, and report a cost of 0 for calls that are free"},
       {statuses, expected_cost, "report a cost of 0 for calls that are free"},
       {statuses, counts_denied, "use `ban` instead of `count_denied` to keep a caller denied"},
-      {statuses, quota_mode, two_rules},
+      {statuses, quota_mode, no_alternative},
       {holds_no_place,
        {"a rule without `count_statuses`", !statuses.is_there},
        "add the statuses that count, such as `count_statuses: [404]`"},
-      {holds_no_place, strict, "remove `count_open` to bound parallel requests exactly"},
+      {holds_no_place, strict, "write `count_open: true` to bound parallel requests exactly"},
   });
 }
 
@@ -80,7 +86,11 @@ void warn_of_odd_ban(YamlReader& reader, Place place, const Rule& rule) {
   for (const Limit& limit : rule.limits)
     spent_s = std::max<std::uint64_t>(
         spent_s, limit.burst > 0 ? divided_up(limit.window_s, limit.requests) : limit.window_s);
-  if (rule.ban_s.front() < spent_s)
+  if (spent_s > ban_window_s)
+    reader.warn(place,
+                "rule: ban: the limit may still be used up after the longest ban, 1d, and then the next "
+                "request begins another one; write a `per` of at most 1d");
+  else if (rule.ban_s.front() < spent_s)
     reader.warn(place, fmt::format("rule: ban: the limit may still be used up after the first ban, and then "
                                    "the next request begins another one; write at least {}",
                                    format_duration(std::chrono::seconds(spent_s))));

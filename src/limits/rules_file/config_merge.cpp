@@ -344,13 +344,15 @@ void Merge::warn_of_idle_bans() {
       if (!other.placed->sound || !keeps_out_of_reach(other.placed->rule, rule) ||
           domain_of(*other.document) != domain_of(*banning.document))
         continue;
-      const bool can_count_denied = !rule.has_bucket() && rule.count_statuses.empty();
+      const std::string_view remedy = !rule.count_statuses.empty() ? "lower this limit to that rule's"
+                                      : rule.has_bucket()
+                                          ? "remove `burst` from this rule, and add `count_denied: all`"
+                                          : "add `count_denied: all`";
       complain(
           banning.document->warnings, *banning.document, banning.placed->place,
           fmt::format("rule: ban: it never begins, because rule {} in {} denies first, and denied requests "
                       "do not count; {}",
-                      in_quotes(other_name), at(*other.document, other.placed->place),
-                      can_count_denied ? "add `count_denied: all`" : "lower this limit to that rule's"));
+                      in_quotes(other_name), at(*other.document, other.placed->place), remedy));
       break;
     }
   }

@@ -37,7 +37,7 @@ void LimitReader::read_amount(const YamlNode& value, LimitUnit unit) {
   const std::string what = fmt::format("limit: {}", name(unit));
   if (std::exchange(has_amount_, true))
     return reader_.error(value.place(),
-                         fmt::format("{}: expected one amount, found two; write two limits", what));
+                         fmt::format("{}: expected one amount, found two; write a rule for each unit", what));
   hits_ = read_hits(reader_, value, what, unit);
   if (!hits_ || *hits_ > limit_requests_max)
     return reader_.expected(value, what,
@@ -98,9 +98,10 @@ void LimitReader::read_bucket(const YamlNode& node, Limit& limit) {
         bucket.fill_ms(),
         format_amount(divided_up(Ticks{bucket.rate} * Bucket::fill_ms_min, bucket.hit_ticks()), unit)));
   if (bucket.fill_ms() > Bucket::fill_ms_max)
-    refuse(
-        "expected a bucket that fills within 12h, found a slower one; lower `burst`, or remove it and use "
-        "`algorithm: sliding_window`");
+    refuse(fmt::format(
+        "expected a bucket that fills within 12h, found a slower one; {} and use "
+        "`algorithm: sliding_window`",
+        bucket.ms_for(1) > Bucket::fill_ms_max ? "remove `burst`" : "lower `burst`, or remove it"));
 }
 
 std::optional<Limit> LimitReader::read(const YamlNode& node, std::span<const Limit> of_rule) {

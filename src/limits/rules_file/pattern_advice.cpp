@@ -43,18 +43,51 @@ bool is_placeholder(std::string_view segment) {
          (segment.starts_with(':') || (segment.starts_with('{') && segment.ends_with('}')));
 }
 
+void replace_each(std::string& text, std::string_view part, std::string_view by) {
+  std::string replaced;
+  std::size_t from = 0;
+  for (std::size_t at = text.find(part); at != std::string::npos; at = text.find(part, from)) {
+    replaced.append(text, from, at - from).append(by);
+    from = at + part.size();
+  }
+  text = replaced.append(text, from);
+}
+
+/// `/a/(b|c)` as the list `["/a/b", "/a/c"]`. Other text in quotes.
+std::string as_value(std::string_view path) {
+  const std::size_t open = path.find('(');
+  const std::size_t close = path.find(')', open);
+  constexpr std::size_t listed_bytes_max = 200;
+  if (close == std::string_view::npos || path.size() > listed_bytes_max) return in_quotes(path);
+  std::vector<std::string> paths;
+  for (const std::string_view choice : parts_between('|', path.substr(open + 1, close - open - 1)))
+    paths.push_back(in_quotes(fmt::format("{}{}{}", path.substr(0, open), choice, path.substr(close + 1))));
+  return fmt::format("[{}]", fmt::join(paths, ", "));
+}
+
+bool is_choice(std::string_view segment) {
+  return segment.starts_with('(') && segment.ends_with(')') && segment.find('|') != std::string_view::npos;
+}
+
 /// The path without anchors, and with `*` for each segment that is meant to vary.
 std::string with_stars(std::string_view text, bool has_placeholders) {
+  const bool is_anchored = text.starts_with('^') || text.ends_with('$');
+  const bool may_go_on = is_anchored && !text.ends_with('$');
+  const bool has_one_group = std::ranges::count(text, '(') == 1;
   if (text.starts_with('^')) text.remove_prefix(1);
   if (text.ends_with('$')) text.remove_suffix(1);
   std::vector<std::string_view> segments = parts_between('/', text);
   for (std::string_view& segment : segments)
-    if (is_expression(segment) || (has_placeholders && is_placeholder(segment))) segment = "*";
+    if ((is_expression(segment) && !(has_one_group && is_choice(segment))) ||
+        (has_placeholders && is_placeholder(segment)))
+      segment = "*";
   std::string path = fmt::format("{}", fmt::join(segments, "/"));
-  constexpr std::string_view any_segment = "[^/*";  // what has become of `[^/]+`
-  for (std::size_t at = path.find(any_segment); at != std::string::npos; at = path.find(any_segment, at))
-    path.replace(at, any_segment.size(), "*");
-  return path;
+  replace_each(path, "[^/*", "*");  // what has become of `[^/]+`
+  if (is_anchored) {
+    replace_each(path, ".*", "*");
+    replace_each(path, "\\.", ".");
+  }
+  return may_go_on && !path.ends_with('*') ? path + "*" : path;
 }
 
 }  // namespace
@@ -84,11 +117,11 @@ std::string pattern_advice(const Matcher& matcher) {
   // Under a key such as `route`, applications do send the template itself.
   const std::string meant =
       with_stars(text, key.ends_with("path") || key.ends_with("uri") || key.ends_with("url"));
-  if (meant == text) return {};
+  if (meant == text && std::ranges::none_of(parts_between('/', text), is_choice)) return {};
   return fmt::format(
       "{} is compared as text, because there are no regular expressions or placeholders; write {}, in which "
       "`*` stands for any text",
-      in_quotes(text), in_quotes(meant));
+      in_quotes(text), as_value(meant));
 }
 
 }  // namespace starling

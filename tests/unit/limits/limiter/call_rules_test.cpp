@@ -56,7 +56,7 @@ TEST_SUITE("limiter.call_rules") {
     check_errors(with("limits: [{tokens: 5, per: 1s}, {usd: 1, per: 1d}]"),
                  {"4:42: limit: usd: expected tokens, as in the other limits of this rule"});
     check_errors(with("limits: [{tokens: 5, usd: 1, per: 1d}]"),
-                 {"4:31: limit: usd: expected one amount, found two; write two limits"});
+                 {"4:31: limit: usd: expected one amount, found two; write a rule for each unit"});
     check_errors(with("limits: [{usd: 1.5.2, per: 1d}]"),
                  {"4:20: limit: usd: expected an amount from 0 to 100000000, with at most 6 decimals"});
     check_errors(with("limits: [{tokens: 1.5, per: 1d}]"), {"4:23: limit: tokens: expected a whole number"});

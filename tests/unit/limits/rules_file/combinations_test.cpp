@@ -39,7 +39,7 @@ TEST_SUITE("rules_file.combinations") {
              {"requests: 1000, per: 1s, burst: 1", "", "raise `burst` to 10"},
              {"requests: 5, per: month", "ban: 1d", "a rule of its own"},
              {plain, "count_open: false", "add the statuses"},
-             {plain, "count_open: false, count_statuses: 404, admission: strict", "remove `count_open`"},
+             {plain, "count_open: false, count_statuses: 404, admission: strict", "write `count_open: true`"},
              {plain, "ban: 2d", "a limit of 0"},
              {plain, "ban: [1h, 5m]", "at least as long"},
              {plain, "ban: []", "1 to 7"},
