@@ -132,7 +132,10 @@ void run_clients(std::uint64_t seed) {
                      client.denied, lasts / milliseconds(1)));
     CHECK_FALSE(client.was_banned);
     CHECK(client.longest_wait / milliseconds(1) <= (2 * lasts + seconds(1)) / milliseconds(1));
-    CHECK(client.denied_at < ends_at - seconds(2));
+    if (mishap == Mishap::skew)  // it has not ended
+      CHECK(50 * client.denied <= client.passed);
+    else
+      CHECK(client.denied_at < ends_at - seconds(2));
     CHECK(client.passed > 0);
   }
 }

@@ -77,8 +77,13 @@ tl::expected<Json, std::string> get_in_turn(const Check& check) {
   const auto left = [&] {
     return wait_max - std::chrono::duration_cast<milliseconds>(std::chrono::steady_clock::now() - began);
   };
-  for (;;) {
+  for (bool has_waited = false;; has_waited = true) {
     auto document = get(check, std::min<milliseconds>(left(), std::chrono::hours(1)));
+    // The same question was answered before, so the node is probably restarting.
+    if (constexpr milliseconds restart_pause(250); !document && has_waited && left() > restart_pause) {
+      std::this_thread::sleep_for(restart_pause);
+      continue;
+    }
     if (!document) return document;
     if (document->contains("not_counted"))
       return tl::unexpected<std::string>(

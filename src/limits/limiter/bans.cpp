@@ -16,8 +16,23 @@ void sign(CounterId id, WallTime wall, CounterTable& counters, Charges& charges)
   if (!counters.has_own(counters.find(id))) charges.raise(id, 0, hits_max, wall, counters);
 }
 
-bool has_late_hits(const AppliedLimit& limit, const CounterTable& counters) {
-  const CounterId mark = late_mark_in(limit.counter.window);
+/// Failures are the client's own, however late they are counted.
+bool suffers_from_delay(const AppliedLimit& limit) {
+  return can_ban(limit) && limit.rule->count_statuses.empty();
+}
+
+bool is_late_for(const AppliedLimit& limit, const ClusterState& around) {
+  return std::max(around.paused_for, around.held_up_for) > Bans::harmless_delay(limit.span_ms()) &&
+         suffers_from_delay(limit);
+}
+
+CounterId late_mark_of(const AppliedLimit& limit, WallTime wall) {
+  return late_mark_in(Window::at(wall, static_cast<std::uint32_t>(divided_up(limit.span_ms(), 1000))));
+}
+
+bool has_late_hits(const AppliedLimit& limit, WallTime wall, const CounterTable& counters) {
+  if (!suffers_from_delay(limit)) return false;
+  const CounterId mark = late_mark_of(limit, wall);
   return counters.find(mark) != no_counter_row || counters.find(mark.previous()) != no_counter_row;
 }
 
@@ -33,23 +48,36 @@ bool Bans::deny(AppliedLimit& limit, WallTime wall, const CounterTable& counters
 }
 
 void Bans::mark_if_late(const AppliedLimits& applied, const ClusterState& around, CounterTable& counters) {
-  const Duration late_by = std::max(around.paused_for, around.held_up_for);
-  if (late_by == Duration::zero()) return;
   for (const AppliedLimit& limit : applied.all) {
-    if (!can_ban(limit) || late_by <= harmless_delay(limit.span_ms())) continue;
-    if (const CounterId mark = late_mark_in(limit.counter.window); counters.find(mark) == no_counter_row)
+    if (!is_late_for(limit, around)) continue;
+    if (const CounterId mark = late_mark_of(limit, around.wall); counters.find(mark) == no_counter_row)
       charges_.raise(mark, 1, 0, around.wall, counters);  // without a hit it would not be urgent
   }
 }
 
-bool Bans::begin(AppliedLimits& applied, WallTime wall, CounterTable& counters) {
+bool Bans::spares(const AppliedLimit& limit, const ClusterState& around, const CounterTable& counters) {
+  if (is_late_for(limit, around)) return true;
+  const bool is_piled_up = has_late_hits(limit, around.wall, counters);
+  const bool may_have_dropped =
+      limit.judged.balance.counted() > limit.status.limit &&
+      ms_since_epoch(changed_at_) + 2 * limit.span_ms() > ms_since_epoch(around.wall);
+  if (!is_piled_up && !may_have_dropped) return false;
+  doubted_.resize(doubted_count);
+  Doubted& doubted = doubted_[limit.counter.key.value % doubted_count];
+  if (doubted.counter != limit.counter) doubted = {.counter = limit.counter};
+  return ++doubted.denied <= std::max(is_piled_up ? limit.status.limit / limit.needed() : 0,
+                                      may_have_dropped ? denials_after_drop_max : 0);
+}
+
+bool Bans::begin(AppliedLimits& applied, const ClusterState& around, CounterTable& counters) {
+  const WallTime wall = around.wall;
   const std::uint64_t now_s = ms_since_epoch(wall) / 1000;
   const std::uint64_t begun_before = totals_.begun;
   for (const AppliedLimit& limit : applied.all) {
     LimitStatus& status = limit.status;
     if (status.denial == Denial::banned) sign(id_of(limit, wall), wall, counters, charges_);
     if (status.denial != Denial::limit || !status.enforced || status.exceeded || !can_ban(limit)) continue;
-    if (!limit.may_ban || has_late_hits(limit, counters)) continue;
+    if (!limit.may_ban || spares(limit, around, counters)) continue;
     const CounterId id = id_of(limit, wall);
     Ban ban = Ban::read(id, counters);
     if (now_s < ban.ends_s) continue;

@@ -89,13 +89,16 @@ CountedDecision Limiter::decide(const Request& request, AppliedLimits& applied, 
     tallies_.on_decision(decision.limits, applied.traits.domain_number);
 
   usage_.charges().clear();
-  if (applied.traits.has_bans) bans_.mark_if_late(applied, around, counters);
+  if (applied.traits.has_bans) {
+    bans_.follow_limits(changes_count_, around.wall);
+    bans_.mark_if_late(applied, around, counters);
+  }
   for (AppliedLimit& limit : applied.all)
     if (is_countable(limit.status.kind(), begins)) count(limit, decision.allowed, around, counters);
   if (applied.traits.has_calls || only_reports(request))
     count_calls_and_refunds(request, applied, begins, around, counters, decision);
   if (!decision.allowed && applied.traits.has_bans && request.hits > 0)  // `hits=0` only looks
-    decision.has_banned |= bans_.begin(applied, around.wall, counters);
+    decision.has_banned |= bans_.begin(applied, around, counters);
   decision.charges = usage_.charges().all();
 
   explain(applied, usage_, around, counters, decision);

@@ -100,6 +100,21 @@ TEST_SUITE("limiter.bans") {
     CHECK(world.allows(alice));
   }
 
+  TEST_CASE("after a pause or a drop of the limit, only a caller that goes on flooding is banned") {
+    for (const bool is_pause : {false, true}) {
+      WrittenWorld world(WrittenWorld::each("limits: [{requests: 10, per: 10s}], ban: 1h"));
+      if (is_pause)
+        world.around.paused_for = std::chrono::seconds(2);
+      else
+        world.limiter.set_runtime_overrides({runtime_limits("each", {}, {{100, 10}})});
+      world.passing(50);
+      world.around.paused_for = {};
+      world.limiter.set_runtime_overrides({});
+      for (int i = 0; i < 10; ++i) CHECK(world.status(alice).denial == Denial::limit);
+      CHECK(world.status(alice).denial == Denial::banned);
+    }
+  }
+
   TEST_CASE("open requests hold places, unknown statuses keep them, and only failures ban") {
     for (const std::string form : {"}]", "}], algorithm: sliding_window", ", burst: 2}]"}) {
       for (const bool is_full : {false, true}) {
