@@ -42,6 +42,27 @@ class Overrides(ClusterCase):
         self.put(node, kind="limits", rule=rule, match={"principal": "alice"}, limits=[{"requests": 3, "per": "10s"}])
         return {"": 7, "alice": 3}
 
+    def test_a_change_says_what_it_replaces_and_what_it_takes_off_the_bill(self):
+        node, = self.cluster(1, config=self.rules("""rules:
+          - {name: money, match: {user: "*"}, limits: [{usd: 1, per: 1m, burst: 2}, {usd: 25, per: month}]}"""))
+
+        def override(words):
+            done = self.starling("override", *words.split(), "--rule", "money", "--server", node.address)
+            self.assertEqual(done.returncode, 0, done.stderr)
+            return done.stdout + done.stderr
+
+        self.assertNotIn("warning", override("set --match user=a --limit 3usd/1m --limit 500usd/month"))
+        said = override("set --match user=a --unlimited --expires 1h")
+        self.assertRegex(said, "(?s)applies again: .*500 usd.* on no bill.* --limit 500usd/month.*ignore add")
+        self.assertRegex(override("list"), "unlimited .*\n.*burst.* 6.*500 usd.* again from ")
+        self.assertIn("the lasting one applies again", override("delete --match user=a"))
+        self.assertRegex(override("set --match user=a --limit 9usd/day"), "(?s)it replaces: .*500 usd.* on no bill")
+        self.assertRegex(override("delete --match user=a"), "(?s)it was: 9 usd.*nothing counts these callers per day")
+        self.assertIn('unless the gateway sends the key "usr"', override("set --match usr=a --limit 0/month"))
+        override("set --match usr=a --limit 1usd/month --expires 1h")
+        self.assertIn("2 override(s)", override("delete --all"))
+        self.assertEqual(self.overrides(node), [])
+
     def test_set_through_one_node_it_is_seen_and_enforced_on_all(self):
         nodes = self.cluster(3, config=self.one_rule(100, "10s"))
         expected = self.set_two(nodes[1])

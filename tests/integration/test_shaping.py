@@ -83,6 +83,9 @@ class Shaping(ClusterCase):
         self.assertNotEqual(run().returncode, 0)
         self.assertNotIn("Retry-After", ask(node, "vendor=acme").headers)
         self.command(node, *pause, "--expires", "1h")
+        self.assertNotIn("Retry-After", ask(node, "vendor=acme").headers, "the lasting block will apply again")
+        self.command(node, "override", "delete", "--rule", "vendor", "--all")
+        self.command(node, *pause, "--expires", "1h")
         self.assertIn(int(ask(node, "vendor=acme").headers["Retry-After"]), range(1800, 3602))
         before = denials()
         for expires in ("2s", "8s", "32s"):  # On a slow machine, a pause may end before the worker asks.

@@ -40,6 +40,12 @@ std::vector<OverrideEntry> layers_in_force(const std::vector<RuntimeOverride>& t
   return layers;
 }
 
+/// Then it is of no use to wait for the end of the entry.
+bool covers_block(const OverrideEntry& entry) {
+  return !entry.lasting.empty() &&
+         std::ranges::count(entry.lasting.front().what.limits, Hits{0}, &Limit::requests) > 0;
+}
+
 }  // namespace
 
 RuntimeOverrides::RuntimeOverrides(const OverrideTable::Options& options, std::string node_name,
@@ -166,7 +172,8 @@ void RuntimeOverrides::apply(Instant now, WallTime wall) {
   overrides.reserve(holding.entries.size());
   for (const OverrideEntry* entry : holding.entries)
     if (!is_superseded(*entry, overrides_.table, wall, secrets_))
-      overrides.emplace_back(applied_form(entry->what)).ends_at = entry->expires_at;
+      overrides.emplace_back(applied_form(entry->what)).ends_at =
+          covers_block(*entry) ? std::nullopt : entry->expires_at;
   limiter_.set_runtime_overrides(std::move(overrides));
   secrets_.on_overrides();
   if (holding.next_expiry && (!next_expiry_unreported_ || *holding.next_expiry < *next_expiry_unreported_))

@@ -391,7 +391,7 @@ TEST_SUITE("admin.admin_api") {
     const std::string subject =
         R"({"kind":"limits","rule":"per-principal","match":{"principal":"alice"},"set_by":"carol"})";
     CHECK(f.write("DELETE", subject) == 200);
-    CHECK(f.document() == json{{"deleted", true}});
+    CHECK(f.document() == json{{"deleted", true}, {"was", entry}, {"note", ""}});
     CHECK(f.node.cleared.back() == "per-principal by carol");
     CHECK(f.write("DELETE", subject) == 404);
     f.get("/v1/overrides");
