@@ -1,23 +1,104 @@
-// Asks a Starling node before each request of an Express 5 application. See docs/applications.md.
-export function limit(node, keys, failOpen = true) {
+// Asks a Starling node before each request of an Express 5 application, and reports its end. See docs/applications.md.
+import { setTimeout as sleep } from "node:timers/promises";
+
+const calls = new WeakMap(); // A request has one for each middleware that it has passed.
+
+/** Limits each request by its `keys`, unless `skip` returns true for it. Both may be async. */
+export function limit(node, keys, failOpen = true, skip = () => false) {
+  const checkUrl = new URL("/v1/check", node);
+  const reportUrl = new URL("/v1/report", node);
+  const ending = new Map(); // The last unanswered report of each caller.
+
   return async (request, response, next) => {
-    // This is outside of `try`, so that a request which makes `keys` throw does not pass.
-    const url = new URL("/v1/check", node);
-    for (const [key, value] of Object.entries(keys(request))) {
-      url.searchParams.set(key, String(value).slice(0, 4096)); // A huge key must not make the check fail.
-    }
-    let answer, body;
-    try {
-      answer = await fetch(url, { signal: AbortSignal.timeout(2000) });
-      body = await answer.text(); // The connection is reused only after its body is read.
-    } catch (error) {
-      console.warn(`starling does not answer: ${error.cause ?? error}`);
-      return failOpen ? next() : response.sendStatus(503);
-    }
-    for (const [name, value] of answer.headers) {
+    if (await skip(request)) return next();
+    const query = queryOf(await keys(request));
+    const caller = String(query);
+    await ending.get(caller); // Otherwise the check could overtake it, and find that call still running.
+    const { status, headers, body } = await ask("GET", checkUrl, query);
+    for (const [name, value] of headers) {
       if (/ratelimit|retry|anew/.test(name)) response.set(name, value);
     }
-    if (answer.status === 200 || (answer.status >= 500 && failOpen)) return next();
-    response.status(answer.status).type("json").send(body);
+    if (status !== 200 && !(status >= 500 && failOpen)) return response.status(status).type("json").send(body);
+
+    const call = new Call(reportUrl, query, headers.get("starling-lease"));
+    calls.set(request, [...(calls.get(request) ?? []), call]);
+    if (request.socket?.destroyed) return call.end(); // The client has left during the check.
+    response.once("close", async () => {
+      // Until the headers are sent, statusCode is 200 whatever the outcome.
+      const reported = call.end(response.headersSent ? response.statusCode : "");
+      ending.set(caller, reported);
+      await reported;
+      if (ending.get(caller) === reported) ending.delete(caller);
+    });
+    if (headers.has("starling-wait")) await sleep(Number(headers.get("starling-wait")));
+    if (!call.hasEnded) next();
   };
+}
+
+/** Adds amounts, such as `{ tokens: 1200 }`, to the report of this request. */
+export function addCost(request, { model, ...amounts }) {
+  for (const [name, amount] of Object.entries(amounts)) {
+    if (!Number.isFinite(amount)) throw new TypeError(`starling: expected a finite number for ${name}, found ${kindOf(amount)}`);
+  }
+  for (const call of calls.get(request) ?? []) call.add(model, amounts);
+}
+
+class Call {
+  amounts = new Map();
+  hasEnded = false;
+
+  constructor(url, query, lease) {
+    Object.assign(this, { url, query, lease });
+  }
+
+  add(model, amounts) {
+    this.model = model ?? this.model;
+    for (const [name, amount] of Object.entries(amounts)) this.amounts.set(name, (this.amounts.get(name) ?? 0) + amount);
+    if (this.hasEnded) this.end(); // A handler goes on after a hang-up, and its cost still counts.
+  }
+
+  /** Reports what has not been reported yet. */
+  async end(status = "") {
+    this.hasEnded = true;
+    if (!this.lease && this.amounts.size === 0) return;
+    const report = new URLSearchParams(this.lease ? { "starling-lease": this.lease, status } : this.query);
+    report.delete("hits");
+    for (const [name, amount] of this.amounts) report.set(name, Number(amount.toFixed(6)));
+    if (this.model) report.set("model", this.model);
+    this.lease = null;
+    this.amounts.clear();
+    const answer = await ask("POST", this.url, report);
+    if (answer.status !== 200) console.warn(`starling has not taken a report: ${answer.status} ${answer.body}`);
+  }
+}
+
+async function ask(method, url, query) {
+  try {
+    const answer = await fetch(`${url}?${query}`, { method, signal: AbortSignal.timeout(2000) });
+    return { status: answer.status, headers: answer.headers, body: await answer.text() };
+  } catch (error) {
+    console.warn(`starling does not answer: ${error.cause ?? error.name}`); // Its own text can have the keys.
+    return { status: 503, headers: new Headers(), body: "{}" };
+  }
+}
+
+function queryOf(keys) {
+  if (kindOf(keys) !== "Object") {
+    throw new TypeError(`starling: expected an object of keys, found ${kindOf(keys)}; to exempt a request, use \`skip\``);
+  }
+  const query = new URLSearchParams();
+  for (const [key, value] of Object.entries(keys)) {
+    if (value == null && /^(hits$|starling-)/.test(key)) continue;
+    const text = String(value ?? ""); // Without the key, its rule would not apply.
+    // An object with a text of its own, such as a database's id, names a caller. A promise does not.
+    if (typeof value === "function" || (typeof value === "object" && text.startsWith("[object "))) {
+      throw new TypeError(`starling: expected a string, a number or null for ${key}, found ${kindOf(value)}`);
+    }
+    query.set(key, text.slice(0, 4096)); // A huge key must not make the check fail.
+  }
+  return query;
+}
+
+function kindOf(value) {
+  return Object.prototype.toString.call(value).slice("[object ".length, -1);
 }

@@ -1,30 +1,157 @@
-"""Asks a Starling node before each request of a FastAPI application. See docs/applications.md."""
+"""Asks a Starling node before each request of a FastAPI or Starlette application, and reports its end. See docs/applications.md."""
+import asyncio
+import inspect
 import logging
 import re
-from collections.abc import AsyncIterator, Callable
-from contextlib import asynccontextmanager
+from collections.abc import Awaitable, Callable, Mapping
+from dataclasses import dataclass, field
+from numbers import Number
+from typing import Any
+from uuid import UUID
 
 from aiohttp import ClientError, ClientSession, ClientTimeout, TCPConnector
-from fastapi import APIRouter, FastAPI, Request, Response
+from starlette.applications import Starlette
+from starlette.datastructures import MutableHeaders
+from starlette.middleware.cors import CORSMiddleware
+from starlette.requests import HTTPConnection, Request
+from starlette.responses import Response
+from starlette.types import ASGIApp, Message, Receive, Scope, Send
+
+Keys = Mapping[str, str | int | float | UUID | None]
+KeysOf = Callable[[Request], Keys | Awaitable[Keys]]
+Skip = Callable[[Request], bool | Awaitable[bool]]
+log = logging.getLogger(__name__)
 
 
-def limit(app: FastAPI, node: str, keys: Callable[[Request], dict[str, str]], fail_open: bool = True) -> None:
-    async def connect(_: FastAPI) -> AsyncIterator[dict[str, ClientSession]]:
-        # The pool has no bound, because a flood would time out in its queue, and pass.
-        async with ClientSession(node, connector=TCPConnector(limit=0), timeout=ClientTimeout(total=2)) as session:
-            yield {"starling": session}
-    app.include_router(APIRouter(lifespan=asynccontextmanager(connect)))
+def limit(app: Starlette, node: str, keys: KeysOf, fail_open: bool = True, skip: Skip | None = None) -> None:
+    """Limits each request and WebSocket by its `keys`, unless `skip` returns true for it."""
+    has_cors = any(each.cls is CORSMiddleware for each in app.user_middleware)
 
-    @app.middleware("http")
-    async def check(request: Request, call_next: Callable) -> Response:
-        query = {key: value[:4096] for key, value in keys(request).items()}  # A huge key must not make the check fail.
+    def is_exempt(request: Request) -> bool | Awaitable[bool]:
+        # A preflight names no user. It may pass only if no handler will see it, because any client can send one.
+        is_preflight = request.method == "OPTIONS" and {"origin", "access-control-request-method"} <= set(request.headers)
+        return (has_cors and is_preflight) or (skip is not None and skip(request))
+
+    app.add_middleware(StarlingMiddleware, node=node, keys=keys, fail_open=fail_open, skip=is_exempt)
+
+
+def add_cost(request: HTTPConnection, model: str | None = None, **amounts: float) -> None:
+    """Adds amounts, such as `tokens=1200`, to the report of this request."""
+    for call in request.scope.get("starling.calls", ()):
+        call.model = model or call.model
+        for name, amount in amounts.items():
+            call.amounts[name] = call.amounts.get(name, 0) + amount
+
+
+@dataclass
+class _Call:
+    query: dict[str, str]
+    lease: str | None
+    status: int | None = None
+    model: str | None = None
+    amounts: dict[str, float] = field(default_factory=dict)
+
+    def take_report(self) -> dict[str, str]:
+        """What has not been reported yet."""
+        report = {name: f"{amount:.6f}".removesuffix(".000000") for name, amount in self.amounts.items()}
+        if report and self.model:
+            report["model"] = self.model
+        if self.lease:
+            report |= {"starling-lease": self.lease, "status": str(self.status or "")}
+        elif report:
+            report = {key: value for key, value in self.query.items() if key != "hits"} | report
+        self.lease, self.amounts = None, {}
+        return report
+
+
+class StarlingMiddleware:
+    def __init__(self, app: ASGIApp, node: str, keys: KeysOf, fail_open: bool = True, skip: Skip | None = None) -> None:
+        self.app, self.node, self.keys, self.fail_open, self.skip = app, node, keys, fail_open, skip
+        self._sessions: dict[asyncio.AbstractEventLoop, tuple[ClientSession, asyncio.Task[None]]] = {}
+
+    async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
+        if scope["type"] not in ("http", "websocket"):
+            return await self.app(scope, receive, send)
+        scope.setdefault("state", {})
+        request = Request({"method": "GET", **scope, "type": "http"})  # A WebSocket begins as a GET.
+        if self.skip and await _resolved(self.skip(request)):
+            return await self.app(scope, receive, send)
+
+        query = _query_of(await _resolved(self.keys(request)))
+        status, headers, body = await self._ask("GET", "/v1/check", query)
+        shown = {name: value for name, value in headers.items() if re.search("(?i)ratelimit|retry|anew", name)}
+        if status != 200 and not (status >= 500 and self.fail_open):
+            if scope["type"] == "websocket" and "websocket.http.response" not in scope.get("extensions", {}):
+                return await send({"type": "websocket.close"})  # Such a server can only answer 403.
+            return await Response(body, status, shown, "application/json")(scope, receive, send)
+
+        call = _Call(query, headers.get("Starling-Lease"))
+        scope.setdefault("starling.calls", []).append(call)
+
+        async def watch(message: Message) -> None:
+            if message["type"] in ("http.response.start", "websocket.http.response.start", "websocket.accept"):
+                call.status = message.get("status", 101)
+                message = {"headers": [], **message}
+                MutableHeaders(scope=message).update(shown)
+            elif message["type"] == "websocket.close":
+                call.status = call.status or 403
+            elif message["type"] == "http.response.body" and not message.get("more_body"):
+                await self._report(call)  # Neither the client's next request nor a background task finds the call running.
+            await send(message)
+
         try:
-            async with request.state.starling.get("/v1/check", params=query) as answer:
-                body = await answer.read()
+            await asyncio.sleep(int(headers.get("Starling-Wait", 0)) / 1000)
+            return await self.app(scope, receive, watch)
+        except Exception:
+            call.status = call.status or 500
+            raise
+        finally:
+            await self._report(call)
+
+    async def _report(self, call: _Call) -> None:
+        if report := call.take_report():
+            status, _, body = await asyncio.shield(self._ask("POST", "/v1/report", report))  # A hang-up can cancel this task.
+            if status != 200:
+                log.warning("starling has not taken a report: %d %s", status, body.decode(errors="replace"))
+
+    async def _ask(self, method: str, path: str, query: dict[str, str]) -> tuple[int, Mapping[str, str], bytes]:
+        try:
+            async with self._session().request(method, path, params=query) as answer:
+                return answer.status, answer.headers, await answer.read()
         except (ClientError, TimeoutError) as error:
-            logging.getLogger(__name__).warning("starling does not answer: %s", type(error).__name__)  # Its text can have the keys.
-            return await call_next(request) if fail_open else Response(status_code=503)
-        passes = answer.status == 200 or (answer.status >= 500 and fail_open)
-        response = await call_next(request) if passes else Response(body, answer.status, media_type=answer.content_type)
-        response.headers.update({name: value for name, value in answer.headers.items() if re.search("(?i)ratelimit|retry|anew", name)})
-        return response
+            log.warning("starling does not answer: %s", type(error).__name__)  # Its text can have the keys.
+            return 503, {}, b"{}"
+
+    def _session(self) -> ClientSession:
+        """One for each event loop: a mounted application has no lifespan, and a TestClient can start a loop for each request."""
+        loop = asyncio.get_running_loop()
+
+        async def close_with_loop() -> None:
+            try:
+                await loop.create_future()
+            finally:
+                await self._sessions.pop(loop)[0].close()
+
+        if loop not in self._sessions:
+            # The pool has no bound, because a flood would time out in its queue, and pass.
+            session = ClientSession(self.node, connector=TCPConnector(limit=0), timeout=ClientTimeout(total=2))
+            self._sessions[loop] = session, loop.create_task(close_with_loop())
+        return self._sessions[loop][0]
+
+
+async def _resolved(value: Any) -> Any:
+    return await value if inspect.isawaitable(value) else value
+
+
+def _query_of(keys: Keys) -> dict[str, str]:
+    if not isinstance(keys, Mapping):
+        raise TypeError(f"starling: expected a dict of keys, found {type(keys).__name__}; to exempt a request, use `skip`")
+    query = {}
+    for key, value in keys.items():
+        if not isinstance(value, str | Number | UUID | None):
+            raise TypeError(f"starling: expected a string, a number or None for {key}, found {type(value).__name__}")
+        if value is not None:
+            query[key] = (value if isinstance(value, str) else str(value))[:4096]  # A huge key must not make the check fail.
+        elif key != "hits" and not key.startswith("starling-"):
+            query[key] = ""  # Without the key, its rule would not apply.
+    return query

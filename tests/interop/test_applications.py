@@ -7,6 +7,7 @@ import itertools
 import os
 import pathlib
 import re
+import select
 import shutil
 import socket
 import subprocess
@@ -26,6 +27,7 @@ from harness import (
     patience,
     request,
     skip,
+    wait_equal,
     wait_until,
 )
 from harness.burst import together
@@ -33,17 +35,42 @@ from python_packages import python_with
 
 shipped = tree / "scripts/applications"
 guide = (tree / "docs/applications.md").read_text(encoding="utf-8")
-python = python_with("fastapi", "uvicorn", "aiohttp")
+python = python_with("fastapi", "uvicorn", "aiohttp", "websockets")
 advice = "run scripts/interop --install --only applications"
 app_port = 3000
 limit = 20
 
 # The servers around the lines of the guide.
 fastapi_server = """
-import sys, fastapi, uvicorn
+import asyncio, sys, fastapi, uvicorn
 app = fastapi.FastAPI()
 GUIDE
 app.post("/")(lambda body=fastapi.Body(): fastapi.Response(body, 201, media_type="text/plain"))
+@app.post("/login")
+def login(status: int):
+    return fastapi.Response(status_code=status)
+@app.post("/fail")
+def fail():
+    raise RuntimeError()
+@app.post("/silent")
+async def silent(request: fastapi.Request):
+    while (await request.receive())["type"] != "http.disconnect": pass
+    raise asyncio.CancelledError()
+@app.post("/stream")
+def stream(request: fastapi.Request):
+    from starling_fastapi import add_cost
+    async def parts():
+        COST
+        try:
+            yield "part"
+            await asyncio.Future()
+        finally:
+            COST
+    return fastapi.responses.StreamingResponse(parts())
+@app.websocket("/socket")
+async def talk(socket: fastapi.WebSocket):
+    await socket.accept()
+    await socket.receive()
 uvicorn.run(app, host=sys.argv[1], port=int(sys.argv[2]), access_log=False, h11_max_incomplete_event_size=1 << 20)
 """
 express_server = """
@@ -51,14 +78,37 @@ import express from "express";
 const app = express();
 GUIDE
 app.post("/", express.text(), (request, response) => response.status(201).type("text").send(request.body));
+app.post("/login", (request, response) => response.sendStatus(Number(request.query.status)));
+app.post("/fail", () => { throw new Error(); });
+app.post("/silent", () => {});
+app.post("/stream", async (request, response) => {
+  const { addCost } = await import("./starling_express.mjs");
+  COST;
+  response.on("close", () => COST).write("part");
+});
 app.listen(process.argv[3], process.argv[2]);
 """
 go_server = """
 package main
-import ("io"; "net/http"; "net/url"; "os")
+import ("io"; "net"; "net/http"; "net/url"; "os"; "strconv")
 func main() {
     mux := http.NewServeMux()
     mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) { body, _ := io.ReadAll(r.Body); w.WriteHeader(201); w.Write(body) })
+    mux.HandleFunc("/login", func(w http.ResponseWriter, r *http.Request) { status, _ := strconv.Atoi(r.FormValue("status")); w.WriteHeader(status) })
+    mux.HandleFunc("/fail", func(http.ResponseWriter, *http.Request) { panic("failed") })
+    mux.HandleFunc("/silent", func(w http.ResponseWriter, r *http.Request) { <-r.Context().Done() })
+    mux.HandleFunc("/stream", func(w http.ResponseWriter, r *http.Request) {
+        COST
+        w.(http.Flusher).Flush()
+        <-w.(http.CloseNotifier).CloseNotify()
+        COST
+    })
+    mux.HandleFunc("/socket", func(w http.ResponseWriter, r *http.Request) {
+        var socket net.Conn
+        socket, _, _ = w.(http.Hijacker).Hijack()
+        io.WriteString(socket, "HTTP/1.1 101 Switching Protocols\\r\\n\\r\\n")
+        io.ReadAll(socket)
+    })
     GUIDE
     panic(http.ListenAndServe(os.Args[1]+":"+os.Args[2], handler))
 }
@@ -69,9 +119,28 @@ def blocks(language):
     return re.findall(rf"(?s)```{language}\n(.*?)```", guide)
 
 
-def ask(app, user="alice"):
+def source(server, lines, row):
+    return server.replace("GUIDE", lines).replace("COST", re.search(rf"\| {row} \| `(.*)`", guide)[1])
+
+
+def rule_of(page, word):
+    """The first rules on a page of the manual that have this word."""
+    text = (tree / "docs" / page).read_text(encoding="utf-8")
+    return next(block for block in re.findall(r"(?s)```yaml\n(.*?)```", text) if word in block)
+
+
+def status_of(connection):
+    with connection.makefile("rb") as lines:
+        return int(lines.readline().split()[1])
+
+
+def counts(node, field="used", part="counters", caller="user=alice"):
+    return [each.get(field, 0) for each in node.get(f"/v1/counters?{caller}").json()[part]]
+
+
+def ask(app, user="alice", target="/"):
     headers = {"Content-Type": "text/plain"} | ({} if user is None else {"X-User": user})
-    return request(app.address, app_port, "/", "POST", "hello", headers)
+    return request(app.address, app_port, target, "POST", "hello", headers)
 
 
 class Case(ClusterCase):
@@ -107,7 +176,7 @@ class ApplicationCase(Case):
         self.config = self.rules(blocks("yaml")[0].replace("1m", long_window()[0]))
 
     def python_command(self, folder, lines):
-        (folder / "app.py").write_text(fastapi_server.replace("GUIDE", lines))
+        (folder / "app.py").write_text(source(fastapi_server, lines, "Python"))
         return [python, folder / "app.py"]
 
     def js_command(self, folder, lines):
@@ -116,19 +185,20 @@ class ApplicationCase(Case):
         if not modules or not program("node"):
             self.skipTest(f"expected Node.js and express, found none; {advice}")
         (folder / "node_modules").symlink_to(modules)  # `import` ignores NODE_PATH
-        (folder / "app.mjs").write_text(express_server.replace("GUIDE", lines))
+        (folder / "app.mjs").write_text(source(express_server, lines, "Express"))
         return [program("node"), f"--max-http-header-size={1 << 20}", folder / "app.mjs"]
 
     def go_command(self, folder, lines):
         if not program("go"):
             self.skipTest("expected Go 1.21 or later, found none")
-        (folder / "app.go").write_text(go_server.replace("GUIDE", lines))
-        subprocess.run([program("go"), "build", "app.go", "starling.go"], cwd=folder, check=True, timeout=200 * patience())
+        (folder / "app.go").write_text(source(go_server, lines, "Go"))
+        subprocess.run([program("go"), "build", "-trimpath", "-ldflags=-s -w", "app.go", "starling.go"], cwd=folder, check=True, timeout=200 * patience())
         return [folder / "app"]
 
-    def app(self, language=None, node=1, fail_open=True, key="user"):
+    def app(self, language=None, node=1, fail_open=True, key="user", lines=None):
         language, host = language or self.language, next(self.hosts)
-        lines = blocks(language)[0].replace("http://127.0.0.1:8080", self.node_url(node)).replace("user", key)
+        lines = (lines or blocks(language)[0]).replace("http://127.0.0.1:8080", self.node_url(node))
+        lines = re.sub(r'"?user"?:', f'"{key}":', lines)
         assert self.node_url(node) in lines
         if not fail_open:
             lines = lines.replace("true", "false").replace("True", "False")
@@ -138,12 +208,108 @@ class ApplicationCase(Case):
         wait_until("the application to listen", lambda: socket.create_connection((app.address, app_port)), 60).close()
         return app
 
+    def begin(self, app, start="POST /stream", headers=""):
+        """Sends a request, and leaves its connection open."""
+        connection = socket.create_connection((app.address, app_port), 30 * patience())
+        self.addCleanup(connection.close)
+        connection.sendall(f"{start} HTTP/1.1\r\nHost: app\r\nX-User: alice\r\n{headers}\r\n".encode())
+        return connection
+
+    def node_with(self, rule):
+        return self.cluster(1, config=self.rules(f'rules: [{{name: api, match: {{user: "*"}}, {rule}}}]'))[0]
+
+    def assert_at_once(self, status, *opening):
+        rule = rule_of("recipes.md", "name: sockets").replace("route: socket, principal", "user")
+        node, = self.cluster(1, config=self.rules(rule))
+        app = self.app()
+        for _ in range(2):
+            connections = [self.begin(app, *opening) for _ in range(4)]
+            self.assertEqual(sorted(map(status_of, connections)), [status, status, 429, 429])
+            for each in connections:
+                each.close()
+            wait_equal("the running calls", lambda: sum(counts(node, "running", "at_once")), 0)
+
+
+class WebSockets:
+    def test_a_websocket_is_a_call_until_it_closes(self):
+        self.assert_at_once(101, "GET /socket", "Connection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13\r\n"
+                                                "Sec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\n")
+
+
+class LooseTypes:
+    def test_async_keys_may_be_numbers_or_absent_and_wrong_types_raise(self):
+        self.node_with("limits: [{requests: 1, per: year}]")
+        app = self.app(lines=self.keys_from_json)
+        for keys in ('{"user": 7}', '{"user": null, "starling-limit": null}', '{"starling-name": "pro", "starling-limit": "1/year"}'):
+            self.assertEqual([ask(app, keys).status for _ in range(2)], [201, 429], keys)
+        wrong = ("null", '"secret"', "[]", '{"user": {"id": "secret"}}')
+        self.assertEqual({ask(app, keys).status for keys in wrong}, {500})
+        wait_equal("the errors", lambda: app.log().count("TypeError: starling: expected"), len(wrong))
+        self.assertNotIn("secret", app.log())
+
 
 class Middleware:
-    def test_it_has_at_most_30_lines(self):
-        text = (shipped / self.file).read_text(encoding="utf-8")
-        # gofmt gives each import a line, so Go is counted from there.
-        self.assertLessEqual(len(re.sub(r"(?s)^package .*?\)\n", "", text).splitlines()), 30)
+    def test_a_call_without_skip_is_limited(self):
+        self.node_with("limits: [{requests: 1, per: 1h, burst: 2}]")
+        app = self.app(lines=self.shortest)
+        self.assertEqual([ask(app).status for _ in range(3)], [201, 201, 429])
+
+    def test_the_login_rule_bans_only_for_failures(self):
+        node, = self.cluster(1, config=self.rules(rule_of("bans.md", "login").replace("per: 1m", f"per: {long_window()[0]}")))
+        app = self.app()
+        self.assertEqual({ask(app, target="/login?status=200").status for _ in range(12)}, {200})
+        statuses = together(lambda app: ask(app, target="/login?status=401").status, [app] * 30)
+        self.assertEqual(collections.Counter(statuses), {401: 5, 429: 25})
+        wait_until("a ban", lambda: ask(app, target="/login?status=200").status == 429 and node.get("/v1/bans").json()["bans"])
+
+    def test_at_once_holds_for_streams_until_their_clients_leave(self):
+        self.assert_at_once(200)
+
+    def test_one_request_after_the_other_is_one_at_once(self):
+        self.node_with("at_once: 1")
+        app = self.app()
+        self.assertEqual({ask(app).status for _ in range(50)}, {201})
+
+    def test_an_exception_is_a_500_and_a_hang_up_has_no_status(self):
+        node = self.node_with(f"limits: [{{requests: 9, per: {long_window()[0]}}}], count_statuses: [500], lease: 1h")
+        app = self.app()
+        self.begin(app, "POST /fail")
+        wait_equal("the failures", lambda: counts(node, "failed", "limits"), [1])
+        with self.begin(app, "POST /silent"):
+            wait_equal("the open requests", lambda: counts(node, "open", "limits"), [1])
+        wait_equal("the requests without a status", lambda: counts(node, "without_status", "limits"), [1])
+
+    def test_tokens_of_a_stream_count_before_and_after_a_hang_up(self):
+        node, = self.cluster(1, config=self.rules(rule_of("budgets.md", "expected_cost")))
+        with self.begin(self.app()) as connection:
+            self.assertEqual(status_of(connection), 200)
+        wait_equal("the tokens of the month", lambda: (max(counts(node)), sum(counts(node, "held"))), (2400, 0))
+
+    def test_a_cost_is_priced_and_needs_no_lease(self):
+        node, = self.cluster(1, config=self.rules('prices: {usd: {model-x: {input: 2, output: 2}, other: {input: 9, output: 9}}}\n'
+                                                  'rules: [{name: api, match: {user: "*"}, limits: [{usd: 5, per: year}]}]'))
+        with self.begin(self.app()) as connection:
+            self.assertEqual(status_of(connection), 200)
+        wait_equal("the hit of the check and the price", lambda: counts(node), [1 + 2 * 2400])
+
+    def test_the_delay_rule_passes_more_than_its_burst(self):
+        self.cluster(1, config=self.rules(rule_of("bursts.md", "delay: 2s")))
+        app = self.app(key="starling-wait")
+        self.assertEqual(set(together(lambda app: ask(app, "5s").status, [app] * 40)), {201})
+
+    def test_a_delayed_request_sleeps_while_later_ones_are_answered(self):
+        node, = self.cluster(1, config=self.rules("rules: [{name: slow, match: {path: /}, limits: [{requests: 1, per: 10m, burst: 1, delay: 10m}]}]"))
+        app = self.app(key="starling-wait", lines=blocks(self.language)[0].replace("X-User", "X-Wait"))
+        status_of(self.begin(app, "GET /", "X-Wait: 1h\r\n"))
+        sleeping = self.begin(app, "GET /", "X-Wait: 1h\r\n")
+        wait_equal("the allowed checks", lambda: node.status()["decisions"]["allowed"], 2)
+        self.assertEqual({status_of(self.begin(app, "GET /", "X-Wait: 1h\r\n")) for _ in range(10)}, {429})
+        self.assertEqual(select.select([sleeping], [], [], 0)[0], [])
+
+    def test_a_probe_does_not_reach_the_node(self):
+        checks = self.stand_in(1, 429)
+        self.assertNotEqual(ask(self.app(), target="/healthz").status, 429)
+        self.assertEqual(checks, [])
 
     def test_the_client_gets_the_headers_and_the_denial_over_reused_connections(self):
         node, = self.cluster(1, config=self.config)
@@ -191,16 +357,60 @@ class Middleware:
             self.assertNotIn("alice", app.log())
 
 
-class FastApi(Middleware, ApplicationCase):
-    language, file = "python", "starling_fastapi.py"
+class FastApi(Middleware, LooseTypes, WebSockets, ApplicationCase):
+    language = "python"
+    shortest = """
+from starling_fastapi import limit
+limit(app, "http://127.0.0.1:8080", lambda request: {"user": request.headers.get("X-User", "")}, fail_open=True)
+"""
+    keys_from_json = """
+import json
+from starling_fastapi import limit
+async def keys(request):
+    return json.loads(request.headers["X-User"])
+limit(app, "http://127.0.0.1:8080", keys)
+"""
+
+    def test_a_mounted_starlette_application_is_limited_under_a_test_client(self):
+        self.node_with("limits: [{requests: 2, per: year}]")
+        script = f"""
+from starlette.applications import Starlette
+from starlette.testclient import TestClient
+app, outer = Starlette(), Starlette()
+{self.shortest.replace("http://127.0.0.1:8080", self.node_url(1))}
+outer.mount("/v1", app)
+print(*(TestClient(outer).get("/v1/").status_code for _ in range(3)))
+"""
+        done = subprocess.run([python, "-Bc", script], cwd=shipped, capture_output=True, text=True, timeout=60 * patience(), check=False)
+        self.assertEqual((done.stdout, done.stderr), ("404 404 429\n", ""))
+
+    def test_preflights_are_free_only_if_cors_answers_them(self):
+        self.node_with("limits: [{requests: 0, per: 1m}]")
+        cors = 'from fastapi.middleware.cors import CORSMiddleware; app.add_middleware(CORSMiddleware, allow_origins=["*"])'
+        headers = {"Origin": "https://app.example", "Access-Control-Request-Method": "GET"}
+        apps = [self.app(lines=lines) for lines in (self.shortest + cors, cors + self.shortest, self.shortest)]
+        self.assertEqual([request(app.address, app_port, "/", "OPTIONS", headers=headers).status for app in apps], [200, 200, 429])
+        self.assertIn("Access-Control-Allow-Origin", request(apps[0].address, app_port, "/", headers=headers).headers)
 
 
-class Express(Middleware, ApplicationCase):
-    language, file = "js", "starling_express.mjs"
+class Express(Middleware, LooseTypes, ApplicationCase):
+    language = "js"
+    shortest = """
+import { limit } from "./starling_express.mjs";
+app.use(limit("http://127.0.0.1:8080", (request) => ({ user: request.get("X-User") ?? "" }), true));
+"""
+    keys_from_json = """
+import { limit } from "./starling_express.mjs";
+app.use(limit("http://127.0.0.1:8080", async (request) => JSON.parse(request.get("X-User"))));
+"""
 
 
-class Go(Middleware, ApplicationCase):
-    language, file = "go", "starling.go"
+class Go(Middleware, WebSockets, ApplicationCase):
+    language = "go"
+    shortest = """
+keys := func(r *http.Request) url.Values { return url.Values{"user": {r.Header.Get("X-User")}} }
+handler := Limit(mux, "http://127.0.0.1:8080", keys, true)
+"""
 
 
 class Together(ApplicationCase):
@@ -254,5 +464,5 @@ class Workers(Case):
 
 if __name__ == "__main__":
     if not python:
-        skip(f"expected the Python packages fastapi, uvicorn and aiohttp, found none; {advice}")
+        skip(f"expected the Python packages fastapi, uvicorn, aiohttp and websockets, found none; {advice}")
     main()
