@@ -53,7 +53,7 @@ class Overrides(ClusterCase):
 
         self.assertNotIn("warning", override("set --match user=a --limit 3usd/1m --limit 500usd/month"))
         said = override("set --match user=a --unlimited --expires 1h")
-        self.assertRegex(said, "(?s)applies again: .*500 usd.* on no bill.* --limit 500usd/month.*ignore add")
+        self.assertRegex(said, "(?s)applies again: .*500 usd.* per month.* on no bill.*ignore add")
         self.assertRegex(override("list"), "unlimited .*\n.*burst.* 6.*500 usd.* again from ")
         self.assertIn("the lasting one applies again", override("delete --match user=a"))
         self.assertRegex(override("set --match user=a --limit 9usd/day"), "(?s)it replaces: .*500 usd.* on no bill")
@@ -62,6 +62,16 @@ class Overrides(ClusterCase):
         override("set --match usr=a --limit 1usd/month --expires 1h")
         self.assertIn("2 override(s)", override("delete --all"))
         self.assertEqual(self.overrides(node), [])
+
+    def test_a_correction_without_the_plan_opens_no_second_bill(self):
+        node, = self.cluster(1, config=self.rules("""rules:
+          - {name: quota, match: {user: "*"}, limits: [{requests: 50, per: year}],
+             overrides: [{match: {plan: gold}, limits: [{requests: 500, per: year, starts_on: 07-05}]}]}"""))
+        node.hit(7, user="a", plan="gold")
+        correct = ("counters", "set", "--server", node.address, "--rule", "quota", "--used", "6")
+        self.assertIn('expected the key "plan" too', self.starling(*correct, "user=a").stderr)
+        self.assertIn("before: 7", self.starling(*correct, "user=a", "plan=gold").stdout)
+        self.assertEqual(self.starling(*correct, "user=b").returncode, 0)
 
     def test_set_through_one_node_it_is_seen_and_enforced_on_all(self):
         nodes = self.cluster(3, config=self.one_rule(100, "10s"))

@@ -93,8 +93,8 @@ Json replaced_counts_document(std::span<const CounterView> before, std::string_v
         {{"per", per}, {"used", counter.used + counter.slid_in}, {"unit", name(counter.unit)}});
     if (counter.kind == LimitKind::calendar && used < counter.used)
       warning += fmt::format(
-          "This takes {0} {1} off the bill of this {2}; `starling counters set --per {2} --used {3}` puts "
-          "the count back. ",
+          "This takes {0} {1} off the bill of this {2}; to undo it, set the same rule and caller with `--per "
+          "{2} --used {3}`. ",
           format_amount(counter.used - used, counter.unit), name(counter.unit), per,
           format_amount(counter.used, counter.unit));
   }

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <set>
 #include <vector>
 
 #include "admin/caller_json.hpp"
@@ -12,6 +13,7 @@
 #include "base/amount_text.hpp"
 #include "base/shown_text.hpp"
 #include "rules/duration_text.hpp"
+#include "rules/matching.hpp"
 
 namespace starling::admin {
 namespace {
@@ -103,6 +105,33 @@ ReadChange read_change(std::string_view body, const RuleSet& rules) {
   if (!set_by.is_string()) return expected("set_by", "a text", set_by);
   change.set_by = set_by.get<std::string>();
   return change;
+}
+
+/// An override of the file can give a caller other calendar periods by a key such as its plan. Without that
+/// key a correction would open a second bill. Returns the key if the caller has counts only there.
+std::string key_of_other_bill(AdminService& service, const Rule& rule, const Descriptor& given) {
+  const auto has_bill = [&](const Descriptor& caller) {
+    return std::ranges::any_of(
+        service.counters({.domain = rule.domain, .descriptors = std::span(&caller, 1), .hits = 0}),
+        [&](const CounterView& each) {
+          return each.rule == rule.name && each.kind == LimitKind::calendar && each.reset_ms > 0 &&
+                 each.used > 0;
+        });
+  };
+  if (has_bill(given)) return {};
+  std::set<CalendarId> tried{no_calendar};
+  for (const Override& other : rule.overrides) {
+    if (std::ranges::all_of(other.limits, [&](const Limit& limit) { return tried.contains(limit.calendar); }))
+      continue;
+    std::vector<Entry> entries(given.entries.begin(), given.entries.end());
+    for (const Matcher& matcher : other.match)
+      if (find_entry(given, matcher.key) == nullptr)
+        entries.push_back({.key = matcher.key, .value = matcher.text});
+    if (!fits(other.match, {.entries = entries})) continue;
+    if (has_bill({.entries = entries})) return std::string(entries.back().key);
+    for (const Limit& limit : other.limits) tried.insert(limit.calendar);
+  }
+  return {};
 }
 
 }  // namespace
@@ -217,6 +246,18 @@ void CountersApi::set(const http::RequestView& request, http::Response& response
   }
   const Descriptor descriptor{.entries = *resolved};
   const Request about{.domain = rule.domain, .descriptors = std::span(&descriptor, 1), .hits = 0};
+  const bool may_set_bill = std::ranges::any_of(rule.limits, [&](const Limit& limit) {
+    return limit.kind() == LimitKind::calendar && limit.window_s == change->window_s.value_or(limit.window_s);
+  });
+  if (const std::string key = may_set_bill ? key_of_other_bill(service_, rule, descriptor) : "";
+      !key.empty()) {
+    response.set_message(
+        400,
+        fmt::format("expected the key {0} too, because this caller is billed for the periods of an override "
+                    "that matches it; add {0} with the value that the gateway sends",
+                    in_quotes(key)));
+    return;
+  }
   const std::vector<CounterView> before = service_.counters(about);
   const auto corrected =
       service_.correct(about, change->rule, change->used, change->set_by, change->window_s);
@@ -234,6 +275,8 @@ void CountersApi::set(const http::RequestView& request, http::Response& response
   }
   Json document = counters_document(service_.status(), service_.counters(about));
   document.update(replaced_counts_document(before, rule.name, change->used, change->window_s));
+  for (const LimitView& limit : service_.limits(about))
+    if (limit.banned_for_ms > 0) document["limits"].push_back(limit_view_document(limit));
   set_document(response, document);
 }
 

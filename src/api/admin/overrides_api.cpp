@@ -1,16 +1,18 @@
 #include "admin/overrides_api.hpp"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <charconv>
-#include <map>
+#include <set>
 #include <utility>
 
 #include "admin/admin_json.hpp"
 #include "admin/override_document.hpp"
 #include "admin/override_json.hpp"
 #include "base/amount_text.hpp"
+#include "base/endpoint.hpp"
 #include "base/shown_text.hpp"
 #include "rules/duration_text.hpp"
 #include "rules/limit_window.hpp"
@@ -60,23 +62,20 @@ std::vector<Limit> written_limits(const RuntimeOverride& what, const Rule& rule)
 }
 
 /// A warning if a budget is no longer counted, as with `1month` in place of `month`.
-std::string dropped_budget(const std::vector<Limit>& before, const std::vector<Limit>& after,
-                           LimitUnit unit) {
+std::string dropped_budget(const std::vector<Limit>& before, const std::vector<Limit>& after) {
   constexpr std::uint32_t day_s = 24 * 3600;
-  std::map<std::uint32_t, std::string> flags;  // by window
+  std::set<std::string> windows;
   for (const Limit& limit : before)
-    if (limit.window_s >= day_s && std::ranges::count(after, limit.window_s, &Limit::window_s) == 0 &&
-        !flags.contains(limit.window_s))
-      flags[limit.window_s] =
-          fmt::format(" --limit {}{}/{}", format_amount(limit.requests, unit),
-                      unit == LimitUnit::requests ? "" : name(unit), format_limit_window(limit.window_s));
-  if (flags.empty()) return {};
-  std::string text =
-      "a budget is no longer counted for these callers, so what they use now is on no bill; to keep "
-      "counting, give the override";
-  for (const auto& [window_s, flag] : flags) text += flag;
-  return after.empty() ? text + ", or delete it and use `starling ignore add`, which counts but never denies"
-                       : text + " too";
+    if (limit.window_s >= day_s && std::ranges::count(after, limit.window_s, &Limit::window_s) == 0)
+      windows.insert(format_limit_window(limit.window_s));
+  if (windows.empty()) return {};
+  // It names no amount, which may depend on a key that the override lacks.
+  return fmt::format(
+      "the budget per {} is no longer counted for these callers, so what they use now is on no bill; to keep "
+      "counting, {}",
+      fmt::join(windows, " and per "),
+      after.empty() ? "delete the override and use `starling ignore add`, which counts but never denies"
+                    : "add a --limit for each budget that they have");
 }
 
 std::string dropped_by_setting(const RuntimeOverride& what, const OverrideView& view, const Rule* rule) {
@@ -85,7 +84,7 @@ std::string dropped_by_setting(const RuntimeOverride& what, const OverrideView& 
   for (const auto* earlier : {&view.replaced, &view.lasting})
     for (const OverrideView& each : *earlier)
       before.insert(before.begin(), each.what.limits.begin(), each.what.limits.end());
-  return dropped_budget(before, what.limits, rule->unit);
+  return dropped_budget(before, what.limits);
 }
 
 /// A warning if only the deleted override had a limit for a calendar period.
@@ -119,6 +118,16 @@ std::string odd_principal(const RuntimeOverride& what) {
   if (Matcher::read("", what.principal).kind == Matcher::Kind::equal) return {};
   return fmt::format("{} matches only this exact text; for a network or a pattern use --match KEY={}",
                      in_quotes(what.principal), shown(what.principal));
+}
+
+/// A warning if a limit is for one IPv6 address, because a client can choose among those of its network.
+std::string odd_address(const RuntimeOverride& what) {
+  for (const Matcher& matcher : what.match)
+    if (!what.limits.empty() && matcher.text.find(':') != std::string::npos && Address::parse(matcher.text))
+      return fmt::format(
+          "{} is one address, and an IPv6 client has many; to reach all of them, give its /64 network",
+          in_quotes(matcher.text));
+  return {};
 }
 
 /// A warning if a rule with `ignore_case` may never see a value as it is given. It may be a secret.
@@ -243,8 +252,8 @@ void OverridesApi::set(const http::RequestView& request, http::Response& respons
   Json document = override_entry_document(*view, reach);
   for (const std::string& warning :
        {*hint, change->warning, dropped_by_setting(change->what, *view, reach.rule_named(view->what.rule)),
-        dropped_bucket(change->what, *rules), odd_principal(view->what), odd_case(change->what, *rules),
-        service_.warning_about(change->what)}) {
+        dropped_bucket(change->what, *rules), odd_principal(view->what), odd_address(view->what),
+        odd_case(change->what, *rules), service_.warning_about(change->what)}) {
     if (warning.empty()) continue;
     auto& note = document["note"].get_ref<std::string&>();
     note.append(note.empty() ? "" : "; ").append(warning);

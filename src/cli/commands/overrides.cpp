@@ -235,14 +235,10 @@ void add_override(CLI::App& app, int& exit_code) {
     const OverrideFlags& flags = deleting->flags;
     require(!deleting->all || flags.match.empty(), "expected either --all or --match, found both");
     require(twice(flags.match).empty(), twice(flags.match));
-    exit_code =
-        deleting->all
-            ? clear_all(*deleting)
-            : clear(*deleting, subject_body("limits", flags),
-                    fmt::format("the override of rule {}{} is deleted", printable(flags.rule),
-                                flags.match.empty()
-                                    ? ""
-                                    : printable(fmt::format(" for {}", fmt::join(flags.match, ", ")))));
+    exit_code = deleting->all
+                    ? clear_all(*deleting)
+                    : clear(*deleting, subject_body("limits", flags),
+                            fmt::format("the override of rule {} is deleted", printable(flags.rule)));
   });
 }
 

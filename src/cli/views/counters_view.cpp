@@ -87,8 +87,10 @@ std::string terms_in_words(const Json& limit) {
 std::string denial_in_words(const Json& limit) {
   const std::string denial = text_of(limit, "denial");
   if (denial == "banned")
-    return fmt::format("it is banned for another {}; `starling ban lift` ends that",
-                       render_age(number_of(limit, "banned_for_ms")));
+    return fmt::format(
+        "it is banned for another {}, and then its limits apply; `starling ban lift` ends the ban and resets "
+        "its counts",
+        render_age(number_of(limit, "banned_for_ms")));
   if (number_of(limit, "limit", 1) == 0) return "it is blocked by a limit of 0";
   if (denial == "in_flight") return "running calls hold the rest of " + terms_in_words(limit);
   if (denial == "limit") return fmt::format("the limit of {} is used up", terms_in_words(limit));

@@ -121,7 +121,12 @@ std::string what_was_before(const Json& entry) {
 std::string what_is_deleted(const Json& answer, const std::string& done) {
   if (!answer.contains("was")) return done + "\n";
   const Json& was = member_of(answer, "was");
-  if (!was.contains("lasting")) return fmt::format("{}\nit was: {}\n", done, in_short(was));
+  // The node's form of the caller, in which a secret is a fingerprint.
+  const std::string first =
+      text_of(was, "kind") == "limits" && who_of(was) != "-"
+          ? fmt::format("the override of rule {} for {} is deleted", rule_of(was), who_of(was))
+          : done;
+  if (!was.contains("lasting")) return fmt::format("{}\nit was: {}\n", first, in_short(was));
   return fmt::format(
       "the temporary override is deleted: {}\nthe lasting one applies again: {}; repeat this command to "
       "delete it too\n",
