@@ -55,6 +55,25 @@ std::size_t NodeService::traces_of(std::string_view domain, std::span<const Entr
                                   std::ranges::count_if(node_.limits(about), is_ban));
 }
 
+bool NodeService::is_rule_key(std::string_view key) {
+  if (const auto rules = node_.rules(); rules != rule_keys_source_.lock()) {
+    rule_keys_source_ = rules;
+    rule_keys_.clear();
+    const auto add = [&](const auto& part) {
+      for (const Matcher& matcher : part.match) rule_keys_.insert(matcher.key);
+    };
+    for (const Rule& rule : rules->rules) {
+      if (rule.is_sent) continue;
+      add(rule);
+      if (rule.by) rule_keys_.insert(rule.by->begin(), rule.by->end());
+      std::ranges::for_each(rule.overrides, add);
+      std::ranges::for_each(rule.enforcing, add);
+      std::ranges::for_each(rule.ignoring, add);
+    }
+  }
+  return rule_keys_.contains(key);
+}
+
 void NodeService::watch() {
   constexpr std::array<std::string_view, 7> size_errors{
       "body_too_large",   "buffers_full",      "frame_too_large", "headers_too_large",

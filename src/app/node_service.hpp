@@ -4,6 +4,8 @@
 
 #include <cstdint>
 #include <functional>
+#include <memory>
+#include <set>
 #include <string>
 #include <string_view>
 #include <tl/expected.hpp>
@@ -83,6 +85,7 @@ class NodeService final : public CheckService, public admin::AdminService {
   void respell(std::span<Entry> entries) override { spelling_.apply(entries); }
   bool is_key(LimitUnit unit) override { return node_.is_key(unit); }
   bool is_usage_key(UsageField field) override { return node_.is_key(field); }
+  bool is_rule_key(std::string_view key) override;
   bool hides(const Entry& entry) const override { return node_.hides(entry); }
   bool hides(std::string_view rule, std::string_view key, std::string_view value) const override {
     return node_.hides(rule, key, value);
@@ -134,6 +137,8 @@ class NodeService final : public CheckService, public admin::AdminService {
   const LoopMeter& loop_meter_;
   Log log_;
   Views views_;
+  std::set<std::string, std::less<>> rule_keys_;
+  std::weak_ptr<const RuleSet> rule_keys_source_;
 };
 
 }  // namespace starling

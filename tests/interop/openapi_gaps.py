@@ -18,6 +18,7 @@ refusals = [
     r"starling-lease: expected a lease of this cluster",
     r"not counted: expected a cost in the unit",
     # One parameter depends on another.
+    r"status: expected starling-lease beside it",
     r"starling-name: .* found none",
     r"domain: expected none beside starling-limit",
     r"a key beside starling-limit",
@@ -30,6 +31,7 @@ refusals = [
     r"limits: (a limit: expected one amount|expected (at least one limit|limits or unlimited|none with kind|the callers as a match))",
     # A text has a grammar, or a range that depends on its unit.
     r"starling-limit: ",
+    r"keys: expected each key as a parameter",
     r"starling-headers: .*(each once|share no header)",
     r"(limits: )?(per|expires): expected (whole seconds|a duration|a window|the window)",
     r"(limits: \w+|limit|used|usd): expected an amount",

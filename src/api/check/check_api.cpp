@@ -34,6 +34,26 @@ bool is_from_module(const http::RequestView& request) {
   return request.path == CheckApi::module_path;
 }
 
+/// OpenAPI calls the free keys of a query `keys`. Some generated clients send that name, as in
+/// `keys={user=alice}`, `keys=[object Object]` or `keys[user]=alice`. No rule would limit them.
+bool is_garbled(const Entry& entry) {
+  if (!entry.key.starts_with("keys")) return false;
+  return entry.key == "keys" ? entry.value.starts_with('{') || entry.value.starts_with('[')
+                             : entry.key.starts_with("keys[");
+}
+
+constexpr std::string_view garbled_text =
+    "keys: expected each key as a parameter of its own, as in user=alice, found them inside `keys`; let a "
+    "generated client use POST /json";
+
+bool is_status(const Entry& entry) {
+  return entry.key == "status";
+}
+
+constexpr std::string_view lone_status_text =
+    "status: expected starling-lease beside it, found none; send the header Starling-Lease of the check "
+    "instead of the keys";
+
 }  // namespace
 
 bool CheckApi::serves(std::string_view path) {
@@ -83,6 +103,11 @@ void CheckApi::check(const http::RequestView& request, const Asker& asker, http:
     response.set_message(400, query.error());
     return;
   }
+  if (has_stray(*query, is_garbled) && !is_from_module(request)) [[unlikely]] {
+    if (!asker.is_operator) ++bad_queries_;
+    response.set_message(400, garbled_text);
+    return;
+  }
   if (query->is_refund) {
     response.set_message(400,
                          fmt::format("hits: expected a number from 0, found a negative one; to give hits "
@@ -112,11 +137,17 @@ void CheckApi::report(const http::RequestView& request, http::Response& response
     response.set_message(400, query.error());
     return;
   }
+  if (has_stray(*query, is_garbled)) return refuse_report(garbled_text, response);
+  const std::size_t entries_count = query->entries.size();
   const CallReport amounts = take_amounts(*query, has_hits);
   if (!amounts.problem.empty()) {
     response.set_message(400, amounts.problem);
     return;
   }
+  // Without an amount, this would count a second hit where its sender wants the first one back.
+  const bool has_lone_status = has_stray(*query, is_status);
+  if (has_lone_status && !has_hits && query->entries.size() == entries_count)
+    return refuse_report(lone_status_text, response);
   if (query->sent_texts != nullptr && !take_limit(*query, {}, response)) return;
   if (!gather(request, {}, *query, response)) return;
   Undecided undecided;
@@ -138,6 +169,19 @@ void CheckApi::report(const http::RequestView& request, http::Response& response
   else if (decision.limits.empty())
     response.set_message(200,
                          "not counted: no limit applies to this caller; `starling rules` shows the keys");
+  else if (has_lone_status)
+    response.set_message(200, fmt::format("only the amount was counted; {}", lone_status_text));
+}
+
+bool CheckApi::has_stray(const http::CheckQuery& query, bool (*is_suspect)(const Entry&)) const {
+  return query.sent_texts == nullptr && std::ranges::any_of(query.entries, [&](const Entry& entry) {
+           return is_suspect(entry) && !service_.is_rule_key(entry.key);
+         });
+}
+
+void CheckApi::refuse_report(std::string_view why, http::Response& response) {
+  service_.on_report_refused(why);
+  response.set_message(400, why);
 }
 
 CallReport CheckApi::take_amounts(http::CheckQuery& query, bool has_hits) {

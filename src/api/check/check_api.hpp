@@ -99,6 +99,9 @@ class CheckApi final : public http::Handler {
 
   void check(const http::RequestView& request, const Asker& asker, http::Response& response);
   void report(const http::RequestView& request, http::Response& response);
+  /// True if the query has a key that fits `is_suspect`, and that neither a rule nor a sent limit uses.
+  bool has_stray(const http::CheckQuery& query, bool (*is_suspect)(const Entry&)) const;
+  void refuse_report(std::string_view why, http::Response& response);
   /// Moves the amounts with a unit from the entries of `query` to the result.
   CallReport take_amounts(http::CheckQuery& query, bool has_hits);
   /// A report that names a lease instead of a caller.

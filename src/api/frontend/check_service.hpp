@@ -66,6 +66,8 @@ class CheckService {
   /// True if a rule has a key with the name of this unit, which is then no amount in a report.
   virtual bool is_key(LimitUnit /*unit*/) { return false; }
   virtual bool is_usage_key(UsageField /*field*/) { return false; }
+  /// True if a rule of the file has this key, in any place.
+  virtual bool is_rule_key(std::string_view /*key*/) { return false; }
   /// Wall clock time of the last decision; its `reset_ms` counts from then.
   virtual WallTime decided_at() const = 0;
   virtual std::string_view node_name() const = 0;
