@@ -12,6 +12,8 @@ foreach theme : [
   'envoy_ext_authz',
   'envoy_ratelimit',
   'envoy_tokens',
+  'features',
+  'generators',
   'grpc_js',
   'grpcio',
   'h2load',
@@ -44,8 +46,8 @@ foreach theme : [
     args: files('test_@0@.py'.format(theme)),
     env: integration_env,
     depends: starling_exe,
-    suite: ['interop'] + (theme in ['calls', 'delays', 'sites'] ? ['long'] : []),
-    timeout: theme in ['applications', 'descriptions', 'sites', 'models', 'llama', 'litellm', 'kong', 'kong_drawn'] ? 600 : 240,
+    suite: ['interop'] + (theme in ['calls', 'delays', 'generators', 'sites'] ? ['long'] : []),
+    timeout: theme in ['applications', 'descriptions', 'generators', 'sites', 'models', 'llama', 'litellm', 'kong', 'kong_drawn'] ? 600 : 240,
     is_parallel: true)
 endforeach
 

@@ -65,7 +65,10 @@ rules:
 
 
 def ports_of(item):
-    return [int(server["url"].rpartition(":")[2]) for server in item.get("servers", document["servers"])]
+    """The tag tells the port. With `servers` for each path, generated clients ignore the host that they are given."""
+    if item is document["paths"]["/v1/check"]:
+        return [HTTP_PORT, ADMIN_PORT]
+    return [HTTP_PORT if any(item[each]["tags"] == ["check"] for each in methods & item.keys()) else ADMIN_PORT]
 
 
 def document_for(port):
@@ -179,7 +182,7 @@ class OpenApi(ClusterCase):
             self.assertEqual(report.sync_detailed(client=client, keys=alice, hits=2).status_code, 200)
             self.assertEqual(check.sync(client=client, keys=alice).message, "Slow down.")
 
-            limit = models.NewLimit(requests=10, per=get_counters.sync(client=admin, keys=alice).counters[0].per)
+            limit = models.LimitChange(requests=10, per=get_counters.sync(client=admin, keys=alice).counters[0].per)
             change = models.OverrideChange(kind=models.OverrideKind.LIMITS, rule="api", limits=[limit])
             self.assertTrue(set_override.sync(client=admin, body=change).applies)
             self.assertEqual(check.sync_detailed(client=client, keys=alice).headers["X-RateLimit-Remaining"], "6")
