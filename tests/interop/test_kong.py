@@ -7,6 +7,8 @@ import json
 import re
 import shutil
 import subprocess
+import threading
+import time
 import unittest
 
 from app_server import app_port
@@ -14,7 +16,9 @@ from gateways import Backend, GatewayCase, gateways, main, skip, wait_equal, wai
 from gateways.case import backend_host, backend_port
 from gateways.kong import RealKong, StandInKong, consumer, http_2_port, real_kong
 from gateways.process import lua_modules, program, tree
+from gateways.service import Service
 from harness import HTTP_PORT, patience
+from harness.burst import together
 from test_models import StandIn as Vendor
 
 try:
@@ -182,8 +186,9 @@ class Plugin(Rules):
 
     def test_clients_get_the_headers_the_code_and_the_message_of_kong(self):
         self.start_node(headers="none")
+        cloud = {"auth_provider": "aws", "aws_is_serverless": False, "aws_region": None}
         self.start(starling(month=9, year=1.5, error_code=418, error_message="enough", policy="redis", sync_rate=1,
-                            redis={"host": "nowhere", "password": ""}, redis_port=6379),
+                            redis={"host": "nowhere", "password": "", "cloud_authentication": cloud}, redis_port=6379),
                    starling({"route": "chat"}, year=1, hide_client_headers=True))
         first, _, denied = (self.get() for _ in range(3))
         names = ("RateLimit-Limit", "RateLimit-Remaining", "X-RateLimit-Remaining-Month", "X-RateLimit-Limit-Year")
@@ -262,6 +267,36 @@ class Plugin(Rules):
         self.assertEqual([self.get(target).status for target in ("/", "/chat")], [200, 500])
         self.assertIn("the node refuses the limit tokens", self.kong.log())
         self.assertNotIn("too old", self.kong.log())
+
+    def statuses_beside_others(self, hangs):
+        """Of two requests of bob under a limit of one, while alice's checks are answered. `hangs()` decides for all other messages."""
+        node, self.node_address = self.start_node(), self.subnet.host(9)
+        self.addCleanup(Service(self.node_address, node, lambda request: b"alice" not in request and hangs()).close)
+        self.start(login, starling(year=1, timeout=int(1000 * patience())))
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            statuses = pool.submit(lambda: [self.get(apikey="bob").status for _ in range(2)])
+            while concurrent.futures.wait([statuses], timeout=0.02).not_done:
+                self.get(apikey="alice")
+        return statuses.result()
+
+    def test_another_node_decides_even_if_three_connections_lead_to_one_that_hangs(self):
+        turns = itertools.count()
+        self.assertEqual(self.statuses_beside_others(lambda: next(turns) < 3), [200, 429])
+
+    def test_a_check_that_stays_unanswered_while_others_are_answered_does_not_pass(self):
+        self.assertEqual(self.statuses_beside_others(lambda: True), [500, 500])
+
+    def test_a_node_that_is_two_timeouts_behind_lets_no_flood_pass(self):
+        node, self.node_address, turn = self.start_node(), self.subnet.host(9), threading.Lock()
+
+        def work(_):
+            with turn:
+                time.sleep(0.05 * patience())
+
+        self.addCleanup(Service(self.node_address, node, work).close)
+        self.start(starling(year=1, timeout=int(1000 * patience())))
+        statuses = together(lambda _: [self.get().status for _ in range(2)], range(40))
+        self.assertEqual(sum(each.count(200) for each in statuses), 1, self.kong.log())
 
     def test_a_node_that_does_not_know_sent_limits_is_in_the_log(self):
         self.addCleanup(Backend(self.node_address, HTTP_PORT).close)  # it also answers 200 without rate limit headers

@@ -136,7 +136,7 @@ local function check_limit(conf, limit, caller, kind)
   if verdict.denied then return kong.response.error(conf.error_code or 429, conf.error_message) end
 end
 
--- The keys are those of `starling config import --from kong`, and `principal`.
+-- The keys are those of `starling config import --from kong`, and `principal` and `method`.
 local function check_rules(conf, caller, kind)
   local entries = {
     domain = conf.domain,
@@ -146,6 +146,7 @@ local function check_rules(conf, caller, kind)
     credential = callers.credential(),
     service = callers.service(),
     route = name_of(kong.router.get_route()),
+    method = bounded(kong.request.get_method()),
     path = bounded(kong.request.get_path()),
   }
   local secret = { kind == "header" and "principal" or nil }

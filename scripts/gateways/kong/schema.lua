@@ -50,7 +50,10 @@ for _, group in ipairs({
     add("redis_" .. name, definition)
   end
 end
-add("redis", { type = "record", fields = redis })
+-- Of commercial Kong. A shorthand is not stored, so its secrets are dropped, and data planes with an older plugin never see it.
+local cloud_authentication = { type = "json", json_schema = { inline = { type = "object" } }, func = function() return {} end }
+local knows_json = require("kong.db.schema").valid_types.json -- since Kong 3.5
+add("redis", { type = "record", fields = redis, shorthand_fields = knows_json and { { cloud_authentication = cloud_authentication } } })
 add("policy", { type = "string", len_min = 0 })
 add("sync_rate", { type = "number" })
 

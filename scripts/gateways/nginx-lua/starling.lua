@@ -46,6 +46,7 @@ local body_bytes_max = 16384
 local packed_bytes_max = 16 * 1024 * 1024 -- of a compressed answer that is kept until its end
 local probe = "GET /healthcheck HTTP/1.1\r\nHost: starling\r\n\r\n"
 local probe_pause_s = 0.1
+local searches_max = 10 -- connections that `try_another_node` probes within one timeout
 local reports_max = 10000 -- that a worker holds while no node answers
 local report_pause_s = 1
 local second_try_pause_s = 0.1
@@ -73,7 +74,7 @@ local function request_id() return ngx.var.connection .. " " .. ngx.var.connecti
 
 local function node_at(address)
   -- `reports` is a queue from `first` to `last`. `ending` counts them for each question.
-  nodes[address] = nodes[address] or { address = address, answered_at = 0, reports = {}, first = 1, last = 0, ending = {} }
+  nodes[address] = nodes[address] or { address = address, answered_at = 0, answered_up_to = 0, reports = {}, first = 1, last = 0, ending = {} }
   return nodes[address]
 end
 
@@ -112,9 +113,12 @@ local function question(entries, secret, wait_ms)
     .. (#addresses > 0 and "Starling-Address: " .. table.concat(addresses, ",") .. "\r\n" or "") .. "\r\n"
 end
 
--- Reads one answer. Returns nil and the reason if it is not valid.
-local function read_answer(socket)
-  local head, problem = socket:receiveuntil("\r\n\r\n")(head_bytes_max)
+-- Reads one answer. Returns nil and the reason if it is not valid. It waits beyond the timeout while `is_queued()`, if that is given.
+local function read_answer(socket, is_queued)
+  local head, problem, part
+  repeat
+    head, problem, part = socket:receiveuntil("\r\n\r\n")(head_bytes_max)
+  until not (problem == "timeout" and part == "" and is_queued and is_queued())
   if not head then return nil, problem end
   local status = tonumber(head:match("^HTTP/1%.1 (%d%d%d)"))
   if not status or #head == head_bytes_max then return nil, "not an HTTP answer: " .. head:sub(1, 64) end
@@ -154,10 +158,10 @@ local function reason_of_no_connection(problem)
   return "overload"
 end
 
--- Sends the request once. Returns the answer; or nil, the reason, and whether the connection was a reused one.
-local function try(request, options)
+-- Returns a socket, or nil and the reason.
+local function connect(options, timeout_ms)
   local socket = ngx.socket.tcp()
-  socket:settimeouts(options.timeout_ms, options.timeout_ms, options.timeout_ms)
+  socket:settimeouts(timeout_ms, timeout_ms, timeout_ms)
   local connected, problem
   -- When nginx has no connection left, newer Lua modules report an old errno, which may look like a missing node.
   set_errno(0)
@@ -166,21 +170,44 @@ local function try(request, options)
   else
     connected, problem = socket:connect(options.address)
   end
-  if not connected then return nil, reason_of_no_connection(problem), false end
-  local was_kept = (socket:getreusedtimes() or 0) > 0
-  local sent, answer
-  sent, problem = socket:send(request)
-  if sent then answer, problem = read_answer(socket) end
-  if not answer then
-    socket:close()
-    return nil, problem, was_kept
-  end
-  if answer.keep then
+  if not connected then return nil, reason_of_no_connection(problem) end
+  return socket
+end
+
+-- Returns the answer, or nil and the reason. Afterwards the socket is in the pool, or closed.
+local function exchange(socket, request, options, is_queued)
+  local answer
+  local sent, problem = socket:send(request)
+  if sent then answer, problem = read_answer(socket, is_queued) end
+  if answer and answer.keep then
     socket:setkeepalive(options.idle_ms, options.connections_max)
   else
     socket:close()
   end
-  return answer
+  return answer, problem
+end
+
+-- Sends the request once. Returns the answer; or nil, the reason, and whether the connection was a reused one.
+local function try(request, options, is_queued)
+  local socket, reason = connect(options, options.timeout_ms)
+  if not socket then return nil, reason, false end
+  local was_kept = (socket:getreusedtimes() or 0) > 0
+  local answer, problem = exchange(socket, request, options, is_queued)
+  return answer, problem, was_kept
+end
+
+-- For an address with several nodes, of which one hangs. The next connection may lead to that one again, so the request goes only
+-- to a connection that has just answered a probe. It counts twice if the first node wakes up. Returns the answer, or nil.
+local function try_another_node(request, options)
+  for _ = 1, searches_max do
+    local socket = connect(options, math.ceil(options.timeout_ms / searches_max))
+    local health = socket and socket:send(probe) and read_answer(socket)
+    if health and health.keep then
+      socket:settimeouts(options.timeout_ms, options.timeout_ms, options.timeout_ms)
+      return (exchange(socket, request, options))
+    end
+    if socket then socket:close() end
+  end
 end
 
 -- Runs in a timer while a node hangs, so that no request has to wait to find out.
@@ -189,18 +216,27 @@ local function watch(_, node, options)
   node.hangs = (problem == "timeout" or problem == "overload") and timer_at(probe_pause_s, watch, node, options)
 end
 
+local function answers_others(node, options) return (ngx.now() - node.answered_at) * 1000 < options.timeout_ms / 2 end
+
 -- Returns the answer; or nil and the reason, which is "overload" if the node is there but there are too many checks.
 local function consult(node, request, options)
   if node.hangs then return nil, "that it still hangs" end
-  local answer, problem, was_kept = try(request, options)
+  local asked_at = ngx.now()
+  -- A check keeps waiting while the node answers those before it. If all gave up, nobody would see the late answers. The node would
+  -- then seem to hang, and a flood would pass. `answered_up_to` is when the newest answered check was sent.
+  local function is_queued() return answers_others(node, options) and (node.answered_up_to - asked_at) * 1000 < options.timeout_ms / 2 end
+  local answer, problem, was_kept = try(request, options, is_queued)
   if not answer and was_kept and problem ~= "timeout" then -- the node closed this idle connection a moment ago
-    answer, problem = try(request, options)
+    answer, problem = try(request, options, is_queued)
   end
   if answer then
     node.answered_at = ngx.now()
+    node.answered_up_to = math.max(node.answered_up_to, asked_at)
+  elseif problem == "timeout" and answers_others(node, options) then
+    -- This request must not pass unchecked. If later checks have overtaken it, its node may be one of several.
+    if not is_queued() then answer = try_another_node(request, options) end
+    problem = not answer and "overload" or nil
   elseif problem == "timeout" then
-    local silent_ms = (ngx.now() - node.answered_at) * 1000
-    if silent_ms < options.timeout_ms / 2 then return nil, "overload" end -- it answers others
     node.hangs = node.hangs or timer_at(0, watch, node, options)
   end
   return answer, problem
@@ -256,6 +292,22 @@ local function with_defaults(options)
   return setmetatable(options, { __index = defaults })
 end
 
+local function spells_address(text)
+  local host = text:match("^([%x:.]+)/%d+$") or text:match("^[%x:.]+$")
+  if not host then return false end
+  local _, colons_count = host:gsub(":", "")
+  if host:find("::", 1, true) or colons_count == 7 then return true end
+  return (colons_count == 0 or colons_count == 6) and (":" .. host):find(":%d+%.%d+%.%d+%.%d+$") ~= nil
+end
+
+-- Returns the name under which an API key counts, and notes that it is a secret. A key that spells an address or a network would
+-- share the counts, bans and exemptions of the clients that fall back to it, so it gets a prefix.
+local function name_of_key(key)
+  if key and spells_address(key) then key = "key:" .. key end
+  ngx.ctx.starling_key = key
+  return key
+end
+
 -- Returns the first value that is neither nil nor empty, without the white space around it.
 function starling.first(...)
   for index = 1, select("#", ...) do
@@ -265,6 +317,7 @@ function starling.first(...)
 end
 
 -- Returns the value of a request header, or nil. Refuses a request with different ones, because the service may read either.
+-- A header with "key" in its name is an API key; see `name_of_key`.
 function starling.header(name)
   local lines, found = ngx.req.get_headers(0)[name], nil
   for _, line in ipairs(type(lines) == "table" and lines or { lines }) do
@@ -272,7 +325,7 @@ function starling.header(name)
     if value ~= "" and found and value ~= found then return ngx.exit(ngx.HTTP_BAD_REQUEST) end
     if value ~= "" then found = value end
   end
-  if name:lower():find("key", 1, true) then ngx.ctx.starling_key = found end
+  if name:lower():find("key", 1, true) then return name_of_key(found) end
   return found
 end
 
@@ -283,8 +336,7 @@ function starling.key()
     return type(headers[name]) == "table" and headers[name] or { headers[name] }
   end)
   if key == false then return ngx.exit(ngx.HTTP_BAD_REQUEST) end
-  ngx.ctx.starling_key = key
-  return key
+  return name_of_key(key)
 end
 
 local function set_variable(name, value) ngx.var[name] = value end

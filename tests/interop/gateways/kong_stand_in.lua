@@ -47,7 +47,11 @@ local pdk = {
     get_forwarded_ip = function() return ngx.var.remote_addr end,
   },
   router = { get_service = function() return ngx.ctx.service end, get_route = function() return ngx.ctx.route end },
-  request = { get_header = function(name) return ngx.req.get_headers()[name] end, get_path = function() return ngx.var.uri end },
+  request = {
+    get_header = function(name) return ngx.req.get_headers()[name] end,
+    get_method = ngx.req.get_method,
+    get_path = function() return ngx.var.uri end,
+  },
   response = { set_headers = set_headers, exit = exit, error = exit_with_error },
   log = {
     err = function(...) ngx.log(ngx.ERR, ...) end,
@@ -80,6 +84,7 @@ end
 
 local function apply_schema(record, config)
   local known = {}
+  for _, field in ipairs(record.shorthand_fields or {}) do config[next(field)] = nil end
   for _, field in ipairs(record.fields) do
     local name, definition = next(field)
     known[name] = definition
@@ -100,6 +105,7 @@ function stand_in.init(configuration)
   rawset(_G, "native_timer_at", timer_at)
   rawset(_G, "kong", pdk)
   package.loaded["kong.tools.gzip"] = { inflate_gzip = inflate_gzip }
+  package.loaded["kong.db.schema"] = { valid_types = { json = true } }
   package.loaded["kong.db.schema.typedefs"] = { header_name = {}, path = {}, protocols_http = {} }
   handlers.starling = require("kong.plugins.starling.handler")
   for _, plugin in ipairs(declared.plugins) do
