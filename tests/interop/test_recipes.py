@@ -382,7 +382,7 @@ class WithHaProxy(RecipeCase):
         openssl("genrsa", "-out", self.directory / "issuer.key", "2048")
         openssl("rsa", "-in", self.directory / "issuer.key", "-pubout", "-out", scratch / "issuer.pem")
         copied("haproxy/starling-spoe.conf", scratch / "starling-spoe.conf",
-               {"args secret.principal=req.fhdr(x-api-key) principal=src": arguments})
+               {"args secret.principal=var(txn.starling_key) secret.principal=req.fhdr(x-api-key) principal=src": arguments})
         config = copied("haproxy/spoe.cfg", scratch / "haproxy.cfg", {
             "filter spoe": frontend + "filter spoe", "/etc/haproxy/": f"{scratch}/", "127.0.0.1:8082": f"{node_address}:8082",
             "127.0.0.1:8000": f"{listen}:{gateway_port}", "127.0.0.1:9000": f"{self.service_address}:{backend_port}"})
