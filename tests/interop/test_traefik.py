@@ -3,23 +3,12 @@
 
 from types import MappingProxyType
 
-from gateways import (
-    BACKEND,
-    NODE,
-    Contract,
-    GatewayCase,
-    Process,
-    copied,
-    main,
-    need,
-    wait_until,
-)
-from harness import request
+from gateways import Contract, GatewayCase, main, need, shipped, wait_until
 
-traefik, = need("traefik", "traefik")
+need("traefik", "traefik")
 
 
-class Traefik(Contract, GatewayCase):
+class Traefik(Contract, shipped.Traefik, GatewayCase):
     node_settings = MappingProxyType({"attributes": "principal=X-Api-Key|@client_ip", "trusted_hops": "1"})
     tells_original = True
     headers_on_allowed = False
@@ -28,22 +17,6 @@ class Traefik(Contract, GatewayCase):
     unavailable_retry_after = False
     has_timeout = False
     keeps_connection_with_refused_body = False  # Go reads 256 KiB of it and then gives up
-
-    def start_proxy(self, node_address, listen, scratch, variant):
-        substitutes = {name: self.substitutes(node_address, listen)[name] for name in (NODE, BACKEND)}
-        flags = [f"--entrypoints.web.address={listen}:8000", f"--entrypoints.traefik.address={listen}:8001", "--api.insecure",
-                 "--global.checknewversion=false", "--global.sendanonymoususage=false", "--log.level=WARN",
-                 "--providers.providersthrottleduration=10ms"]
-        if variant == "balancer":
-            substitutes["trustForwardHeader: false"] = "trustForwardHeader: true"
-            flags.append(f"--entrypoints.web.forwardedheaders.trustedips={self.client_address()}")
-        if variant == "logging":
-            flags += ["--accesslog.format=json", *(f"--accesslog.fields.headers.names.Starling-{name}=keep" for name in ("Rule", "Reason"))]
-        config = copied("traefik/dynamic.yaml", scratch / "dynamic.yaml", substitutes)
-        process = Process([traefik, *flags, f"--providers.file.filename={config}"], self.directory / f"{scratch.name}.log")
-        self.addCleanup(process.close)
-        wait_until("Traefik to read the file", lambda: request(listen, 8001, "/api/http/routers/protected@file").status == 200)
-        return process
 
     def assert_log_is_quiet(self, process):
         self.assertNotRegex(process.log(), "ERR|starling@file")

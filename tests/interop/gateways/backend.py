@@ -1,7 +1,7 @@
 """What the proxies protect: answers every request with what it got, so that a test sees what came through.
 
 /socket, /stream and /crash are a WebSocket, a stream of events, and a request that gets no answer.
-A request with X-Hold is answered only after `end_stream`. What is posted to /spans is kept.
+A request with X-Hold is answered only after `end_stream`. X-Want-Tokens comes back as X-Tokens. What is posted to /spans is kept.
 """
 
 import http.server
@@ -58,6 +58,8 @@ class _Handler(http.server.BaseHTTPRequestHandler):
         self.send_response(int(self.headers.get("X-Want-Status", "200")))
         self.send_header("Content-Type", "application/json")
         self.send_header("Content-Length", str(len(told)))
+        if "X-Want-Tokens" in self.headers:
+            self.send_header("X-Tokens", self.headers["X-Want-Tokens"])
         self.end_headers()
         if self.command != "HEAD":
             self.wfile.write(told)

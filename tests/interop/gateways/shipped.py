@@ -1,12 +1,13 @@
 """Gateways from their shipped files: mixins with `start_proxy` for a GatewayCase, whose `edits` are further substitutes for the file.
 
-They wait longer for a node than the files say, so that a stalled machine lets no request pass unchecked.
+Most wait longer for a node than the files say, so that a stalled machine lets no request pass unchecked.
 """
 
 import shutil
 import unittest
 
 from envoy_proxy import envoy_binary
+from harness import request, wait_until
 
 from . import nginx_module
 from .case import BACKEND, GATEWAY, NODE, backend_host
@@ -80,10 +81,46 @@ class HaProxy(_Shipped):
 @unittest.skipUnless(envoy_binary(), "no Envoy; scripts/interop --install brings one")
 class Envoy(_Shipped):
     file = "envoy/ratelimit.yaml"
+    node_port = 8081
 
     def start_proxy(self, node_address, listen, scratch, variant):
-        hosts = {8000: listen, 9901: listen, 9000: self.subnet.host(backend_host), 8081: node_address}
+        hosts = {8000: listen, 9901: listen, 9000: self.subnet.host(backend_host), self.node_port: node_address}
         places = {f"127.0.0.1, port_value: {port}": f"{host}, port_value: {port}" for port, host in hosts.items()}
         config = copied(self.file, scratch / "envoy.yaml", {**dict(self.edits), **places, ": 3s": ": 10s"})
         return Process([envoy_binary(), "-c", config, "--concurrency", "1", "--disable-hot-restart", "--log-level", "warning"],
                        scratch.with_suffix(".log"))
+
+
+@unittest.skipUnless(program("caddy"), "no Caddy; scripts/interop --install brings one")
+class Caddy:
+    def start_proxy(self, node_address, listen, scratch, variant):
+        substitutes = self.substitutes(node_address, listen)
+        substitutes = {NODE: substitutes[NODE], BACKEND: substitutes[BACKEND], "bind 127.0.0.1": f"bind {listen}"}
+        if variant == "unix":
+            substitutes[NODE] = f"unix/{self.socket_path()}"
+        if variant == "closed":
+            substitutes["import starling_fail_open # or starling_fail_closed"] = "import starling_fail_closed"
+        config = copied("caddy/Caddyfile", scratch / "Caddyfile", substitutes)
+        environment = {"HOME": str(scratch), "XDG_DATA_HOME": str(scratch), "XDG_CONFIG_HOME": str(scratch)}
+        bound = ["prlimit", "--nofile=100"] if variant == "cramped" else []
+        return Process([*bound, program("caddy"), "run", "--adapter", "caddyfile", "--config", config], scratch.with_suffix(".log"),
+                       environment)
+
+
+@unittest.skipUnless(program("traefik"), "no Traefik; scripts/interop --install brings one")
+class Traefik:
+    def start_proxy(self, node_address, listen, scratch, variant):
+        substitutes = {name: self.substitutes(node_address, listen)[name] for name in (NODE, BACKEND)}
+        flags = [f"--entrypoints.web.address={listen}:8000", f"--entrypoints.traefik.address={listen}:8001", "--api.insecure",
+                 "--global.checknewversion=false", "--global.sendanonymoususage=false", "--log.level=WARN",
+                 "--providers.providersthrottleduration=10ms"]
+        if variant == "balancer":
+            substitutes["trustForwardHeader: false"] = "trustForwardHeader: true"
+            flags.append(f"--entrypoints.web.forwardedheaders.trustedips={self.client_address()}")
+        if variant == "logging":
+            flags += ["--accesslog.format=json", *(f"--accesslog.fields.headers.names.Starling-{name}=keep" for name in ("Rule", "Reason"))]
+        config = copied("traefik/dynamic.yaml", scratch / "dynamic.yaml", substitutes)
+        process = Process([program("traefik"), *flags, f"--providers.file.filename={config}"], scratch.with_suffix(".log"))
+        self.addCleanup(process.close)
+        wait_until("Traefik to read the file", lambda: request(listen, 8001, "/api/http/routers/protected@file").status == 200)
+        return process
