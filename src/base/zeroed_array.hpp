@@ -16,6 +16,7 @@
 #include <type_traits>
 
 #include "base/check.hpp"
+#include "base/prefetch.hpp"
 
 // LeakSanitizer looks for pointers in a mapping only if it is told to. Fuzzers ask it while tables live.
 #ifdef __has_feature
@@ -67,7 +68,7 @@ class ZeroedArray {
   }
   /// Prefetches a row for writing, if it exists.
   void prefetch(std::size_t at) const {
-    if (at < size_) __builtin_prefetch(rows_.get() + at, 1);
+    if (at < size_) prefetch_at(rows_.get() + at);
   }
 
  private:

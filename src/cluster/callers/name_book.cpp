@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/check.hpp"
+#include "base/prefetch.hpp"
 
 namespace starling {
 namespace {
@@ -123,7 +124,7 @@ void NameBook::put_at(std::uint32_t at, CounterKey key, const CounterName& name)
     rows_[at].key = key;
     index_.insert(
         hash_of(key), at, [this](std::uint32_t row) { return hash_of(rows_[row].key); },
-        [this](std::uint32_t row) { __builtin_prefetch(&rows_[row]); });
+        [this](std::uint32_t row) { prefetch_at(&rows_[row]); });
   }
   rows_[at] = Row{.key = key,
                   .rule = rule,

@@ -25,6 +25,7 @@
 
 #include "base/ids.hpp"
 #include "base/packed_uint.hpp"
+#include "base/prefetch.hpp"
 
 namespace starling {
 
@@ -41,15 +42,14 @@ class PublishLog {
   /// second.
   void prefetch_run(Version from) const {
     const std::size_t at = guess_position_of(run_of(from));
-    if (at < runs_.size()) __builtin_prefetch(&runs_[at], 1);
+    if (at < runs_.size()) prefetch_at(&runs_[at]);
   }
   void prefetch_place(Version from) const {
     const std::size_t at = guess_position_of(run_of(from));
     if (at >= runs_.size()) return;
     // In a packed run the counters are assumed to be spread evenly.
     const Run& run = runs_[at];
-    __builtin_prefetch(
-        run.counters.get() + static_cast<std::size_t>(place_of(from)) * run.places / run_versions, 1);
+    prefetch_at(run.counters.get() + static_cast<std::size_t>(place_of(from)) * run.places / run_versions);
   }
 
   bool empty() const { return size_ == 0; }

@@ -22,6 +22,7 @@
 #include "base/check.hpp"
 #include "base/ids.hpp"
 #include "base/packed_uint.hpp"
+#include "base/prefetch.hpp"
 
 namespace starling {
 
@@ -84,8 +85,8 @@ class Shares {
   void prefetch(OriginIndex origin) const {
     if (!is_apart()) return;
     const Share* home = block() + home_of(origin);
-    __builtin_prefetch(home, 1);
-    __builtin_prefetch(reinterpret_cast<const std::byte*>(home + 1) - 1, 1);  // may be in the next line
+    prefetch_at(home);
+    prefetch_at(reinterpret_cast<const std::byte*>(home + 1) - 1);  // may be in the next line
   }
 
   void clear() {

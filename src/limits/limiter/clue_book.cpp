@@ -2,6 +2,8 @@
 
 #include <absl/hash/hash.h>
 
+#include "base/prefetch.hpp"
+
 namespace starling {
 namespace {
 
@@ -35,7 +37,7 @@ void ClueBook::add(const Clue& clue, Source source) {
   index_.insert(
       hash_of_question(clue.question), at,
       [this](std::uint32_t row) { return hash_of_question(rows_[row].question); },
-      [this](std::uint32_t row) { __builtin_prefetch(&rows_[row]); });
+      [this](std::uint32_t row) { prefetch_at(&rows_[row]); });
   digest_ ^= digest_of_clue(clue);
   if (source == Source::here) own_end_ = end_;
 }
