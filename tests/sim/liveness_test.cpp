@@ -193,7 +193,7 @@ TEST_SUITE("sim.liveness") {
       return simulation.datagrams_sent() - before;
     };
     const std::uint64_t calm = sent(seconds(10));
-    CHECK(calm <= 10 * 9 * 10 * 5 * 11 / 10);  // heartbeats every 200 ms, and no more
+    CHECK(calm <= 10 * 9 * 10 * 2 * 11 / 10);  // heartbeats every 500 ms, and no more
     simulation.kill(9);
     simulation.run_until(simulation.now() + seconds(4));
     CHECK(sent(seconds(10)) < calm);

@@ -72,7 +72,7 @@ struct EngineOptions {
   std::string software{build_version()};       ///< for display
   std::uint16_t sync_port = 4290;              ///< UDP port on which this node receives deltas
   bool has_neighborhood = false;               ///< false: a cluster of one node, ready at once
-  std::optional<Duration> heartbeat_interval;  ///< nullopt: 200 ms below 50 live nodes, otherwise 1 s
+  std::optional<Duration> heartbeat_interval;  ///< nullopt: 200 ms to 1 s, by the number of live nodes
   Duration sync_interval = std::chrono::milliseconds(500);                  ///< between periodic flushes
   std::size_t late_per_beat_min = PublishQueue::late_per_beat_min_default;  ///< see `PublishQueue::Options`
   std::uint32_t large_nodes_min = large_nodes_min_default;                  ///< see `Membership::is_large`

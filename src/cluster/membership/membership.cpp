@@ -12,6 +12,8 @@ using std::chrono::milliseconds;
 using std::chrono::seconds;
 
 constexpr Duration interval_fast = milliseconds(200);
+/// The longest with which a dead node is given up as soon as with the fast one (`patience_at`).
+constexpr Duration interval_medium = milliseconds(500);
 constexpr Duration interval_slow = seconds(1);
 constexpr std::uint32_t slow_nodes_min = 50;
 /// Heartbeats that become due between two ticks are sent together.
@@ -56,13 +58,14 @@ Candidate* learn_alive(AddressBook& book, const Endpoint& endpoint, Instant now,
 
 Duration Membership::heartbeat_interval() const {
   if (options_.heartbeat_interval) return *options_.heartbeat_interval;
-  return nodes_count() < slow_nodes_min ? interval_fast : interval_slow;
+  if (nodes_count() >= slow_nodes_min) return interval_slow;
+  return is_large() ? interval_medium : interval_fast;
 }
 
 /// Holdings travel in heartbeats, and lost packets are repeated with them. At one a second, a join would time
 /// out.
 bool Membership::is_joining_slow_cluster() const {
-  return is_joining_ && !options_.heartbeat_interval && nodes_count() >= slow_nodes_min;
+  return is_joining_ && !options_.heartbeat_interval && heartbeat_interval() > interval_fast;
 }
 
 bool Membership::is_quiet(const Peer* peer, Instant now) const {

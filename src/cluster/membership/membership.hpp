@@ -53,7 +53,7 @@ class Membership {
     std::string software;
     std::uint16_t sync_port = 4290;
     bool has_neighborhood = false;  ///< peers are expected, even while DNS lists none
-    /// Time between two heartbeats to one address. nullopt: 200 ms below 50 live nodes, otherwise 1 s.
+    /// Time between two heartbeats to one address. nullopt: 200 ms to 1 s, by the number of live nodes.
     std::optional<Duration> heartbeat_interval;
     Duration forget_after = std::chrono::seconds(60);
     /// How long urgent counts may wait to share a packet (`publish_queue.hpp`). It is a part of the peer

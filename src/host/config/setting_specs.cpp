@@ -365,7 +365,8 @@ constexpr std::array specs{
                 "Time between DNS lookups of the neighborhood",
                 read_duration<&Settings::resolve_interval, 100, day_ms>},
     SettingSpec{"heartbeat-interval", "", "STARLING_HEARTBEAT_INTERVAL", "DURATION", "auto",
-                "Time between heartbeats; auto is 200ms below 50 nodes, else 1s", read_heartbeat_interval},
+                "Time between heartbeats; auto is 200ms, from 8 nodes 500ms, from 50 1s",
+                read_heartbeat_interval},
     SettingSpec{
         "sync-interval", "", "STARLING_SYNC_INTERVAL", "DURATION", "500ms",
         "Time between periodic flushes of counts to the peers; counts near their limit are sent at once",
