@@ -190,7 +190,7 @@ Hits StrictAdmission::refill_of(const Want& need, const ClusterState& around) co
 }
 
 CountedDecision StrictAdmission::finish(Verdict verdict, const Request& request, AppliedLimits& applied,
-                                        BeginsCall begins, const ClusterState& around) {
+                                        BeginsCall begins, MayWait may_wait, const ClusterState& around) {
   ++counts_.decided;
   if (verdict == Verdict::waits) ++counts_.denied_unproved;
   if (verdict == Verdict::misses_node) ++counts_.denied_missing;
@@ -202,7 +202,12 @@ CountedDecision StrictAdmission::finish(Verdict verdict, const Request& request,
     // After a denial for lack of a proof, the client's next attempt should find one.
     const Hits refill = refill_of(need, around) + (verdict == Verdict::waits ? need.hits : 0);
     const bool can_ask = voters_.silent_count() < voters_.all().size() && !(need.needs_all && is_missing_any);
-    if (refill >= need.hits && can_ask && refills_.size() < waiting_max && !claims_.is_claimed(need.account))
+    // A refill costs a packet to and from each peer, and most callers never come back to this node. If one
+    // does, it waits for a claim.
+    const bool is_rare = verdict == Verdict::passes && may_wait == MayWait::yes &&
+                         counters_.value(need.account.counter) / need.hits < around.nodes_count;
+    if (refill >= need.hits && !is_rare && can_ask && refills_.size() < waiting_max &&
+        !claims_.is_claimed(need.account))
       refills_[strict_key(need.account)] = {
           .account = need.account, .hits = refill, .needs_all = need.needs_all};
     if (verdict != Verdict::passes) continue;
@@ -222,12 +227,12 @@ CountedDecision StrictAdmission::decide(const Request& request, AppliedLimits& a
     const RuleTag rule = needs_.front().account.counter.label.rule();
     if (!is_crowded(rule)) return begin_wait(request, begins, rule, around);
   }
-  if (verdict != Verdict::waits) return finish(verdict, request, applied, begins, around);
+  if (verdict != Verdict::waits) return finish(verdict, request, applied, begins, may_wait, around);
   const RuleTag rule = unproved_rule(applied);
   if (may_wait == MayWait::yes && !is_crowded(rule)) return begin_wait(request, begins, rule, around);
   const bool passes = limiter_.judge_all(applied, around, counters_).allowed;
   if (may_wait == MayWait::yes && !passes) ++counts_.crowded_out;
-  return finish(passes ? Verdict::passes : verdict, request, applied, begins, around);
+  return finish(passes ? Verdict::passes : verdict, request, applied, begins, may_wait, around);
 }
 
 bool StrictAdmission::is_crowded(RuleTag rule) const {
@@ -301,7 +306,8 @@ StrictAdmission::Wait StrictAdmission::try_again(std::uint64_t number, Occasion 
       rechecks_.on_in_vain(need.account, expects_falls(need.account), around.nodes_count, around.now);
   ClusterState late = around;
   if (const Duration waited = around.now - waiting.since; waited > wait_max_ / 4) late.held_up_for = waited;
-  const CountedDecision decision = finish(verdict, waiting.request.get(), applied, waiting.begins, late);
+  const CountedDecision decision =
+      finish(verdict, waiting.request.get(), applied, waiting.begins, MayWait::yes, late);
   counts_.waited_for += around.now - waiting.since;
   waiting_room_.leave(waiting.rule, waiting.request.bytes_count());
   decided_.emplace_back(number, std::move(waiting.request), decision, limiter_.shared_rules(), around.wall);

@@ -111,7 +111,7 @@ class StrictAdmission {
   static RuleTag unproved_rule(const AppliedLimits& applied);
   Denial veto_of(const Want& need, bool is_last, const ClusterState& around) const;
   CountedDecision finish(Verdict verdict, const Request& request, AppliedLimits& applied, BeginsCall begins,
-                         const ClusterState& around);
+                         MayWait may_wait, const ClusterState& around);
   /// By how much the allowance should grow after `need`.
   Hits refill_of(const Want& need, const ClusterState& around) const;
   CountedDecision begin_wait(const Request& request, BeginsCall begins, RuleTag rule,
