@@ -1,8 +1,6 @@
 // Token buckets in clusters, judged by a GCRA that sees every hit at once.
 #include <doctest/doctest.h>
 
-#include <cstdlib>
-
 #include "edge_cluster.hpp"
 #include "sim/arrivals.hpp"
 #include "sim/true_bucket.hpp"
@@ -240,6 +238,47 @@ TEST_SUITE("sim.bucket") {
     CHECK(large.excess == 0);
   }
 
+  TEST_CASE(
+      "hits that wait under watchers deny nothing early, and add at most an eighth of the burst and one") {
+    const auto [first, last] = seeds_from("HOLD_SEEDS", "1:24");
+    for (std::uint64_t seed = first; seed <= last; ++seed) {
+      Random random(seed);
+      const Limit limit{.requests = 2 + random.below(60), .window_s = 1, .burst = 5 + random.below(100)};
+      BucketCluster cluster(bucket_options(seed % 8 == 0 ? 30 : 12, limit, Admission::optimistic, seed));
+      INFO(fmt::format("seed {}: {} a second, burst {}", seed, limit.requests, limit.burst));
+      cluster.pass(seconds(1));
+      const auto ask = [&](NodeIndex node) {
+        const Hits denied = cluster.denied;
+        cluster.ask(node);
+        if (cluster.denied > denied) CHECK(cluster.truth.left(cluster.true_wall()) < 1);
+        return cluster.denied == denied;
+      };
+      for (int round = 0; round < 4; ++round, cluster.pass(milliseconds(limit.span_ms() * 3 / 2))) {
+        for (std::uint64_t left = 1 + random.below(12); left > 0; --left) {
+          ask(random.below(cluster.nodes_count()));
+          cluster.pass(milliseconds(5 + random.below(round % 2 == 0 ? 20 : 150)));
+        }
+        const NodeIndex node = random.below(cluster.nodes_count());
+        const Duration gap = milliseconds(random.chance(0.3) ? 0 : 5);
+        while (ask(node)) cluster.pass(gap);
+      }
+      CHECK(cluster.excess <= static_cast<double>(limit.burst) / 8 + 1);
+    }
+  }
+
+  TEST_CASE("in a large cluster, a caller's only request costs no packet for each peer") {
+    for (const bool is_strict : {false, true}) {
+      BucketCluster cluster(is_strict
+                                ? bucket_options(14, {.requests = 40, .window_s = 60}, Admission::strict)
+                                : bucket_options(14, {.requests = 10, .window_s = 1, .burst = 20}));
+      cluster.pass(seconds(3));
+      const std::uint64_t before = cluster.datagrams_sent(Port::sync);
+      for (int i = 0; i < 1000; ++i, cluster.pass(milliseconds(2)))
+        REQUIRE(cluster.call(0, std::to_string(i)));
+      CHECK(cluster.datagrams_sent(Port::sync) - before < 4000);
+    }
+  }
+
   TEST_CASE("the nodes give out places in one queue") {
     BucketCluster cluster(bucket_options(5, {.requests = 10, .window_s = 1, .burst = 1, .delay_ms = 1000}));
     std::vector<std::uint64_t> places;
@@ -291,10 +330,8 @@ TEST_SUITE("sim.bucket") {
   }
 
   TEST_CASE("drawn runs end at one level, and strict ones never exceed the bucket") {
-    const char* const wanted = std::getenv("BUCKET_SEEDS");  // NOLINT(concurrency-mt-unsafe): one thread
-    const std::string seeds = wanted == nullptr ? "1:400" : wanted;
-    const std::uint64_t last = std::stoull(seeds.substr(seeds.find(':') + 1));
-    for (std::uint64_t seed = std::stoull(seeds); seed <= last; ++seed) run_drawn_bucket(seed);
+    const auto [first, last] = seeds_from("BUCKET_SEEDS", "1:400");
+    for (std::uint64_t seed = first; seed <= last; ++seed) run_drawn_bucket(seed);
   }
 }
 

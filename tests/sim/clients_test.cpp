@@ -3,7 +3,6 @@
 
 #include <doctest/doctest.h>
 
-#include <cstdlib>
 #include <list>
 
 #include "rules_file/config_file.hpp"
@@ -143,10 +142,8 @@ void run_clients(std::uint64_t seed) {
 TEST_SUITE("sim.clients") {
   TEST_CASE(
       "a client at 80 % is never banned or sent away for long, and a flood or a guesser is always banned") {
-    const char* const wanted = std::getenv("CLIENT_SEEDS");  // NOLINT(concurrency-mt-unsafe): one thread
-    const std::string seeds = wanted == nullptr ? "1:120" : wanted;
-    const std::uint64_t last = std::stoull(seeds.substr(seeds.find(':') + 1));
-    for (std::uint64_t seed = std::stoull(seeds); seed <= last; ++seed) run_clients(seed);
+    const auto [first, last] = seeds_from("CLIENT_SEEDS", "1:120");
+    for (std::uint64_t seed = first; seed <= last; ++seed) run_clients(seed);
   }
 
   TEST_CASE("a node that starts alone, or wakes from a pause, empties no bucket and still enforces it") {

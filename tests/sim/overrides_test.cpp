@@ -188,7 +188,7 @@ TEST_SUITE("sim.overrides") {
     Simulation simulation(small_cluster(7, 3, 100, 10));
     settle(simulation);
     REQUIRE(simulation.set_override(0, of_user(1, 5)));
-    REQUIRE(simulation.set_override(0, of_user(2, 5)));
+    REQUIRE(simulation.set_override(0, of_user(2, 5), std::chrono::hours(1)));
     simulation.run_until(simulation.now() + seconds(1));
     simulation.network().partition(std::vector<std::vector<NodeIndex>>{{0, 1}, {2}});
     REQUIRE(simulation.clear_override(1, of_user(1, 0)));

@@ -29,6 +29,7 @@ ClusterState LiveOrigins::cluster_state(Instant now, WallTime wall) {
       .may_lack_counts = may_lack_counts_,
       .paused_for = paused_for,
       .clock_lead_ms = static_cast<std::uint32_t>(std::min<std::int64_t>(clock_lead_ms_, UINT32_MAX)),
+      .hold_ms_max = hold_ms_max_,
       .peer_delay = membership_.peer_delay(),
       .live_origins = &is_live_,
       .distances = shares_by_demand_ ? &distances_ : nullptr};
@@ -42,18 +43,22 @@ void LiveOrigins::find() {
   distances_.by_origin.resize(is_live_.size());
   distances_.farthest = {};
   shares_by_demand_ = membership_.region() != 0;
+  bool holds_buckets = Watchers::are_worthwhile(membership_.nodes_count(), membership_);
   for (const auto& [origin, peer] : membership_.peers()) {
     if (!peer.live()) continue;
     has_old_peer_ = has_old_peer_ || !peer.can(wire::Feature::leases);
     all_know_labels_ = all_know_labels_ && peer.can(wire::Feature::labels);
     shares_by_demand_ = shares_by_demand_ && peer.can(wire::Feature::regions);
     clock_lead_ms_ = std::max(clock_lead_ms_, -peer.clock_skew_ms - 1);  // clocks are rounded to 1 ms
+    holds_buckets = holds_buckets && peer.can(wire::Feature::held_buckets);
     distances_.farthest = std::max(distances_.farthest, peer.distance());
     if (const auto index = gossip_.index_of(origin)) {
       is_live_[index->value] = true;
       distances_.by_origin[index->value] = peer.distance();
     }
   }
+  const Duration hold = gossip_.sync_interval() * 5 / 4 + membership_.peer_delay();  // a flush may be late
+  hold_ms_max_ = holds_buckets ? static_cast<std::uint32_t>(hold / std::chrono::milliseconds(1)) : 0;
 }
 
 }  // namespace starling

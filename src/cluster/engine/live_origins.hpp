@@ -39,6 +39,7 @@ class LiveOrigins {
   std::vector<bool> is_live_;
   Distances distances_;
   std::int64_t clock_lead_ms_ = 0;
+  std::uint32_t hold_ms_max_ = 0;
   bool may_lack_counts_ = false;
   bool shares_by_demand_ = false;
   bool has_old_peer_ = false;

@@ -140,6 +140,7 @@ class Gossip {
     return estate_;
   }
   const Succession& succession() const { return succession_; }
+  Duration sync_interval() const { return options_.queue.sync_interval; }
   /// The origin under which this node, or a peer, counts in long windows.
   OriginId counts_as() const { return origins_[continued_].id; }
   OriginId counts_as(OriginId peer) const {

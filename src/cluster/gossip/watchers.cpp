@@ -64,9 +64,7 @@ void Watchers::follow(Instant now) {
   candidates_.assign(1, self_);
   for (const auto& [origin, peer] : membership_.peers())
     if (peer.can_answer() && peer.can(wire::Feature::large_clusters)) candidates_.push_back(origin);
-  // On fewer nodes two hints save too little. Between regions two more hops take too long.
-  if (candidates_.size() < membership_.large_nodes_min() * 3 / 2 || membership_.region() != 0)
-    candidates_.clear();
+  if (!are_worthwhile(candidates_.size(), membership_)) candidates_.clear();
   hot_.resize(candidates_.empty() ? 0 : hot_max);
 }
 

@@ -37,6 +37,11 @@ class Watchers {
            Outbox& outbox)
       : self_(self), store_(store), membership_(membership), queue_(queue), outbox_(outbox) {}
 
+  /// On fewer nodes two hints save too little. Between regions two more hops take too long.
+  static bool are_worthwhile(std::size_t nodes_count, const Membership& membership) {
+    return nodes_count >= membership.large_nodes_min() * 3 / 2 && membership.region() == 0;
+  }
+
   /// Offers a counter whose hits are `Urgency::now`. If this returns true, queue it for the periodic flush.
   bool takes(CounterRow counter, const GossipStore::Own& own, Hits limit, Instant now);
   /// A peer has published the counter urgently.

@@ -26,6 +26,7 @@ enum class Feature : std::uint32_t {
   large_clusters = 1U << 12U,  ///< it takes hints and alarms, and says when it wants holdings
   sent_limits = 1U << 13U,     ///< it keeps the limits that requests send under a name
   outcomes = 1U << 14U,        ///< it books failures, reads leases of format 5, keeps covered overrides
+  held_buckets = 1U << 15U,    ///< it allows for hits of buckets that wait under watchers
 };
 
 template <class... Features>
@@ -38,7 +39,7 @@ inline constexpr std::uint32_t features_of_0_3 = bits_of(
 inline constexpr std::uint32_t own_features =
     bits_of(Feature::overrides, Feature::corrections, Feature::vitals, Feature::regions, Feature::labels,
             Feature::long_pulls, Feature::relayed_claims, Feature::large_clusters, Feature::sent_limits,
-            Feature::outcomes) |
+            Feature::outcomes, Feature::held_buckets) |
     features_of_0_3;
 
 /// Versions up to 0.3.0 do not have the field. What they can do follows from the fields that they send.

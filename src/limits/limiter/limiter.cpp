@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "limiter/answer.hpp"
+#include "usage/bucket_hold.hpp"
 #include "usage/outcomes.hpp"
 
 namespace starling {
@@ -40,15 +41,16 @@ struct Credit {
   std::uint32_t sleep_ms = 0;
 };
 
-/// An empty bucket lends what it lacks to a request that sleeps until there is room, or whose node has a
-/// turn.
+/// An empty bucket lends what it lacks to a request that sleeps until there is room, that may fit already
+/// (`BucketHold`), or whose node has a turn.
 Credit credit_of(const AppliedLimit& limit, const Balance& balance, std::uint32_t delay_ms_max,
                  const Turns& turns, const ClusterState& around) {
   const Hits used_max = limit.used_max(limit.status.limit);
   if (!limit.meter.is_bucket() || balance.counted() <= used_max) return {};
   const std::uint64_t wait_ms = limit.meter.wait_ms(limit.account(), balance, used_max, around.wall);
   const auto sleep_ms = std::min<std::uint64_t>({wait_ms, limit.meter.bucket().delay_ms, delay_ms_max});
-  const bool is_lent = sleep_ms == wait_ms || turns.has_turn(limit, balance, around);
+  const bool is_lent = sleep_ms == wait_ms || wait_ms <= BucketHold::of(limit, around).early_ms ||
+                       turns.has_turn(limit, balance, around);
   return {.hits = is_lent ? balance.counted() - used_max : 0,
           .sleep_ms = static_cast<std::uint32_t>(sleep_ms)};
 }

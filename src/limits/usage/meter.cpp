@@ -4,6 +4,7 @@
 
 #include "rules/limit_window.hpp"
 #include "usage/applied_limits.hpp"
+#include "usage/bucket_hold.hpp"
 #include "usage/sliding_window.hpp"
 #include "usage/token_bucket.hpp"
 
@@ -32,6 +33,12 @@ bool take_from_bucket(AppliedLimit& limit, Hits hits, const ClusterState& around
   auto charge = bucket.take(hits, around, counters, charges);
   if (!charge) return false;
   charge->status = limit.position;
+  if (const BucketHold hold = BucketHold::of(limit, around); hold.hits > 0) {
+    const CounterTable::Own own = counters.own(charge->counter);
+    const Hits known_to_peers = own.value - (own.hits - own.published);
+    charge->limit = std::min(own.value - hits + limit.remaining(), known_to_peers + hold.rest());
+    charge->may_hold = true;
+  }
   charges.add(*charge);
   Balance after = bucket.balance();
   after.current += hits;
