@@ -1,10 +1,13 @@
 #include "starling_client.h"
 
+#include "starling_denials.h"
+
 enum {
   probe_interval_ms = 250,
   late_answer_ms_max = 60 * 1000,
   held_reports_max = 10000,
-  queued_bytes_max = 64 * 1024 * 1024,  // of one link
+  queued_bytes_max = 96 * 1024 * 1024,  // of one link
+  behind_count_min = 1000,              // open questions of one link
 };
 
 typedef enum { node_up, node_gone, node_silent } NodeState;
@@ -24,16 +27,30 @@ struct StarlingClient {
   ngx_msec_t timeout_ms;
   ngx_queue_t held;  ///< reports
   size_t held_count;
+  StarlingDenials denials;
   size_t nodes_count;
   Node nodes[];
 };
 
 static const StarlingLinkEvents link_events;
 
+static bool is_full(const Node* node) {
+  return node->link != NULL && node->link->queued_bytes > queued_bytes_max;
+}
+
+static bool is_overloaded(const Node* node) {
+  return is_full(node) || (node->link != NULL && starling_link_has_overdue(node->link));
+}
+
+static bool is_behind(const Node* node) {
+  return is_overloaded(node) || (node->link != NULL && node->link->queued_count >= behind_count_min);
+}
+
 static bool send_to(Node* node, StarlingQuestion* question) {
   if (node->link == NULL)
     node->link = starling_link_open(node->address, node->client->timeout_ms, &link_events, node);
-  if (node->link == NULL || node->link->queued_bytes > queued_bytes_max) return false;
+  // Reports need no bound here, because each follows from a check that was answered.
+  if (node->link == NULL || (question->kind == starling_check && is_full(node))) return false;
   starling_link_send(node->link, question);
   return true;
 }
@@ -87,16 +104,36 @@ static void give_up_overloaded(Node* node, StarlingQuestion* question, const cha
   give_up(node->client, question, &failure);
 }
 
-static void dispatch(StarlingClient* client, StarlingQuestion* question) {
+static bool is_better(const Node* node, const Node* other) {
+  if (node->state != other->state) return node->state < other->state;
+  return is_overloaded(other) && !is_overloaded(node);
+}
+
+/// Null: no node is left for this question.
+static Node* choose_node(StarlingClient* client, const StarlingQuestion* question) {
   Node* best = NULL;
   for (Node* node = client->nodes; node < client->nodes + client->nodes_count; ++node)
     if (node->state != node_silent && (question->failed_nodes & node->bit) == 0 &&
-        (best == NULL || node->state < best->state))
+        (best == NULL || is_better(node, best)))
       best = node;
-  if (best == NULL)
+  return best;
+}
+
+static void dispatch(StarlingClient* client, StarlingQuestion* question) {
+  Node* node = choose_node(client, question);
+  if (node == NULL) {
     give_up(client, question, &client->nodes[0].failure);
-  else if (!send_to(best, question))
-    give_up_overloaded(best, question, "is too far behind: checks take all their memory");
+    return;
+  }
+  StarlingWaiter* waiter = question->waiter;
+  if (waiter != NULL) waiter->is_in_backlog = is_behind(node);
+  StarlingAnswer denial;
+  if (waiter != NULL && waiter->is_in_backlog && starling_denials_find(&client->denials, question, &denial)) {
+    waiter->on_answer(take_waiter(question), &denial);
+    ngx_free(question);
+  } else if (!send_to(node, question)) {
+    give_up_overloaded(node, question, "is too far behind: checks take all their memory");
+  }
 }
 
 static StarlingQuestion* take_first(ngx_queue_t* questions) {
@@ -133,10 +170,18 @@ static void on_report_answer(Node* node, const StarlingQuestion* report, const S
   if (report->lease.size > 0) starling_client_end_call(node->client, report->lease, 0, NULL, NULL);
 }
 
+static void return_lease(StarlingClient* client, const StarlingQuestion* check, StarlingText lease) {
+  if (check->may_have_passed)
+    starling_client_end_call(client, lease, 0, NULL, NULL);
+  else
+    starling_client_end_call(client, lease, starling_unserved_status, NULL, check->costs);
+}
+
 static void on_check_answer(Node* node, StarlingQuestion* check, const StarlingAnswer* answer) {
+  if (is_behind(node)) starling_denials_keep(&node->client->denials, check, answer);
   StarlingWaiter* waiter = take_waiter(check);
   if (waiter == NULL) {
-    if (answer->lease.size > 0) starling_client_end_call(node->client, answer->lease, 0, NULL, NULL);
+    if (answer->lease.size > 0) return_lease(node->client, check, answer->lease);
   } else if (answer->status == NGX_HTTP_OK || answer->status == NGX_HTTP_TOO_MANY_REQUESTS ||
              answer->status == NGX_HTTP_BAD_REQUEST) {
     waiter->on_answer(waiter, answer);
@@ -152,6 +197,14 @@ static void on_answer(StarlingLink* link, StarlingQuestion* question, const Star
   if (question->kind == starling_probe) on_probe_answer(node, answer);
   if (question->kind == starling_report) on_report_answer(node, question, answer);
   if (question->kind == starling_check) on_check_answer(node, question, answer);
+}
+
+static void on_overdue(StarlingLink* link, StarlingQuestion* question) {
+  const StarlingFailure failure = {.node = link->peer.name,
+                                   .reason = "is too far behind: the check has waited for ten timeouts",
+                                   .is_overload = true};
+  StarlingWaiter* waiter = take_waiter(question);
+  if (waiter != NULL) waiter->on_failure(waiter, &failure);
 }
 
 static void on_end(StarlingLink* link, StarlingLinkEnd end, ngx_err_t error) {
@@ -198,6 +251,7 @@ static void retire_link(Node* node) {
     StarlingQuestion* check = starling_question_at(place);
     StarlingWaiter* waiter = take_waiter(check);
     if (waiter == NULL) continue;
+    check->may_have_passed = !waiter->fails_closed;
     check->failed_nodes |= node->bit;
     StarlingQuestion* copy = starling_question_copy(check);
     if (copy != NULL)
@@ -224,7 +278,7 @@ static void on_silence(StarlingLink* link) {
 }
 
 static const StarlingLinkEvents link_events = {
-    .on_answer = on_answer, .on_silence = on_silence, .on_end = on_end};
+    .on_answer = on_answer, .on_overdue = on_overdue, .on_silence = on_silence, .on_end = on_end};
 
 StarlingClient* starling_client_create(ngx_pool_t* pool, const ngx_array_t* addresses,
                                        ngx_msec_t timeout_ms) {
@@ -255,6 +309,7 @@ bool starling_client_is_for(const StarlingClient* client, const ngx_array_t* add
 
 void starling_client_ask(StarlingClient* client, StarlingQuestion* question, StarlingWaiter* waiter) {
   question->waiter = waiter;
+  question->costs = waiter->costs;
   waiter->question = question;
   dispatch(client, question);
 }
@@ -276,6 +331,7 @@ void starling_client_close(StarlingClient* client) {
     if (node->retired != NULL) starling_link_close(node->retired);
     node->link = node->retired = NULL;
   }
+  starling_denials_clear(&client->denials);
   if (client->held_count > 0)
     ngx_log_error(NGX_LOG_ERR, ngx_cycle->log, 0,
                   "starling: the costs of %uz calls are lost: the worker exits while no node answers",

@@ -4,6 +4,9 @@
 /// one is up: that costs no wait, and no request passes unchecked once the node is back. A silent node gets
 /// only probes, so it delays requests once and not each of them.
 ///
+/// A slow node is not a dead node. Clients can make it slow, so no request passes for that reason. A check
+/// that is overdue, or finds no room on any link, is refused.
+///
 /// The hard case is a node that answers late: it has begun calls that no request knows of. So the link to a
 /// silent node stays open for a while, and leases that arrive on it are returned. Ends of calls that find no
 /// node are held until one answers.
@@ -12,17 +15,23 @@
 #include "starling_link.h"
 
 enum { starling_nodes_max = 32 };
+/// Reported for a request that ends while it waits. The service has not seen it, so `count_statuses` should
+/// give its hit back. Without a status, the hit would stay.
+enum { starling_unserved_status = NGX_HTTP_SERVICE_UNAVAILABLE };
 
 typedef struct {
   const ngx_str_t* node;
   const char* reason;
   ngx_err_t error;
-  bool is_overload;  ///< of nginx. Clients can cause it, so it must not let them pass
+  bool is_overload;  ///< of nginx or the node. Clients can cause it, so it must not let them pass
 } StarlingFailure;
 
 /// A request that waits for a check. One of its functions is called, maybe within `starling_client_ask`.
 struct StarlingWaiter {
   StarlingQuestion* question;  ///< null: it does not wait
+  const ngx_array_t* costs;    ///< reported as 0 if the request ends before its answer; may be null
+  bool fails_closed;
+  bool is_in_backlog;  ///< set by the client: the question has gone to a node that is behind
   void (*on_answer)(StarlingWaiter* waiter, const StarlingAnswer* answer);
   void (*on_failure)(StarlingWaiter* waiter, const StarlingFailure* failure);
 };

@@ -3,7 +3,19 @@
 /// A node that answers other questions, or answers slowly, has this long for each one.
 enum { question_ticks_max = 10 * starling_ticks_per_timeout };
 
-// The functions that return a bool return false if the link is closed.
+static size_t bytes_of(const StarlingQuestion* question) {
+  return sizeof *question + question->size + question->request_bytes;
+}
+
+static bool is_overdue(const StarlingLink* link, ngx_queue_t* place) {
+  return place != &link->questions && link->ticks - starling_question_at(place)->tick >= question_ticks_max;
+}
+
+bool starling_link_has_overdue(const StarlingLink* link) {
+  return is_overdue(link, ngx_queue_head(&link->questions));
+}
+
+// From here on, the functions that return a bool return false if the link is closed.
 
 static bool end_link(StarlingLink* link, StarlingLinkEnd end, ngx_err_t error) {
   link->events->on_end(link, end, error);
@@ -25,7 +37,8 @@ static bool take_answer(StarlingLink* link, const StarlingAnswer* answer) {
 
   StarlingQuestion* question = starling_question_at(place);
   ngx_queue_remove(place);
-  link->queued_bytes -= question->size;
+  --link->queued_count;
+  link->queued_bytes -= bytes_of(question);
   link->has_answered = true;
   link->heard_tick = link->ticks;
   link->events->on_answer(link, question, answer);
@@ -133,10 +146,13 @@ static void on_tick(ngx_event_t* event) {
   if (link->peer.connection == NULL || !transmit(link) || !receive(link)) return;
   if (ngx_queue_empty(&link->questions)) return;
 
-  const StarlingQuestion* oldest = starling_question_at(ngx_queue_head(&link->questions));
   if (link->is_retired) event->cancelable = 1;
-  const bool is_overdue = !link->is_retired && link->ticks - oldest->tick >= question_ticks_max;
-  if (link->ticks - link->heard_tick < starling_ticks_per_timeout && !is_overdue) return;
+  if (link->ticks - link->heard_tick < starling_ticks_per_timeout) {
+    for (ngx_queue_t* place = ngx_queue_head(&link->questions); is_overdue(link, place);
+         place = ngx_queue_next(place))
+      link->events->on_overdue(link, starling_question_at(place));
+    return;
+  }
   link->heard_tick = link->ticks;
   link->silent_ms += link->tick_ms * starling_ticks_per_timeout;
   link->events->on_silence(link);
@@ -171,7 +187,8 @@ void starling_link_send(StarlingLink* link, StarlingQuestion* question) {
   question->number = ++link->questions_count;
   question->tick = link->ticks;
   ngx_queue_insert_tail(&link->questions, &question->queue);
-  link->queued_bytes += question->size;
+  ++link->queued_count;
+  link->queued_bytes += bytes_of(question);
   if (link->unsent == &link->questions) link->unsent = &question->queue;
   // After a reload, this timer keeps the old worker alive until the ends of its calls are reported.
   link->ticker.cancelable = was_idle && question->kind == starling_probe;

@@ -27,6 +27,9 @@ typedef struct StarlingLink StarlingLink;
 typedef struct {
   /// The link frees the question afterwards.
   void (*on_answer)(StarlingLink* link, StarlingQuestion* question, const StarlingAnswer* answer);
+  /// The node answers, but has left this question open for ten timeouts. It stays on the link, and is named
+  /// again with each tick.
+  void (*on_overdue)(StarlingLink* link, StarlingQuestion* question);
   /// Once for each timeout that passes in silence. The owner may close the link.
   void (*on_silence)(StarlingLink* link);
   /// The owner takes the questions that it wants, and closes the link.
@@ -36,6 +39,8 @@ typedef struct {
 struct StarlingLink {
   void* owner;
   ngx_queue_t questions;  ///< oldest first
+  size_t queued_count;
+  /// With their requests. One that has ended still counts, or clients that leave could queue minutes of work.
   size_t queued_bytes;
   ngx_msec_t silent_ms;  ///< sum of all timeouts so far
   /// No request waits for it: it ends with its last answer, and does not keep an old worker alive.
@@ -62,5 +67,6 @@ StarlingLink* starling_link_open(ngx_addr_t* address, ngx_msec_t timeout_ms, con
                                  void* owner);
 /// The link owns the question from now on.
 void starling_link_send(StarlingLink* link, StarlingQuestion* question);
+bool starling_link_has_overdue(const StarlingLink* link);
 /// Frees the link and its questions.
 void starling_link_close(StarlingLink* link);

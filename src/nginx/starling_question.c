@@ -2,6 +2,9 @@
 
 #define END_OF_TARGET " HTTP/1.1\r\nHost: starling"
 
+/// Measured with HTTP/2. The pools of nginx do not tell their size.
+enum { bare_request_bytes = 10 * 1024 };
+
 typedef struct {
   size_t size;
   bool is_too_long;
@@ -182,7 +185,9 @@ ngx_int_t starling_question_check(ngx_http_request_t* r, const ngx_array_t* para
   append_text(&draft, "\r\n\r\n");
   if (draft.is_too_long) return NGX_ABORT;
   *question = make(starling_check, draft.bytes, draft.size, 0);
-  return *question != NULL ? NGX_OK : NGX_ERROR;
+  if (*question == NULL) return NGX_ERROR;
+  (*question)->request_bytes = bare_request_bytes + (size_t)r->request_length;
+  return NGX_OK;
 }
 
 StarlingQuestion* starling_question_report(StarlingText lease, ngx_uint_t status, ngx_http_request_t* r,
@@ -214,6 +219,8 @@ StarlingQuestion* starling_question_probe(void) {
 
 StarlingQuestion* starling_question_copy(const StarlingQuestion* check) {
   StarlingQuestion* copy = make(check->kind, check->bytes, check->size, 0);
-  if (copy != NULL) copy->failed_nodes = check->failed_nodes;
+  if (copy == NULL) return NULL;
+  copy->failed_nodes = check->failed_nodes;
+  copy->request_bytes = check->request_bytes;
   return copy;
 }

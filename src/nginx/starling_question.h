@@ -36,6 +36,12 @@ typedef struct {
   uint64_t number;     ///< on its link, from 1
   ngx_uint_t tick;     ///< of its link, when it was queued
   StarlingText lease;  ///< of a report with costs
+
+  // Of a check. They outlast its waiter.
+  size_t request_bytes;      ///< about what nginx holds for the request
+  const ngx_array_t* costs;  ///< those of the waiter
+  bool may_have_passed;      ///< the request has gone on without the answer
+
   size_t size;
   u_char bytes[];
 } StarlingQuestion;

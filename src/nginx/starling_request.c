@@ -73,6 +73,8 @@ static void decide(State* state, Outcome outcome) {
   state->waited_ms += ngx_current_msec - state->asked_at_ms;
   if (!state->is_suspended) return;
   state->is_suspended = false;
+  if (state->request->read_event_handler == ngx_http_test_reading)
+    state->request->read_event_handler = ngx_http_block_reading;
   ngx_post_event(state->request->connection->write, &ngx_posted_events);
 }
 
@@ -96,7 +98,7 @@ static void decide_unavailable(State* state) {
 
 static void on_failure(StarlingWaiter* waiter, const StarlingFailure* failure) {
   State* state = (State*)waiter;
-  const bool refuses = state->location->fails_closed || failure->is_overload;
+  const bool refuses = waiter->fails_closed || failure->is_overload;
   ngx_log_error(NGX_LOG_ERR, state->request->connection->log, failure->error,
                 "starling: the request %s: the node at %V %s", refuses ? "is refused" : "passes unchecked",
                 failure->node, failure->reason);
@@ -156,8 +158,12 @@ static State* create_state(ngx_http_request_t* r, const StarlingLocation* locati
   if (cleanup == NULL) return NULL;
   cleanup->handler = on_pool_cleanup;
   State* state = cleanup->data;
-  *state = (State){
-      .waiter = {.on_answer = on_answer, .on_failure = on_failure}, .request = r, .location = location};
+  *state = (State){.waiter = {.costs = location->costs,
+                              .fails_closed = location->fails_closed,
+                              .on_answer = on_answer,
+                              .on_failure = on_failure},
+                   .request = r,
+                   .location = location};
   ngx_http_set_ctx(r, state, ngx_http_starling_module);
   return state;
 }
@@ -210,10 +216,23 @@ static ngx_int_t send_refusal(ngx_http_request_t* r, State* state) {
   return has_error_page(r, status) ? status : respond(r, status, state->content_type, state->body);
 }
 
+/// From now on, a client that leaves ends its request with 499.
+static bool watch_client(ngx_http_request_t* r) {
+  ngx_event_t* reading = r->connection->read;
+  if (reading->ready) {  // it may have left already
+    ngx_post_event(reading, &ngx_posted_events);
+  } else if (ngx_handle_read_event(reading, 0) != NGX_OK) {
+    return false;
+  }
+  r->read_event_handler = ngx_http_test_reading;
+  return true;
+}
+
 /// What the checks so far mean for a phase. NGX_DECLINED: the request goes on.
 static ngx_int_t follow(ngx_http_request_t* r, State* state) {
   if (state->waiter.question != NULL) {
-    // The client is not watched meanwhile: one that has only closed its sending side still gets its answer.
+    // Only in a backlog, because a client that has just closed its sending side looks as if it had left.
+    if (state->waiter.is_in_backlog && !watch_client(r)) return NGX_ERROR;
     state->is_suspended = true;
     r->write_event_handler = ngx_http_core_run_phases;
     return NGX_AGAIN;
@@ -236,13 +255,8 @@ static ngx_int_t delay(ngx_http_request_t* r, State* state) {
     r->read_event_handler = ngx_http_block_reading;
     return NGX_DECLINED;
   }
+  if (!watch_client(r)) return NGX_HTTP_INTERNAL_SERVER_ERROR;
   ngx_connection_t* connection = r->connection;
-  if (connection->read->ready) {  // the client may have left during the check
-    ngx_post_event(connection->read, &ngx_posted_events);
-  } else if (ngx_handle_read_event(connection->read, 0) != NGX_OK) {
-    return NGX_HTTP_INTERNAL_SERVER_ERROR;
-  }
-  r->read_event_handler = ngx_http_test_reading;
   r->write_event_handler = ngx_http_core_run_phases;
   state->delay_timer = (ngx_event_t){.data = connection, .handler = on_delay_end, .log = connection->log};
   ngx_add_timer(&state->delay_timer, state->delay_ms);
@@ -310,7 +324,11 @@ static ngx_int_t report_costs(ngx_http_request_t* r) {
   const StarlingLocation* last = ngx_http_get_module_loc_conf(r, ngx_http_starling_module);
   const ngx_array_t* costs = last->costs != NULL ? last->costs : state->location->costs;
   const ngx_uint_t status = r->err_status != 0 ? r->err_status : r->headers_out.status;  // as $status
-  end_calls(state, status, state->outcome < rejected ? r : NULL, costs);  // a refused call has cost nothing
+  // A call that is cut off during a later check, or refused, has cost nothing.
+  if (state->waiter.question != NULL)
+    end_calls(state, starling_unserved_status, NULL, costs);
+  else
+    end_calls(state, status, state->outcome < rejected ? r : NULL, costs);
   return NGX_OK;
 }
 

@@ -24,6 +24,7 @@ from gateways import (
 from gateways.case import first_gateway_host, gateway_port
 from gateways.process import program
 from gateways.sites import files, password
+from gateways.slow import SlowNode, streams
 from gateways.steady import SteadyClients
 from harness import HTTP_PORT, patience, request
 
@@ -424,6 +425,96 @@ class Faults(ModuleCase):
         node.resume()
         self.assertIn(" 5 2xx, 0 3xx, 1995 4xx", load("b" * 3000))
         self.assertEqual(self.backend().requests_count(), 5)
+
+
+class Overload(ModuleCase):
+    lines = by_key + "starling_cost tokens=5;"
+    timeout = "60s"
+    one_failure = 'rules: [{name: login, match: {principal: "*"}, limits: [{requests: 1, per: 366d}], count_statuses: [401]}]'
+
+    def slowed(self, node, variant="open"):
+        slow = self.enterContext(SlowNode(self.subnet.host(9), node))
+        self.process = self.gateway(slow, variant=variant)
+        return slow
+
+    def pile_up(self, count):
+        return [self.enterContext(streams(self.subnet.host(first_gateway_host + 1), 8001, "mallory", 100)) for _ in range(count // 100)]
+
+    def behind(self, node):
+        slow = self.slowed(node)
+        self.pile_up(1200)
+        wait_equal("the open checks", slow.open_count, 1200)
+        return slow
+
+    def logged(self, text):
+        return (self.directory / "access").read_text(encoding="ascii").count(text)
+
+    def test_an_overdue_request_is_refused_and_gets_its_hit_back(self):
+        self.timeout = "1s"
+        node = self.with_rules(self.one_failure)
+        slow = self.slowed(node)
+        client = self.begin()
+        wait_equal("the open checks", slow.open_count, 1)
+        self.pile_up(900)
+        while not select.select([client], [], [], 0.03)[0]:
+            slow.answer(-1)
+        if "has not answered" in self.process.log() and slow.longest_pause_s > 0.5:
+            self.skipTest("the machine stood still")
+        self.assertEqual(client.recv(12), b"HTTP/1.1 503")
+        self.assertIn(b"Starling-Lease", slow.answer())
+        slow.catch_up()
+        wait_until("the hit", lambda: node.check(principal="alice").status == 200)
+
+    def test_a_denial_is_repeated_only_in_a_backlog_for_its_question_and_not_for_long(self):
+        node = self.beside(1, log_level="info")
+        node.hit(1, principal="mallory")
+        slow = self.behind(node)
+
+        def answer_without_node(key):
+            before, client = slow.open_count(), self.begin(key)
+            wait_until("a check or an answer", lambda: slow.open_count() > before or select.select([client], [], [], 0)[0])
+            return slow.open_count() == before and client.recv(4096)
+
+        repeated = wait_until("a repeated denial", lambda: slow.answer() and answer_without_node("mallory"))
+        self.assertRegex(repeated, b"(?s)^HTTP/1.1 429.*Retry-After")
+        self.assertFalse(answer_without_node("mallorz"))
+        wait_until("the node to see the flood again, as a ban needs", lambda: not answer_without_node("mallory"))
+        while slow.open_count() > 900:
+            slow.answer()
+        wait_until("nginx to read the answers", lambda: self.logged("429") >= 300)
+        self.assertFalse(answer_without_node("mallory"))
+
+    def test_clients_that_leave_a_backlog_are_freed_and_have_cost_nothing(self):
+        node = self.with_rules(self.one_failure[:-1] + ", " + one_call.partition("[")[2], log_level="info")
+        slow = self.behind(node)
+        clients = [self.begin(), *self.pile_up(100)]
+        wait_equal("the open checks", slow.open_count, 1301)
+        for client in clients:
+            client.close()
+        wait_equal("the requests that have ended", lambda: self.logged("499 -"), 101)
+        slow.catch_up()
+        wait_until("the costs", lambda: node.metrics().sum("starling_costs_total", result="known") >= 2)
+        wait_until("the hit and the place", lambda: node.check(principal="alice").status == 200)
+        self.assertEqual(node.metrics().sum("starling_costs_total", result="unknown"), 0)
+
+    def test_waiting_requests_count_against_the_memory(self):
+        slow = self.slowed(self.beside(0))
+        self.pile_up(10_000)
+        wait_equal("the requests", lambda: slow.open_count() + self.logged("503 UNAVAILABLE"), 10_000)
+        self.assertLess(slow.open_count(), 10_000)
+
+    def test_the_second_node_answers_what_the_first_has_no_room_for(self):
+        second = self.node(2, config=self.one_rule(0), max_counters="10000", log_level="info").wait_ready()
+        slow = self.slowed(second, "two")
+        self.pile_up(10_000)
+        wait_equal("the requests", lambda: slow.open_count() + self.logged("429 REJECTED"), 10_000)
+        self.assertLess(slow.open_count(), 10_000)
+
+    def test_a_node_that_dies_with_a_backlog_fails_open(self):
+        self.lines += "location /pixel { empty_gif; }"
+        slow = self.behind(self.beside(0))
+        slow.close()
+        wait_equal("the requests that have passed", lambda: self.logged("200 UNCHECKED"), 1200)
 
 
 if __name__ == "__main__":
