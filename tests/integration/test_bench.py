@@ -4,7 +4,7 @@
 Never how long anything takes: the machine does other things while tests run.
 """
 
-import contextlib
+import contextlib  # noqa: I001 (harness puts bench on the path)
 import importlib.machinery
 import importlib.util
 import io
@@ -18,7 +18,8 @@ import unittest
 from unittest import mock
 
 from harness import binary, main, patience, shared  # noqa: F401
-from bench import book, core, crowd, figures, front_step, idle, latency, memory, stalls, steps, swarm
+from bench import book, cluster, core, crowd, figures, front_step, idle, latency, logins, memory, million, stalls, steps, swarm
+from bench.nodes import Nodes
 from bench.processes import BenchError
 
 tree = pathlib.Path(__file__).resolve().parents[2]
@@ -151,6 +152,21 @@ class Steps(unittest.TestCase):
         found = steps.modules["parallel"].summarize([case])
         self.assertIn("| 3 | 5 | 60 | 10.0 (6-15) | 5.0 (4-6) |", found["text"])
         self.assertEqual([(made["median"], made["met"]) for made in found["figures"]], [(2, False)])
+
+    def test_a_cluster_is_judged_against_the_rival_and_the_baseline(self):
+        def rounds(cpu):
+            return [{case: {"cpu": cpu, "packets": 1, "bytes": 1, "rate": 1, "memory": 1} for case in (*cluster.cases, "idle", "end")}]
+        results = {"nodes": rounds(70), cluster.strict.rival: rounds(100)}
+        found = cluster.summarize({"seconds": 4, "sizes": {"3": results | {million.baseline: rounds(60)}, "30": results}})
+        met = {made["what"]: made["met"] for made in found["figures"]}
+        self.assertEqual([met[f"30 nodes, {case}: CPU"] for case in (cluster.zipf, cluster.zipf_strict, cluster.bucket, cluster.login)],
+                         [False, True, True, None])
+        self.assertIs(met["3 nodes, Zipf, 60/1m: CPU beside 0.4.0"], False)
+
+    def test_a_merge_must_be_half_as_fast_again_as_the_baseline(self):
+        for ours_ns, is_met in ((99, True), (101, False)):
+            raw = {what: {"ours": [ours_ns], million.baseline: [150]} for what in million.cases}
+            self.assertEqual([made["met"] for made in million.summarize(raw)["figures"]], [is_met, True])
 
     def test_idle_takes_the_middle_node_and_tells_the_busiest(self):
         raw = {"peers": 2, "seconds": 10, "rounds": [{"alone": 0.001, "shares": [0.002, 0.011, 0.05], "alive": 3, "packets": [5.0], "resident_bytes": [2**20]}]}
@@ -366,7 +382,7 @@ class Refuses(unittest.TestCase):
         said, complaint = io.StringIO(), io.StringIO()
         with mock.patch.object(module.steps, "run", run), mock.patch.object(module.steps, "check"), \
                 mock.patch.object(module.steps, "plot_python"), contextlib.redirect_stdout(said), contextlib.redirect_stderr(complaint):
-            self.assertEqual(module.main(["all", "--quick"]), 1)
+            self.assertEqual(module.main(["all", "--quick", "--baseline", "old"]), 1)
         self.assertRegex(complaint.getvalue(), r"bench: memory: KeyError: 'starling_counters' \(test_bench\.py:\d+\)\n")
         self.assertIn("bench: idle: expected nodes, found none\n", complaint.getvalue())
         self.assertIn(f"bench: 2 of {len(steps.modules)} steps failed", complaint.getvalue())
@@ -392,6 +408,15 @@ class Runs(unittest.TestCase):
                     self.assertTrue(0 < made["least"] <= made["median"] <= made["most"], made)
                 again = bench(name, "--quick", "--again", "--build-dir", build_dir(), "-o", "json")
                 self.assertEqual(json.loads(again.stdout), found)
+
+    def test_logins_that_no_rule_counts_are_an_error(self):
+        folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        cluster._write_rules(folder)
+        with Nodes(binary(), folder, 1, folder / "rules.yaml") as nodes:
+            hosts, load = [nodes.all[0].address], {"callers_count": 10, "rate": 100, "seconds": 0.2}
+            self.assertGreater(logins.send(hosts, "login", **load), 0)
+            with self.assertRaisesRegex(BenchError, "expected a lease"):
+                logins.send(hosts, "other", **load)
 
     def test_a_parallel_burst_passes_at_least_its_limit_and_at_most_that_of_each_node(self):
         result = bench("parallel", "--quick", "--build-dir", build_dir())

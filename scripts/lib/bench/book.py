@@ -104,12 +104,23 @@ def extract(record):
     for step, title, pattern in extracted:
         ours, others = zip(*find(step, pattern), strict=True)
         rows.append(f"| {title} | {' '.join(ours[0].split())} | {'<br>'.join(others)} | `{step}` |")
-    ways = [row for row in find("gateways", r"(?s)\| gateway \|.*?(?=\n\n)")[0].splitlines() if "| files of " not in row]
-    costs = ["| cluster and callers | Starling | ratelimit + Redis |", "|---|---|---|"]
-    costs += [f"| {what} | {ours} | {theirs.partition(': ')[2]} |" for what, ours, theirs in find("cluster", r"(\d+ nodes, (?!idle)[^|]*): CPU" + _cells)]
+    ways = [row for row in find("gateways", r"(?s)\| gateway \|.*?(?=\n\n)")[0].splitlines() if not re.search("files of |Unix socket", row)]
+    costs = find("cluster", r"(\d+ nodes), (?!idle)([^|]*): CPU" + _cells + r" ([^|]*) \|")
     steps = dict.fromkeys([step for step, *_ in extracted] + ["cluster", "gateways"])
-    return {"node": "\n".join(rows), "cluster": "\n".join(costs),
+    return {"node": "\n".join(rows), "cluster": _cost_table(costs),
             "gateways": "\n".join(ways), "conditions": stated_once({step: conditions(step) for step in steps})}
+
+
+def _cost_table(costs: list[tuple[str, ...]]) -> str:
+    """A row of ratios for each case. The rival's time in the first case gives the scale."""
+    ratios: dict[str, list[str]] = {}
+    scale: dict[str, str] = {}
+    for size, case, _, theirs, ratio in costs:
+        ratios.setdefault(case, []).append(ratio)
+        scale.setdefault(size, theirs.partition(": ")[2])
+    rows = {"callers and rule": list(scale), **ratios, "ratelimit + Redis, Zipf": list(scale.values())}
+    head, *body = (f"| {title} | {' | '.join(cells)} |" for title, cells in rows.items())
+    return "\n".join([head, "|---" * (len(scale) + 1) + "|", *body])
 
 
 def stated_once(conditions):

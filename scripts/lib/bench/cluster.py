@@ -14,9 +14,10 @@ import time
 from collections.abc import Callable, Sequence
 from typing import Any, NamedTuple
 
-from bench import rivals, strict
+from bench import logins, rivals, strict
 from bench.figures import figure, table
 from bench.frontends import rate_limit_request
+from bench.million import baseline
 from bench.nodes import Node, network
 from bench.processes import BenchError, run_client
 from bench.tls import method
@@ -24,27 +25,43 @@ from launch.process import Process
 
 programs = (*strict.programs, ("ss", "iproute2"))
 check = strict.check
-rate = 1000
+rate, callers_count = 1000, 1_000_000
+seconds_default = 4.0
+baseline_nodes_max = 10  # larger clusters have their goals against the rival
 udp_header_bytes, tcp_header_bytes = 28, 52  # with IPv4, and with TCP's timestamps
 Totals = dict[str, float]
 
 
 class Callers(NamedTuple):
     prefix: str  # of their names, which selects the rule
-    limit: int
-    admission: str = "optimistic"
+    rule: dict[str, Any]
+    are_new: bool = False  # otherwise Zipf
+    time_share: float = 1  # under a limit of 5, the cost settles sooner
 
 
-zipf, new, new_strict = "Zipf, 60/1m", "all new, 5/1m", "all new, 5/1m, strict"
-cases = {zipf: Callers("zipf", 60), new: Callers("new", 5), new_strict: Callers("strict", 5, "strict")}
+def _per_minute(requests: int, **more: object) -> dict[str, Any]:
+    return {"limits": [{"requests": requests, "per": "1m"}], **more}
+
+
+zipf, new, zipf_strict, bucket, login = "Zipf, 60/1m", "all new, 5/1m", "Zipf, 100/1m, strict", "Zipf, 10/1s, burst 20", "Zipf, logins"
+# Cheap cases come first, because the last counts of a case are sent during the next one.
+cases = {zipf: Callers("zipf", _per_minute(60)),
+         new: Callers("new", _per_minute(5), are_new=True, time_share=0.5),
+         zipf_strict: Callers("hundred", _per_minute(100, admission="strict")),
+         bucket: Callers("bucket", {"limits": [{"requests": 10, "per": "1s", "burst": 20}]}),
+         f"{new}, strict": Callers("strict", _per_minute(5, admission="strict"), are_new=True, time_share=0.5),
+         login: Callers("login", _per_minute(5, count_statuses=[401, 403], ban=["5m", "1h", "1d"]), time_share=0.5)}
+rival_cases = (zipf, new)  # it has only fixed windows, and asks Redis once whatever the limit
+goals: dict[tuple[str, str, str], dict[str, float]] = {
+    ("3", zipf, "cpu"): {"ratio_at_most": 0.5}, ("10", zipf, "cpu"): {"ratio_at_most": 0.5}, ("30", zipf, "cpu"): {"ratio_at_most": 0.6},
+    ("30", zipf_strict, "cpu"): {"ratio_at_most": 1}, ("30", bucket, "cpu"): {"ratio_at_most": 1.1}, ("30", new, "packets"): {"at_most": 4}}
 
 
 def _write_rules(folder: pathlib.Path) -> None:
-    rules = [{"name": each.prefix, "match": {"principal": f"{each.prefix}*"}, "admission": each.admission,
-              "limits": [{"requests": each.limit, "per": "1m"}]} for each in cases.values()]
+    rules = [{"name": each.prefix, "match": {"principal": f"{each.prefix}*"}, **each.rule} for each in cases.values()]
     (folder / "rules.yaml").write_text(json.dumps({"domain": "bench", "rules": rules}))
-    descriptors = [{"key": "principal", "value": f"{each.prefix}*", "rate_limit": {"unit": "minute", "requests_per_unit": each.limit}}
-                   for each in cases.values()]
+    descriptors = [{"key": "principal", "value": f"{cases[name].prefix}*",
+                    "rate_limit": {"unit": "minute", "requests_per_unit": cases[name].rule["limits"][0]["requests"]}} for name in rival_cases]
     (folder / "ratelimit/config").mkdir(parents=True)
     (folder / "ratelimit/config/bench.yaml").write_text(json.dumps({"domain": "bench", "descriptors": descriptors}))
 
@@ -83,12 +100,14 @@ def _start_nodes(hosts: list[str], build: pathlib.Path, folder: pathlib.Path, ru
 
 def _load(callers: Callers, run: str, hosts: list[str], build: pathlib.Path, folder: pathlib.Path, seconds: float) -> float:
     """Returns the number of answered requests. `run` makes the callers new ones."""
+    if callers == cases[login]:
+        return logins.send(hosts, callers.prefix + run, callers_count=callers_count, rate=rate, seconds=seconds)
     message = folder / "message"
     message.write_bytes(rate_limit_request(f"{callers.prefix}{run}-000000"))
     targets = [word for host in hosts for word in ("--target", f"{host}:{rivals.port}")]
     result = json.loads(run_client([build / "tests/load/starling-load", "--protocol", "grpc", "--path", method, "--request", message, *targets,
-                                    "--connections", 4, "--seconds", seconds, "--rate", rate, "--callers", 1_000_000,
-                                    *(["--zipf", 1] if callers == cases[zipf] else [])], 1))
+                                    "--connections", 4, "--seconds", seconds, "--rate", rate, "--callers", callers_count,
+                                    *([] if callers.are_new else ["--zipf", 1])], 1))
     if result["failed"] or not result["requests"]:
         raise BenchError(f"expected answers that allow or deny, found {result['failed']} others among {result['requests']}")
     return float(result["requests"])
@@ -115,43 +134,51 @@ def _round(who: str, count: int, build: pathlib.Path, folder: pathlib.Path, seco
         cluster = (Cluster(strict.start_rival(hosts, folder, running), lambda: _redis_traffic(hosts[0])) if who == strict.rival
                    else _start_nodes(hosts, build, folder, running))
         _load(cases[zipf], "warm", hosts, build, folder, seconds / 4)
-        _rest(min(seconds, 1))
-        found = {"idle": _spent(cluster, lambda: _rest(seconds / 2))}
+        _rest(min(seconds, 0.6))
+        found = {"idle": _spent(cluster, lambda: _rest(min(seconds, 1)))}
         for name, callers in cases.items():
-            if who == strict.rival and name == new_strict:
-                found[name] = found[new]  # it has one kind of admission
+            if who == strict.rival and name not in rival_cases:
+                found[name] = found[new if callers.are_new else zipf]
                 continue
-            found[name] = _spent(cluster, functools.partial(_load, callers, "", hosts, build, folder, seconds))
-            found[name]["rate"] = found[name]["units"] / seconds
+            case_s = seconds * callers.time_share
+            found[name] = _spent(cluster, functools.partial(_load, callers, "", hosts, build, folder, case_s))
+            found[name]["rate"] = found[name]["units"] / case_s
         return found | {"end": {"memory": cluster.memory_mib()}}
 
 
 def measure(options: argparse.Namespace, folder: pathlib.Path, progress: Callable[[str], None]) -> dict[str, Any]:
-    rounds, seconds, counts = (1, 0.4, [3]) if options.quick else (3, 4.0, [3, 10, 30])
+    rounds, seconds, counts = (1, 0.4, [3]) if options.quick else (3, options.seconds, [3, 10, 30])
     _write_rules(folder)
-    raw: dict[str, Any] = {str(count): {"nodes": [], strict.rival: []} for count in counts}
+    sizes: dict[str, Any] = {str(count): {} for count in counts}
     for number in range(rounds):
         for count in counts:
-            for who, results in raw[str(count)].items():
+            builds = {strict.rival: options.build_dir, "nodes": options.build_dir}
+            if options.baseline and count <= baseline_nodes_max:
+                builds[baseline] = options.baseline
+            for who, build in builds.items():
                 progress(f"cluster: round {number + 1} of {rounds}, {count} x {who}")
-                results.append(_round(who, count, options.build_dir, folder, seconds))
-    return raw
+                sizes[str(count)].setdefault(who, []).append(_round(who, count, build, folder, seconds))
+    return {"seconds": seconds, "sizes": sizes}
 
 
 def summarize(raw: dict[str, Any]) -> dict[str, Any]:
-    goals: dict[tuple[str, str, str], dict[str, float]] = {
-        ("3", zipf, "cpu"): {"ratio_at_most": 0.5}, ("10", zipf, "cpu"): {"ratio_at_most": 0.5}, ("30", zipf, "cpu"): {"ratio_at_most": 1},
-        ("30", new, "packets"): {"at_most": 4}}
+    sizes = raw["sizes"]
     rows = [(case, key, f"{case}: {title}", unit) for case in cases
             for key, title, unit in (("cpu", "CPU", "us"), ("packets", "packets", ""), ("bytes", "bytes", "B"))]
     rows += [("idle", "cpu", "idle: CPU", "us/s"), ("end", "memory", "memory", "MiB")]
     figures = [figure(f"{count} nodes, {title}", unit, [each[case][key] for each in results["nodes"]], other=strict.rival,
                       other_values=[each[case][key] for each in results[strict.rival]], **goals.get((count, case, key), {}))
-               for count, results in raw.items() for case, key, title, unit in rows]
-    figures += [figure(f"{count} nodes, idle: bytes", "B/s", [each["idle"]["bytes"] for each in results["nodes"]]) for count, results in raw.items()]
-    least = min(each[case]["rate"] for results in raw.values() for rounds in results.values() for each in rounds for case in cases)
+               for count, results in sizes.items() for case, key, title, unit in rows]
+    figures += [figure(f"{count} nodes, idle: bytes", "B/s", [each["idle"]["bytes"] for each in results["nodes"]]) for count, results in sizes.items()]
+    figures += [figure(f"{count} nodes, {case}: CPU beside {baseline}", "us", [each[case]["cpu"] for each in results["nodes"]], other=baseline,
+                       other_values=[each[case]["cpu"] for each in results[baseline]], ratio_at_most=1)
+                for count, results in sizes.items() if baseline in results for case in cases]
+    least = min(each[case]["rate"] for results in sizes.values() for rounds in results.values() for each in rounds for case in cases)
     return {"figures": figures, "text": table(figures) + f"""
 Sums of all processes, for one request. They share the machine, and get {rate:,} gRPC requests a second in all; the slowest run answered
 {least:,.0f}. Zipf is over a million callers. CPU and bytes include heartbeats, and packets do not. Bytes include the headers of IP and UDP or
 TCP. The client's own traffic is left out. Memory is what the processes hold after all cases, without their code.
+
+A case lasts {raw["seconds"]:g} s, or half of that under a limit of 5. The rival has only fixed windows, so its 60/1m stands beside all Zipf cases.
+Logins have [the rule with bans](../../docs/bans.md) and come by HTTP. Each is reported after {logins.login_s:g} s, and {100 * logins.failing_share:g} % fail.
 """}

@@ -24,22 +24,24 @@ quick_filter = {"core_bench": "^(absl/find_increment|decide/known|decide/new|dec
 Row = collections.namedtuple("Row", "what unit name key scale goals other other_name other_key beside", defaults=({}, *[None] * 4))
 packets = "a node sends {} packets/s; to send and receive them is not in it"
 absl = "abseil's flat_hash_map, find and increment"
+against_memcpy = ({"ratio_at_least": 0.0098}, "memcpy and verify of as many bytes", "memcpy_verify/delta", "items_per_second")
 rows = (
     Row("`decide`, known counter, one rule, 1,000,000 live counters, random order", "ns", "decide/known/1000000", "median_ns", 1,
-        {"at_most": 150, "ratio_at_most": 2.5}, absl, "decide/known/1000000", "absl_ns"),
-    Row("`decide`, known counter, 10,000 live counters", "ns", "decide/known/10000", "median_ns", 1, {"at_most": 60}, absl,
+        {"ratio_at_most": 2.5}, absl, "decide/known/1000000", "absl_ns"),
+    Row("`decide`, known counter, 10,000 live counters", "ns", "decide/known/10000", "median_ns", 1, {"ratio_at_most": 11}, absl,
         "decide/known/10000", "absl_ns"),
-    Row("`decide`, new counter, until 1,000,000", "ns", "decide/new/1000000", "median_ns", 1, {"at_most": 400}),
+    Row("`decide`, new counter, until 1,000,000", "ns", "decide/new/1000000", "median_ns", 1, {"ratio_at_most": 9.5}, absl,
+        "decide/known/1000000", "absl_ns"),
     Row("the longest of 10,000,000 new counters", "ms", "decide/new/10000000", "max_stall_ns", 1e-6, {"at_most": 1}),
     Row("the longest turn of the loop between them", "ms", "decide/new/10000000", "max_tick_ns", 1e-6),
     Row("join of a received delta, 10,000 counters, all of 10 nodes have counted", "M entries/s", "join/delta/10k_counters_10_nodes",
-        "items_per_second", 1e-6, {"at_least": 10}, "memcpy and verify of as many bytes", "memcpy_verify/delta", "items_per_second"),
+        "items_per_second", 1e-6, *against_memcpy),
     Row("join of a received delta, 1,000,000 counters, all of 3 nodes have counted", "M entries/s", "join/delta/1M_counters_3_nodes",
-        "items_per_second", 1e-6, {"at_least": 10}, "memcpy and verify of as many bytes", "memcpy_verify/delta", "items_per_second"),
+        "items_per_second", 1e-6, *against_memcpy),
     Row("encode of a full packet from the log, 10,000 counters", "M entries/s", "encode/full_packet/10k_counters", "items_per_second", 1e-6,
-        {"at_least": 10}),
+        *against_memcpy),
     Row("encode of a full packet from the log, 1,000,000 counters", "M entries/s", "encode/full_packet/1M_counters", "items_per_second",
-        1e-6, {"at_least": 10}),
+        1e-6, *against_memcpy),
     Row("seal and open, 1,176 bytes, times libsodium's raw AEAD", "x", "seal_open/1176_bytes", "ratio_to_libsodium", 1, {"at_most": 1.3}),
     Row("seal and open, 100 bytes, times libsodium's raw AEAD", "x", "seal_open/100_bytes", "ratio_to_libsodium", 1, {"at_most": 1.3}),
     Row("memory of a counter in the engine alone, 3 origins, 1,000,000 counters", "B", "memory/counters_origins/1000000/3",

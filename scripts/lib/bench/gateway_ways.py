@@ -1,6 +1,7 @@
-"""The ways in which `scripts/bench gateways` lets nginx and HAProxy limit: each is a configuration made of the shipped files."""
+"""The ways in which `scripts/bench gateways` lets nginx, HAProxy and Envoy limit: each is a configuration made of the shipped files."""
 
 import dataclasses
+import json
 import os
 import pathlib
 import re
@@ -40,6 +41,7 @@ class Ways:
     def __init__(self, folder: pathlib.Path, address: str, build_dir: pathlib.Path) -> None:
         self._folder, self._address, self._build_dir = folder, address, build_dir
         self._count = 0
+        self._envoy = shutil.which(os.environ.get("STARLING_ENVOY", "envoy"), path=f"{os.environ.get('PATH', '')}:{build_dir}/interop/venv/bin")
         self._today = self._adapt(shutil.copytree(tree / "scripts/gateways", folder / "today"))
         archive = subprocess.run(["git", "-C", tree, "archive", "-o", folder / "old.tar", f"{released}:scripts/gateways"],
                                  capture_output=True, check=False)
@@ -54,9 +56,9 @@ class Ways:
             path.write_text(re.sub("/etc/nginx/starling|/etc/haproxy|/etc/envoy", str(path.parent), text), encoding="utf-8")
         return files
 
-    def _write(self, text: str) -> pathlib.Path:
+    def _write(self, text: str, suffix: str = "conf") -> pathlib.Path:
         self._count += 1
-        path = self._folder / f"{self._count}.conf"
+        path = self._folder / f"{self._count}.{suffix}"
         path.write_text(text, encoding="utf-8")
         return path
 
@@ -94,12 +96,27 @@ class Ways:
         calls = self._write("global\n nbthread 1\n maxconn 100\n" + (self._today / "haproxy/calls.cfg").read_text(encoding="utf-8"))
         for program in map(_program, filter(None, ("haproxy", os.environ.get("STARLING_HAPROXY")))):
             ways.append(Way(f"HAProxy {_version(program)}", "Lua", [program, "-db", "-f", calls]))
-        envoy = shutil.which(os.environ.get("STARLING_ENVOY", "envoy"), path=f"{os.environ.get('PATH', '')}:{self._build_dir}/interop/venv/bin")
-        if envoy:
-            config = self._today / "envoy/token-budget.yaml"
-            config.write_text(config.read_text(encoding="utf-8").replace("domain: ai", "domain: default"), encoding="utf-8")
-            ways.append(Way(f"Envoy {_version(envoy, '--version')}", "Lua", [envoy, "-c", config, "--concurrency", "1", "--disable-hot-restart"]))
-        return ways
+        return ways + self._envoy_ways({"Lua": (self._today / "envoy/token-budget.yaml").read_text(encoding="utf-8")})
+
+    def of_envoy(self) -> list[Way]:
+        """Empty if Envoy is not installed."""
+        shipped = (self._today / "envoy/ratelimit.yaml").read_text(encoding="utf-8")
+        # The access log and all filters before the router serve the limit.
+        plain = re.sub(r"(?s)access_log:.*?(?=\n *- name: envoy.filters.http.router)", "http_filters:", shipped)
+        always = {"default_value": {"numerator": 100}}
+        bucket = {"max_tokens": 10**9, "tokens_per_fill": 10**9, "fill_interval": "60s"}
+        local = json.dumps({"name": "local", "typed_config": {
+            "@type": "type.googleapis.com/envoy.extensions.filters.http.local_ratelimit.v3.LocalRateLimit", "stat_prefix": "local",
+            "filter_enabled": always, "filter_enforced": always, "token_bucket": bucket,
+            "descriptors": [{"entries": [{"key": "principal"}], "token_bucket": bucket}]}})
+        return self._envoy_ways({no_limit: plain, own_limiter: re.sub(r"http_filters:(\n *- )", rf"\g<0>{local}\1", plain), "gRPC": shipped})
+
+    def _envoy_ways(self, configs: dict[str, str]) -> list[Way]:
+        if not self._envoy:
+            return []
+        gateway = f"Envoy {_version(self._envoy, '--version')}"
+        return [Way(gateway, name, [self._envoy, "--concurrency", "1", "--disable-hot-restart", "-c",
+                                    self._write(re.sub(r"domain: \w+", "domain: default", text), "yaml")]) for name, text in configs.items()]
 
     def of_haproxy(self, program: str) -> list[Way]:
         spoe = (self._today / "haproxy/spoe.cfg").read_text(encoding="utf-8")

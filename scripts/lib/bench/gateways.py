@@ -1,7 +1,8 @@
-"""`scripts/bench gateways`: what a limited request costs nginx or HAProxy and the node together, and what a flood gets through.
+"""`scripts/bench gateways`: what a limited request costs nginx, HAProxy or Envoy and the node together, and what a flood gets through.
 events.py adds the streams of language models.
 
-STARLING_HAPROXY names a second HAProxy, which is measured beside the installed one.
+STARLING_HAPROXY names a second HAProxy, which is measured beside the installed one. Envoy is left out unless it is in PATH or
+STARLING_ENVOY, or scripts/interop has installed it.
 """
 
 import argparse
@@ -10,7 +11,7 @@ import os
 import pathlib
 import re
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from typing import Any
 
 from bench import events
@@ -36,7 +37,7 @@ def _load(address: str, requests_count: int) -> None:
 
 
 def _checks_count(node: Node) -> float:
-    return sum(count for name, count in node.metrics().items() if name.startswith("starling_requests_total") and '"200"' in name)
+    return sum(count for name, count in node.metrics().items() if re.match(r'starling_requests_total.*"(200|OK)"', name))
 
 
 def _measure_way(way: Way, node: Node, folder: pathlib.Path, requests_count: int) -> dict[str, float]:
@@ -58,30 +59,53 @@ def _measure_way(way: Way, node: Node, folder: pathlib.Path, requests_count: int
         gateway.stop()
 
 
-def measure(options: argparse.Namespace, folder: pathlib.Path, progress: Callable[[str], None]) -> dict[str, Any]:
-    rounds, requests_count = (1, 1600) if options.quick else (9, 16_000)
-    allow_many_files()
-    address = f"{network(1)}.1"
-    maker = Ways(folder, address, options.build_dir.resolve())
-    ways = maker.of_nginx()
-    for program in filter(None, ("haproxy", os.environ.get("STARLING_HAPROXY"))):
-        ways += maker.of_haproxy(program)
-    (folder / "rules.yaml").write_text(f"{rules}  - {events.rule}\n", encoding="utf-8")
+def _measure_ways(ways: list[Way], maker: Ways, node: Node, folder: pathlib.Path, progress: Callable[[str], None], *, rounds: int,
+                  requests_count: int) -> dict[str, Any]:
     raw: dict[str, Any] = {}
-    with contextlib.ExitStack() as running:
-        node = Node(options.build_dir / "src/app/starling", address, folder, config=folder / "rules.yaml", spoe_port=8082,
-                    http_listen=f"unix:{folder}/http.sock", spoe_listen=f"unix:{folder}/spoe.sock",
-                    attributes="principal=X-Api-Key|@client_ip", trusted_hops=1, report_port=4292)
-        running.callback(node.kill)
-        node.wait("readiness", Node.ready, 60)
-        raw["events"] = events.measure(maker.for_models(), node, rounds, requests_count // 4, progress)
-        service = maker.nginx_command(f"server {{ listen {address}:9000; return 200 hello; }}")
-        running.callback(Server(service, 1, (address, 9000), folder / "service.log").stop)
+    service = Server(maker.nginx_command(f"server {{ listen {node.address}:9000; return 200 hello; }}"), 1, (node.address, 9000),
+                     folder / "service.log")
+    try:
         for number in range(rounds):
             for way in ways if number % 2 == 0 else reversed(ways):
                 progress(f"gateways: round {number + 1} of {rounds}, {way.gateway}, {way.name}")
                 for what, value in _measure_way(way, node, folder, requests_count).items():
                     raw.setdefault(way.gateway, {}).setdefault(way.name, {}).setdefault(what, []).append(value)
+    finally:
+        service.stop()
+    return raw
+
+
+@contextlib.contextmanager
+def _node(build: pathlib.Path, address: str, folder: pathlib.Path, **settings: object) -> Iterator[Node]:
+    node = Node(build / "src/app/starling", address, folder, config=folder / "rules.yaml", **settings)
+    try:
+        node.wait("readiness", Node.ready, 60)
+        yield node
+    finally:
+        node.kill()
+
+
+def measure(options: argparse.Namespace, folder: pathlib.Path, progress: Callable[[str], None]) -> dict[str, Any]:
+    rounds, requests_count = (1, 1600) if options.quick else (9, 16_000)
+    allow_many_files()
+    address = f"{network(1)}.1"
+    maker = Ways(folder, address, options.build_dir.resolve())
+    (folder / "rules.yaml").write_text(f"{rules}  - {events.rule}\n", encoding="utf-8")
+    raw: dict[str, Any] = {}
+    if not options.only:
+        ways = maker.of_nginx()
+        for program in filter(None, ("haproxy", os.environ.get("STARLING_HAPROXY"))):
+            ways += maker.of_haproxy(program)
+        with _node(options.build_dir, address, folder, spoe_port=8082, http_listen=f"unix:{folder}/http.sock", report_port=4292,
+                   spoe_listen=f"unix:{folder}/spoe.sock", attributes="principal=X-Api-Key|@client_ip", trusted_hops=1) as node:
+            raw["events"] = events.measure(maker.for_models(), node, rounds, requests_count // 4, progress)
+            raw |= _measure_ways(ways, maker, node, folder, progress, rounds=rounds, requests_count=requests_count)
+    if ways := maker.of_envoy():
+        # Envoy adds X-RateLimit itself. It is slower than the others, so fewer requests are enough.
+        with _node(options.build_dir, address, folder, headers="ietf") as node:
+            raw |= _measure_ways(ways, maker, node, folder, progress, rounds=min(rounds, 5), requests_count=requests_count // 4)
+    elif options.only:
+        raise BenchError("expected envoy in PATH or STARLING_ENVOY, found none; scripts/interop --install brings one")
     return raw
 
 
@@ -106,4 +130,4 @@ CPU of gateway plus node, for allowed requests of one key on {connections_count}
 and the service have the other, and the node may use both. The gateways' own limiters send no rate-limit headers. A flood is 3,000
 requests on 1,000 connections against a limit of 5.
 
-{events.text(raw.get("events", {}))}"""}
+{events.text(raw["events"]) if "events" in raw else ""}"""}

@@ -22,6 +22,7 @@ from bench import (
     idle,
     latency,
     memory,
+    million,
     parallel,
     rivals,
     stalls,
@@ -32,11 +33,11 @@ from bench import (
 from bench.processes import BenchError, need
 
 modules = {"core": core, "frontends": front_step, "memory": memory, "latency": latency, "idle": idle, "swarm": swarm, "stalls": stalls, "tls": tls,
-           "gateways": gateways, "rivals": rivals, "strict": strict, "cluster": cluster, "parallel": parallel}
+           "gateways": gateways, "rivals": rivals, "strict": strict, "cluster": cluster, "parallel": parallel, "million": million}
 # The programs that each step needs from scripts/build; `core` builds more.
 node, load = "src/app/starling", "tests/load/starling-load"
 built = {"core": (), "frontends": (node, load, "tests/bench/bare_http", "tests/bench/bare_grpc"), "memory": (node,), "latency": (node, load, "tests/bench/count_delay"), "idle": (node,), "swarm": (node,), "stalls": (node, load), "tls": (node,),
-         "gateways": (node,), "rivals": (node, load), "strict": (node, load), "cluster": (node, load), "parallel": (node,)}
+         "gateways": (node,), "rivals": (node, load), "strict": (node, load), "cluster": (node, load), "parallel": (node,), "million": ()}
 plotter = pathlib.Path(__file__).resolve().parent / "plot.py"
 
 
@@ -53,7 +54,7 @@ def check(names, build_dir):
 
 def absent(options: argparse.Namespace) -> dict[str, str]:
     """The steps that `all` leaves out, and why. Rivals come from outside the distribution."""
-    reasons = {}
+    reasons = {} if options.baseline else {"million": "it needs --baseline"}
     for name in ("rivals", "strict", "cluster"):
         try:
             check([name], options.build_dir)
@@ -64,7 +65,8 @@ def absent(options: argparse.Namespace) -> dict[str, str]:
 
 def run(name, options, known, progress):
     """Returns {"about", "summary"} of a new measurement, or of the last run if `options.again`."""
-    kept = options.build_dir / "bench" / f"{name}{'-quick' if options.quick else ''}.json"
+    part = f"-{options.only}" if options.only else ""
+    kept = options.build_dir / "bench" / f"{name}{part}{'-quick' if options.quick else ''}.json"
     if options.again:
         try:
             found = json.loads(kept.read_text(encoding="utf-8"))
