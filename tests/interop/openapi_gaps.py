@@ -18,7 +18,6 @@ refusals = [
     r"starling-lease: expected a lease of this cluster",
     r"not counted: expected a cost in the unit",
     # One parameter depends on another.
-    r"status: expected starling-lease beside it",
     r"starling-name: .* found none",
     r"domain: expected none beside starling-limit",
     r"a key beside starling-limit",

@@ -142,24 +142,25 @@ class Mistakes(ClusterCase):
             for answer in (node.get(f"/v1/check?{query}", HTTP_PORT), report(node, query)):
                 self.assertEqual(answer.status, 400, query)
                 self.assertIn("POST /json", answer.json()["message"])
+        self.assertEqual(node.check(keys="{a}", user="alice").status, 200)
         self.assertEqual(node.check(keys="3", keyspace="{a}").status, 200)
         wait_until("advice", lambda: "checks_failed" in [item["code"] for item in node.advice()])
 
-    def test_a_status_without_a_lease_counts_only_its_amount(self):
+    def test_a_status_without_a_lease_is_counted_and_told(self):
         node, = self.cluster(1, config=self.rules(rules))
-        for amount, status in (("", 400), ("&hits=1", 200), ("&requests=2", 200)):
+        for amount in ("", "&hits=1", "&requests=2"):
             answer = report(node, f"user=alice&status=200{amount}")
-            self.assertEqual(answer.status, status)
+            self.assertEqual(answer.status, 200)
             self.assertIn("expected starling-lease", answer.json()["message"])
-        self.assertEqual(node.get("/v1/counters?user=alice").json()["counters"][0]["used"], 3)
+        self.assertEqual(node.get("/v1/counters?user=alice").json()["counters"][0]["used"], 4)
         wait_until("advice", lambda: "reports_refused" in [item["code"] for item in node.advice()])
 
     def test_a_sent_limit_or_a_new_rule_may_have_these_keys(self):
         node, = self.cluster(1, config=self.rules(rules))
-        query = "keys=%7Ba%7D&status=gold"
+        query = "keys=%7Ba%7D"
         self.assertEqual(report(node, f"{query}&starling-name=pro&starling-limit=1/year").status, 200)
         self.assertEqual(report(node, query).status, 400)
-        self.rules(rules + '  - {name: odd, match: {keys: "*", status: gold}, limits: [{requests: 1, per: year}]}\n')
+        self.rules(rules + '  - {name: odd, match: {keys: "*"}, limits: [{requests: 1, per: year}]}\n')
         wait_until("the new rule to count", lambda: report(node, query).status == 200)
         self.assertEqual(node.get(f"/v1/check?{query}", HTTP_PORT).status, 429)
 

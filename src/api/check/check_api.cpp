@@ -103,7 +103,8 @@ void CheckApi::check(const http::RequestView& request, const Asker& asker, http:
     response.set_message(400, query.error());
     return;
   }
-  if (has_stray(*query, is_garbled) && !is_from_module(request)) [[unlikely]] {
+  if (std::ranges::all_of(query->entries, is_garbled) && has_stray(*query, is_garbled) &&
+      !is_from_module(request)) [[unlikely]] {
     if (!asker.is_operator) ++bad_queries_;
     response.set_message(400, garbled_text);
     return;
@@ -137,17 +138,16 @@ void CheckApi::report(const http::RequestView& request, http::Response& response
     response.set_message(400, query.error());
     return;
   }
-  if (has_stray(*query, is_garbled)) return refuse_report(garbled_text, response);
-  const std::size_t entries_count = query->entries.size();
+  if (std::ranges::all_of(query->entries, is_garbled) && has_stray(*query, is_garbled))
+    return refuse_report(garbled_text, response);
   const CallReport amounts = take_amounts(*query, has_hits);
   if (!amounts.problem.empty()) {
     response.set_message(400, amounts.problem);
     return;
   }
-  // Without an amount, this would count a second hit where its sender wants the first one back.
+  // It is still counted: an application may report only its failures in this way.
   const bool has_lone_status = has_stray(*query, is_status);
-  if (has_lone_status && !has_hits && query->entries.size() == entries_count)
-    return refuse_report(lone_status_text, response);
+  if (has_lone_status) service_.on_report_refused(lone_status_text);
   if (query->sent_texts != nullptr && !take_limit(*query, {}, response)) return;
   if (!gather(request, {}, *query, response)) return;
   Undecided undecided;
@@ -170,7 +170,7 @@ void CheckApi::report(const http::RequestView& request, http::Response& response
     response.set_message(200,
                          "not counted: no limit applies to this caller; `starling rules` shows the keys");
   else if (has_lone_status)
-    response.set_message(200, fmt::format("only the amount was counted; {}", lone_status_text));
+    response.set_message(200, fmt::format("counted whatever the status is; {}", lone_status_text));
 }
 
 bool CheckApi::has_stray(const http::CheckQuery& query, bool (*is_suspect)(const Entry&)) const {

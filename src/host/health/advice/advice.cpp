@@ -117,7 +117,7 @@ void Adviser::on_calls() {
         "Check that the gateway sends every lease back, also of requests that end with an error.");
   event(
       Incident::reports_refused, "reports_refused", AdviceList::over_later,
-      "{} report(s) of calls {} were refused, so their costs are missing.",
+      "{} report(s) of calls {} were refused, so their costs or statuses are missing.",
       "The log has the reason. If it is not a full table of counters, check the log format of the gateway.");
   static_assert(sent_names_max == 10'000);
   event(Incident::sent_names_full, "too_many_names", AdviceList::over_later,
