@@ -72,6 +72,15 @@ foreach theme : [
     is_parallel: theme != 'regions')  # waiting for a CPU adds to the 40 ms that its bound is meant for
 endforeach
 
+test('operator story',
+  python,
+  args: files('test_operator_story.py'),
+  env: integration_env,
+  depends: starling_exe,
+  suite: ['integration', 'long'],
+  timeout: 300,
+  is_parallel: true)
+
 # libfaketime cannot set the clock of a static binary.
 starling_dynamic = executable('starling-dynamic', objects: starling_exe.extract_all_objects(recursive: false),
   dependencies: starling_deps)
