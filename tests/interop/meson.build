@@ -13,6 +13,7 @@ foreach theme : [
   'envoy_ratelimit',
   'envoy_tokens',
   'features',
+  'floods',
   'generators',
   'grpc_js',
   'grpcio',

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """nginx with Lua, as scripts/gateways/nginx-lua has it: over the Unix socket, and over TCP."""
 
+import socket
 
 from gateways import (
     BACKEND,
@@ -13,7 +14,9 @@ from gateways import (
     need,
     nginx_conf,
     skip,
+    wait_until,
 )
+from gateways.case import first_gateway_host, gateway_port
 from gateways.process import lua_modules
 from gateways.scripted import Scripted
 
@@ -41,11 +44,39 @@ class NginxLua(Contract, Scripted, GatewayCase):
             substitutes[unix_address] = f'"{node_address}", port = 8080'
         if variant == "closed":
             substitutes[fail_open] = "fail_open = false,"
+        if variant == "aborting":
+            substitutes["local starling ="] = """ngx.on_abort(function() ngx.log(ngx.ERR, "has left") ngx.exit(499) end)
+                                                 ngx.log(ngx.ERR, "has come") local starling ="""
         if variant == "error_page":
             substitutes.update({"error_page = false": "error_page = true", "    location / {": "error_page 429 /page; location / {"})
         copied("nginx-lua/site.conf", scratch / "site.conf", substitutes)
         return Process([nginx, "-p", scratch, "-e", "stderr", "-c", nginx_conf(scratch, lua_modules, 100 if variant == "cramped" else 4096)],
                        self.directory / f"{scratch.name}.log")
+
+    def test_checks_that_wait_for_their_turn_pass_if_the_node_hangs(self):
+        node = self.beside(0)
+        self.gateway(node)
+        node.pause()
+        self.assertEqual(self.flood("alice", requests_count=200, connections_count=200), {200: 200})
+
+    def test_aborted_requests_do_not_keep_their_turns(self):
+        node = self.beside(0)
+        process = self.gateway(node, variant="aborting")
+
+        def ask():
+            client = self.enterContext(socket.create_connection((self.subnet.host(first_gateway_host + 1), gateway_port)))
+            client.settimeout(0.2)
+            client.sendall(b"GET / HTTP/1.0\r\n\r\n")
+            return client
+
+        node.pause()
+        clients = [ask() for _ in range(128)]
+        wait_until("all turns to be taken", lambda: process.log().count("has come") == 128)
+        for client in clients:
+            client.close()
+        wait_until("the requests to end", lambda: process.log().count("has left") + process.log().count(self.unchecked_mark) >= 128)
+        node.resume()
+        wait_until("a denial", lambda: ask().recv(12) == b"HTTP/1.1 429")
 
     def test_a_denial_can_have_the_error_page_of_the_site(self):
         self.gateway(self.beside(0), variant="error_page")

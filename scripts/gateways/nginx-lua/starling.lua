@@ -47,6 +47,9 @@ local packed_bytes_max = 16 * 1024 * 1024 -- of a compressed answer that is kept
 local probe = "GET /healthcheck HTTP/1.1\r\nHost: starling\r\n\r\n"
 local probe_pause_s = 0.1
 local searches_max = 10 -- connections that `try_another_node` probes within one timeout
+local turns_max = 128 -- checks that a worker has open at one address
+local waiting_max = 4096 -- checks that wait for a turn
+local turn_timeouts_max = 10 -- how long they wait, in timeouts
 local reports_max = 10000 -- that a worker holds while no node answers
 local report_pause_s = 1
 local second_try_pause_s = 0.1
@@ -61,6 +64,7 @@ local signs_of_absence = {
 -- Kong replaces ngx.timer.at by a scheduler that runs nothing in an exiting worker. Calls that end after a reload need the original.
 local timer_at = rawget(_G, "native_timer_at") or ngx.timer.at
 local set_errno = require("ffi").errno
+local semaphore = require("ngx.semaphore")
 
 local nodes = {} -- what this worker knows of each address; see `node_at`
 
@@ -242,6 +246,29 @@ local function consult(node, request, options)
   return answer, problem
 end
 
+local function end_turn(turns, turn)
+  if turns.ends_at[turn] then turns.free:post(1) end
+  turns.ends_at[turn] = nil
+end
+
+-- As `consult`, but checks take turns. With a connection for each check of a flood, the node would only accept connections, and so seem
+-- to hang. If it does hang, the open checks find that out within one timeout, and the waiting ones follow at once.
+local function consult_in_turn(node, request, options)
+  node.turns = node.turns or { free = semaphore.new(turns_max), ends_at = {} }
+  local turns, turn, timeout_s = node.turns, {}, options.timeout_ms / 1000
+  if turns.free:count() <= 0 then -- a request that nginx has aborted cannot end its own turn
+    local now = ngx.now()
+    for other, ends_at in pairs(turns.ends_at) do
+      if ends_at < now then end_turn(turns, other) end
+    end
+  end
+  if turns.free:count() <= -waiting_max or not turns.free:wait(turn_timeouts_max * timeout_s) then return nil, "overload" end
+  turns.ends_at[turn] = ngx.now() + 2 * timeout_s
+  local answer, problem = consult(node, request, options)
+  end_turn(turns, turn)
+  return answer, problem
+end
+
 -- Runs in a timer, because the log phase has no sockets. A lease counts once, so a report can be repeated.
 local function send_reports(is_exiting, node)
   while node.first <= node.last do
@@ -374,10 +401,10 @@ local function decide(address, request, options)
   end
   local node = node_at(address)
   wait_for_reports(node, request, options)
-  local answer, problem = consult(node, request, options)
+  local answer, problem = consult_in_turn(node, request, options)
   if options.usage and answer and answer.headers["Retry-After"] == "1" then -- another worker may be about to report the last call
     ngx.sleep(second_try_pause_s)
-    answer = consult(node, request, options) or answer
+    answer = consult_in_turn(node, request, options) or answer
   end
   if answer and answer.rule then note_denial(answer) end
   if answer and answer.status == 200 then
