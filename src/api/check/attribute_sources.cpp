@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "base/endpoint.hpp"
 #include "base/shown_text.hpp"
 #include "check/header_list.hpp"
 
@@ -25,6 +26,13 @@ std::string_view without_bearer(std::string_view value) {
 
 std::string text_of(const AttributeSource& source) {
   return source.fact ? fmt::format("@{}", name(*source.fact)) : shown(source.header);
+}
+
+/// Where a key falls back to the client's address, such a key would use up the limit of another client.
+bool poses_as_address(std::string_view key, const Attribute& attribute) {
+  return attribute.sources.back().fact == RequestFact::client_ip &&
+         key.find_first_not_of("0123456789abcdefABCDEF.:/") == std::string_view::npos &&
+         Address::parse(key.substr(0, key.find('/')));
 }
 
 }  // namespace
@@ -62,7 +70,7 @@ tl::expected<void, std::string> AttributeSources::find(const Attribute& attribut
     const auto value = value_of(source, question);
     if (!value) return tl::unexpected(value.error());
     ++states[first].searches;
-    if (value->empty()) continue;
+    if (value->empty() || (source.is_secret && poses_as_address(*value, attribute))) continue;
     states[first].has_come = true;
     entry.value = *value;
     entry.is_secret = source.is_secret;

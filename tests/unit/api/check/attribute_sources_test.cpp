@@ -107,6 +107,12 @@ TEST_SUITE("check.attribute_sources") {
     CHECK(gather("principal=X-User,path,scheme", {}) == "");
   }
 
+  TEST_CASE("an API key that spells an address counts under its sender's own address") {
+    for (const char* key : {"192.0.2.2", "2001:db8::/64"})
+      CHECK(gather("principal=X-Api-Key|@client_ip", {.headers = {{"X-Api-Key", key}}}) ==
+            "principal=192.0.2.9;");
+  }
+
   TEST_CASE("a second value is refused in a header that is used, and ignored in other headers") {
     const std::vector<starling::http::Header> twice{{"X-User", "u"}, {"X-Api-Key", "a"}, {"x-api-key", "b"}};
     CHECK(gather("principal=X-User|X-Api-Key", {.headers = twice}) == "principal=u;");
