@@ -40,10 +40,13 @@ class NginxLua(Contract, Scripted, GatewayCase):
         substitutes = self.substitutes(node_address, listen)
         substitutes = {"/etc/nginx/starling/": f"{scratch}/", BACKEND: substitutes[BACKEND], GATEWAY: substitutes[GATEWAY],
                        unix_address: f'"unix:{self.socket_path()}"'}
-        if variant == "tcp":
+        if variant in ("tcp", "stalling"):
             substitutes[unix_address] = f'"{node_address}", port = 8080'
         if variant == "closed":
             substitutes[fail_open] = "fail_open = false,"
+        if variant == "stalling":  # after the check has begun, and with a fresh clock, as in Kong
+            substitutes["local starling ="] = """ngx.timer.at(0, function() os.execute("sleep 1.2") ngx.update_time() end)
+                                                 local starling ="""
         if variant == "aborting":
             substitutes["local starling ="] = """ngx.on_abort(function() ngx.log(ngx.ERR, "has left") ngx.exit(499) end)
                                                  ngx.log(ngx.ERR, "has come") local starling ="""
@@ -58,6 +61,11 @@ class NginxLua(Contract, Scripted, GatewayCase):
         self.gateway(node)
         node.pause()
         self.assertEqual(self.flood("alice", requests_count=200, connections_count=200), {200: 200})
+
+    def test_a_worker_that_stands_still_does_not_blame_the_node(self):
+        self.gateway(self.beside(0), variant="stalling")
+        with self.client() as client:  # first while it connects, then while it reads
+            self.assertEqual([client.get("/", "alice").status for _ in range(2)], [429, 429])
 
     def test_aborted_requests_do_not_keep_their_turns(self):
         node = self.beside(0)

@@ -117,12 +117,22 @@ local function question(entries, secret, wait_ms)
     .. (#addresses > 0 and "Starling-Address: " .. table.concat(addresses, ",") .. "\r\n" or "") .. "\r\n"
 end
 
+-- A worker that has stood still runs its timers before it looks at its sockets. So a timeout counts only after a short second look.
+local function second_look_ms(timeout_ms) return math.ceil(timeout_ms / 10) end
+
+local function read_head(socket, timeout_ms)
+  socket:settimeouts(timeout_ms, timeout_ms, timeout_ms)
+  local head, problem, part = socket:receiveuntil("\r\n\r\n")(head_bytes_max)
+  return head, problem, problem == "timeout" and part == ""
+end
+
 -- Reads one answer. Returns nil and the reason if it is not valid. It waits beyond the timeout while `is_queued()`, if that is given.
-local function read_answer(socket, is_queued)
-  local head, problem, part
+local function read_answer(socket, timeout_ms, is_queued)
+  local head, problem, is_silent
   repeat
-    head, problem, part = socket:receiveuntil("\r\n\r\n")(head_bytes_max)
-  until not (problem == "timeout" and part == "" and is_queued and is_queued())
+    head, problem, is_silent = read_head(socket, timeout_ms)
+    if is_silent then head, problem, is_silent = read_head(socket, second_look_ms(timeout_ms)) end
+  until not (is_silent and is_queued and is_queued())
   if not head then return nil, problem end
   local status = tonumber(head:match("^HTTP/1%.1 (%d%d%d)"))
   if not status or #head == head_bytes_max then return nil, "not an HTTP answer: " .. head:sub(1, 64) end
@@ -182,7 +192,7 @@ end
 local function exchange(socket, request, options, is_queued)
   local answer
   local sent, problem = socket:send(request)
-  if sent then answer, problem = read_answer(socket, is_queued) end
+  if sent then answer, problem = read_answer(socket, options.timeout_ms, is_queued) end
   if answer and answer.keep then
     socket:setkeepalive(options.idle_ms, options.connections_max)
   else
@@ -194,6 +204,7 @@ end
 -- Sends the request once. Returns the answer; or nil, the reason, and whether the connection was a reused one.
 local function try(request, options, is_queued)
   local socket, reason = connect(options, options.timeout_ms)
+  if reason == "timeout" then socket, reason = connect(options, second_look_ms(options.timeout_ms)) end
   if not socket then return nil, reason, false end
   local was_kept = (socket:getreusedtimes() or 0) > 0
   local answer, problem = exchange(socket, request, options, is_queued)
@@ -203,9 +214,10 @@ end
 -- For an address with several nodes, of which one hangs. The next connection may lead to that one again, so the request goes only
 -- to a connection that has just answered a probe. It counts twice if the first node wakes up. Returns the answer, or nil.
 local function try_another_node(request, options)
+  local search_ms = math.ceil(options.timeout_ms / searches_max)
   for _ = 1, searches_max do
-    local socket = connect(options, math.ceil(options.timeout_ms / searches_max))
-    local health = socket and socket:send(probe) and read_answer(socket)
+    local socket = connect(options, search_ms)
+    local health = socket and socket:send(probe) and read_answer(socket, search_ms)
     if health and health.keep then
       socket:settimeouts(options.timeout_ms, options.timeout_ms, options.timeout_ms)
       return (exchange(socket, request, options))
