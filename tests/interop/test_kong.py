@@ -109,6 +109,12 @@ class Rules:
                 wait_equal(f"the tokens of {target}", lambda key=key: used(node, key), count * 150)
             self.assertEqual(self.chat(target, key).status, 429)
 
+    def test_usage_under_a_rule_without_a_lease_is_in_the_log(self):
+        self.start_node(tokens_rule.replace(", expected_cost: 7", ""))
+        self.start(login, self.by_rules(usage=True), vendor=True)
+        self.assertEqual(self.chat("/chat", "alice").status, 200)
+        wait_until("the advice", lambda: "give their rule `expected_cost`" in self.kong.log())
+
     def test_x_tokens_of_a_buffered_answer_counts(self):
         node, proxy = self.start_node(tokens_rule), self.ai_proxy("chat")
         self.start(login, self.by_rules(), proxy, vendor=True)

@@ -52,6 +52,7 @@ local waiting_max = 4096 -- checks that wait for a turn
 local turn_timeouts_max = 10 -- how long they wait, in timeouts
 local reports_max = 10000 -- that a worker holds while no node answers
 local report_pause_s = 1
+local warning_pause_s = 60
 local second_try_pause_s = 0.1
 local client_has_left = 499 -- the status that nginx logs
 
@@ -326,6 +327,13 @@ local function remember_lease(lease, options)
   end
 end
 
+local function warn_of_no_lease(node)
+  if ngx.now() < (node.quiet_until or 0) then return end
+  node.quiet_until = ngx.now() + warning_pause_s
+  ngx.log(ngx.ERR, "starling: expected a lease for `usage` from the node at ", node.address, ", found none; the tokens of this call are ",
+    "not counted. If they should be, give their rule `expected_cost`")
+end
+
 local function with_defaults(options)
   if not options then return defaults end
   return setmetatable(options, { __index = defaults })
@@ -421,6 +429,7 @@ local function decide(address, request, options)
   if answer and answer.rule then note_denial(answer) end
   if answer and answer.status == 200 then
     if answer.lease then remember_lease({ text = answer.lease, node = node, question = request, options = options }, options) end
+    if options.usage and not answer.lease then warn_of_no_lease(node) end
     return { allowed = true, headers = answer.headers }, answer.wait_ms
   end
   if answer and answer.status >= 400 and answer.status < 500 then -- 429; or 400 for an invalid check, which must not pass either
