@@ -7,6 +7,7 @@ import (
 	"io"
 	"log"
 	"maps"
+	"math"
 	"net"
 	"net/http"
 	"net/url"
@@ -20,6 +21,10 @@ import (
 // Limit asks a Starling node before each request to next, and reports its end. A request is exempt if a
 // function in skip returns true for it. See docs/applications.md.
 func Limit(next http.Handler, node string, keys func(*http.Request) url.Values, failOpen bool, skip ...func(*http.Request) bool) http.HandlerFunc {
+	if address, err := url.Parse(node); err != nil || address.Host == "" || (address.Scheme != "http" && address.Scheme != "https") {
+		log.Panicf("starling: expected an address such as http://127.0.0.1:8080, found %q", node)
+	}
+	node = strings.TrimRight(node, "/")
 	passedOn := regexp.MustCompile("(?i)ratelimit|retry|anew")
 	return func(w http.ResponseWriter, r *http.Request) {
 		for _, isExempt := range skip {
@@ -30,6 +35,9 @@ func Limit(next http.Handler, node string, keys func(*http.Request) url.Values, 
 		}
 		query := keys(r)
 		status, header, body := askStarling(http.MethodGet, node+"/v1/check", query)
+		if status == http.StatusBadRequest {
+			log.Printf("starling refuses a check: %s", body)
+		}
 		for name, values := range header {
 			if passedOn.MatchString(name) {
 				w.Header()[name] = values
@@ -42,14 +50,14 @@ func Limit(next http.Handler, node string, keys func(*http.Request) url.Values, 
 			return
 		}
 
-		call := &starlingCall{outer: starlingCallOf(r), query: query, lease: header.Get("Starling-Lease"), amounts: map[string]float64{}}
+		call := &starlingCall{outer: starlingCallOf(r), node: node, query: query, lease: header.Get("Starling-Lease"), amounts: map[string]float64{}}
 		watched := &starlingWriter{ResponseWriter: w, request: r}
 		if call.lease != "" {
 			w = watched
 		}
 		defer func() {
-			watched.note(http.StatusInternalServerError) // Only a panic has left it open.
-			call.end(node, watched.status)
+			watched.note(http.StatusInternalServerError) // Only a panic or a hang-up has left it open.
+			call.end(watched.status)
 		}()
 		if waitMs, _ := strconv.Atoi(header.Get("Starling-Wait")); waitMs > 0 {
 			select {
@@ -60,20 +68,34 @@ func Limit(next http.Handler, node string, keys func(*http.Request) url.Values, 
 			}
 		}
 		next.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), starlingKey{}, call)))
-		watched.note(http.StatusOK)
+		if r.Context().Err() == nil {
+			watched.note(http.StatusOK)
+		}
 	}
 }
 
-// AddCost adds an amount, such as 1200 "tokens", to the report of r. Call it before the handler returns.
+var (
+	starlingWholeUnits = regexp.MustCompile("^(hits|requests|bytes|estimated|(input_|output_|cached_|cache_write_)?tokens)$")
+	starlingCurrencies = regexp.MustCompile("^(usd|eur|gbp|chf|jpy|cny|inr|krw|brl|cad|aud)$")
+)
+
+// AddCost adds an amount, such as 1200 "tokens", to the report of r. After that report, it sends another.
 func AddCost(r *http.Request, name string, amount float64) {
+	if !starlingWholeUnits.MatchString(name) && !starlingCurrencies.MatchString(name) {
+		log.Printf("starling: expected a unit such as tokens or usd, found %s; it is not counted", name)
+		return
+	}
 	for call := starlingCallOf(r); call != nil; call = call.outer {
 		call.mutex.Lock()
 		call.amounts[name] += amount
+		if call.hasEnded { // A handler can outlive its response, as behind http.TimeoutHandler.
+			go call.end(0)
+		}
 		call.mutex.Unlock()
 	}
 }
 
-// SetCostModel names the model whose prices apply to the tokens of r.
+// SetCostModel names the model whose prices apply to the tokens of r. Call it before AddCost.
 func SetCostModel(r *http.Request, model string) {
 	for call := starlingCallOf(r); call != nil; call = call.outer {
 		call.mutex.Lock()
@@ -85,12 +107,14 @@ func SetCostModel(r *http.Request, model string) {
 type starlingKey struct{}
 
 type starlingCall struct {
-	outer   *starlingCall // of an earlier Limit that the request has passed
-	query   url.Values
-	lease   string
-	mutex   sync.Mutex // guards the rest
-	model   string
-	amounts map[string]float64
+	outer    *starlingCall // of an earlier Limit that the request has passed
+	query    url.Values
+	node     string
+	mutex    sync.Mutex // guards the rest
+	lease    string
+	hasEnded bool
+	model    string
+	amounts  map[string]float64
 }
 
 func starlingCallOf(r *http.Request) *starlingCall {
@@ -98,9 +122,11 @@ func starlingCallOf(r *http.Request) *starlingCall {
 	return call
 }
 
-func (call *starlingCall) end(node string, status int) {
+// end reports what has not been reported yet.
+func (call *starlingCall) end(status int) {
 	call.mutex.Lock()
 	defer call.mutex.Unlock()
+	call.hasEnded = true
 	report := url.Values{}
 	switch {
 	case call.lease != "":
@@ -113,12 +139,27 @@ func (call *starlingCall) end(node string, status int) {
 		return
 	}
 	for name, amount := range call.amounts {
+		if starlingWholeUnits.MatchString(name) {
+			amount = math.Ceil(amount)
+		}
 		report.Set(name, strings.TrimSuffix(strconv.FormatFloat(amount, 'f', 6, 64), ".000000"))
 	}
 	if call.model != "" {
 		report.Set("model", call.model)
 	}
-	if answer, _, body := askStarling(http.MethodPost, node+"/v1/report", report); answer != http.StatusOK {
+	call.lease = ""
+	clear(call.amounts)
+	call.send(report, starlingRetriesMax)
+}
+
+const starlingRetriesMax = 5
+
+// send waits only for the first try. A report with a lease counts once, so it can be repeated while a node restarts.
+func (call *starlingCall) send(report url.Values, retries int) {
+	answer, _, body := askStarling(http.MethodPost, call.node+"/v1/report", report)
+	if answer >= 502 && answer <= 504 && report.Has("starling-lease") && retries > 0 {
+		time.AfterFunc(time.Second, func() { call.send(report, retries-1) })
+	} else if answer != http.StatusOK {
 		log.Printf("starling has not taken a report: %d %s", answer, body)
 	}
 }
@@ -150,17 +191,22 @@ func askStarling(method, target string, query url.Values) (int, http.Header, []b
 type starlingWriter struct {
 	http.ResponseWriter
 	request *http.Request
-	status  int // stays 0 if the client has left before
+	status  int
 }
 
+// After a hang-up, a 5xx or an empty 200 may only mean that the handler gave up. Reporting it would make a guess free.
 func (w *starlingWriter) note(status int) {
-	if w.status == 0 && w.request.Context().Err() == nil {
+	if status >= 500 && w.request.Context().Err() != nil {
+		status = 499 // Nodes take this for an unknown status.
+	}
+	if w.status == 0 {
 		w.status = status
 	}
 }
 
 func (w *starlingWriter) WriteHeader(status int) {
-	if status >= http.StatusOK { // Another status follows Early Hints.
+	// Another status follows Early Hints. After a hang-up, a 200 is noted with its body.
+	if status > http.StatusOK || (status == http.StatusOK && w.request.Context().Err() == nil) {
 		w.note(status)
 	}
 	w.ResponseWriter.WriteHeader(status)

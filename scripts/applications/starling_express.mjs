@@ -1,6 +1,10 @@
 // Asks a Starling node before each request of an Express 5 application, and reports its end. See docs/applications.md.
 import { setTimeout as sleep } from "node:timers/promises";
 
+const wholeUnits = /^(hits|requests|bytes|estimated|(input_|output_|cached_|cache_write_)?tokens)$/;
+const currencies = /^(usd|eur|gbp|chf|jpy|cny|inr|krw|brl|cad|aud)$/;
+const retriesMax = 5;
+const abandonedMsMax = 30_000; // Some handlers never end a response whose client has left.
 const calls = new WeakMap(); // A request has one for each middleware that it has passed.
 
 /** Limits each request by its `keys`, unless `skip` returns true for it. Both may be async. */
@@ -15,6 +19,7 @@ export function limit(node, keys, failOpen = true, skip = () => false) {
     const caller = String(query);
     await ending.get(caller); // Otherwise the check could overtake it, and find that call still running.
     const { status, headers, body } = await ask("GET", checkUrl, query);
+    if (status === 400) console.warn(`starling refuses a check: ${body}`);
     for (const [name, value] of headers) {
       if (/ratelimit|retry|anew/.test(name)) response.set(name, value);
     }
@@ -23,22 +28,44 @@ export function limit(node, keys, failOpen = true, skip = () => false) {
     const call = new Call(reportUrl, query, headers.get("starling-lease"));
     calls.set(request, [...(calls.get(request) ?? []), call]);
     if (request.socket?.destroyed) return call.end(); // The client has left during the check.
+    let isHandled = false;
     response.once("close", async () => {
       // Until the headers are sent, statusCode is 200 whatever the outcome.
-      const reported = call.end(response.headersSent ? response.statusCode : "");
+      let outcome = response.headersSent ? response.statusCode : "";
+      if (isHandled && !response.headersSent) outcome = await statusAfterHangUp(response);
+      const reported = call.end(outcome);
       ending.set(caller, reported);
       await reported;
       if (ending.get(caller) === reported) ending.delete(caller);
     });
     if (headers.has("starling-wait")) await sleep(Number(headers.get("starling-wait")));
-    if (!call.hasEnded) next();
+    isHandled = !call.hasEnded;
+    if (isHandled) next();
   };
+}
+
+/** Waits until the handler ends a closed response. No event tells of that. */
+function statusAfterHangUp(response) {
+  return new Promise((resolve) => {
+    const timer = setTimeout(resolve, abandonedMsMax, "").unref();
+    const end = response.end;
+    response.end = (...parts) => {
+      clearTimeout(timer);
+      // A 5xx or an empty 200 may only mean that the handler gave up. Reporting it would make a guess free.
+      const status = response.statusCode;
+      resolve(status >= 500 || (status === 200 && !parts[0]?.length) ? "" : status);
+      return end.apply(response, parts);
+    };
+  });
 }
 
 /** Adds amounts, such as `{ tokens: 1200 }`, to the report of this request. */
 export function addCost(request, { model, ...amounts }) {
   for (const [name, amount] of Object.entries(amounts)) {
     if (!Number.isFinite(amount)) throw new TypeError(`starling: expected a finite number for ${name}, found ${kindOf(amount)}`);
+    if (wholeUnits.test(name) || currencies.test(name)) continue;
+    console.warn(`starling: expected a unit such as tokens or usd, found ${name}; it is not counted`);
+    delete amounts[name];
   }
   for (const call of calls.get(request) ?? []) call.add(model, amounts);
 }
@@ -63,12 +90,19 @@ class Call {
     if (!this.lease && this.amounts.size === 0) return;
     const report = new URLSearchParams(this.lease ? { "starling-lease": this.lease, status } : this.query);
     report.delete("hits");
-    for (const [name, amount] of this.amounts) report.set(name, Number(amount.toFixed(6)));
+    for (const [name, amount] of this.amounts) report.set(name, wholeUnits.test(name) ? Math.ceil(amount) : Number(amount.toFixed(6)));
     if (this.model) report.set("model", this.model);
     this.lease = null;
     this.amounts.clear();
+    await this.send(report, retriesMax);
+  }
+
+  /** Waits only for the first try. A report with a lease counts once, so it can be repeated while a node restarts. */
+  async send(report, retries) {
     const answer = await ask("POST", this.url, report);
-    if (answer.status !== 200) console.warn(`starling has not taken a report: ${answer.status} ${answer.body}`);
+    const mayRetry = [502, 503, 504].includes(answer.status) && report.has("starling-lease") && retries > 0;
+    if (mayRetry) setTimeout(() => this.send(report, retries - 1), 1000);
+    else if (answer.status !== 200) console.warn(`starling has not taken a report: ${answer.status} ${answer.body}`);
   }
 }
 

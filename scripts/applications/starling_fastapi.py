@@ -2,6 +2,7 @@
 import asyncio
 import inspect
 import logging
+import math
 import re
 from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import dataclass, field
@@ -21,6 +22,9 @@ Keys = Mapping[str, str | int | float | UUID | None]
 KeysOf = Callable[[Request], Keys | Awaitable[Keys]]
 Skip = Callable[[Request], bool | Awaitable[bool]]
 log = logging.getLogger(__name__)
+_whole_units = re.compile("hits|requests|bytes|estimated|(input_|output_|cached_|cache_write_)?tokens")
+_currencies = re.compile("usd|eur|gbp|chf|jpy|cny|inr|krw|brl|cad|aud")
+_retries_max = 5
 
 
 def limit(app: Starlette, node: str, keys: KeysOf, fail_open: bool = True, skip: Skip | None = None) -> None:
@@ -37,6 +41,12 @@ def limit(app: Starlette, node: str, keys: KeysOf, fail_open: bool = True, skip:
 
 def add_cost(request: HTTPConnection, model: str | None = None, **amounts: float) -> None:
     """Adds amounts, such as `tokens=1200`, to the report of this request."""
+    for name, amount in list(amounts.items()):
+        if not math.isfinite(amount):
+            raise TypeError(f"starling: expected a finite number for {name}, found {amount}")
+        if not _whole_units.fullmatch(name) and not _currencies.fullmatch(name):
+            log.warning("starling: expected a unit such as tokens or usd, found %s; it is not counted", name)
+            del amounts[name]
     for call in request.scope.get("starling.calls", ()):
         call.model = model or call.model
         for name, amount in amounts.items():
@@ -53,7 +63,7 @@ class _Call:
 
     def take_report(self) -> dict[str, str]:
         """What has not been reported yet."""
-        report = {name: f"{amount:.6f}".removesuffix(".000000") for name, amount in self.amounts.items()}
+        report = {name: str(math.ceil(amount)) if _whole_units.fullmatch(name) else f"{amount:.6f}" for name, amount in self.amounts.items()}
         if report and self.model:
             report["model"] = self.model
         if self.lease:
@@ -68,6 +78,7 @@ class StarlingMiddleware:
     def __init__(self, app: ASGIApp, node: str, keys: KeysOf, fail_open: bool = True, skip: Skip | None = None) -> None:
         self.app, self.node, self.keys, self.fail_open, self.skip = app, node, keys, fail_open, skip
         self._sessions: dict[asyncio.AbstractEventLoop, tuple[ClientSession, asyncio.Task[None]]] = {}
+        self._retries: set[asyncio.Task[None]] = set()  # The event loop does not keep its tasks alive.
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         if scope["type"] not in ("http", "websocket"):
@@ -79,6 +90,8 @@ class StarlingMiddleware:
 
         query = _query_of(await _resolved(self.keys(request)))
         status, headers, body = await self._ask("GET", "/v1/check", query)
+        if status == 400:
+            log.warning("starling refuses a check: %s", body.decode(errors="replace"))
         shown = {name: value for name, value in headers.items() if re.search("(?i)ratelimit|retry|anew", name)}
         if status != 200 and not (status >= 500 and self.fail_open):
             if scope["type"] == "websocket" and "websocket.http.response" not in scope.get("extensions", {}):
@@ -110,9 +123,18 @@ class StarlingMiddleware:
 
     async def _report(self, call: _Call) -> None:
         if report := call.take_report():
-            status, _, body = await asyncio.shield(self._ask("POST", "/v1/report", report))  # A hang-up can cancel this task.
-            if status != 200:
-                log.warning("starling has not taken a report: %d %s", status, body.decode(errors="replace"))
+            await asyncio.shield(self._send(report, _retries_max))  # A hang-up can cancel this task.
+
+    async def _send(self, report: dict[str, str], retries: int, pause_s: float = 0) -> None:
+        """Waits only for the first try. A report with a lease counts once, so it can be repeated while a node restarts."""
+        await asyncio.sleep(pause_s)
+        status, _, body = await self._ask("POST", "/v1/report", report)
+        if status in (502, 503, 504) and "starling-lease" in report and retries > 0:
+            retry = asyncio.create_task(self._send(report, retries - 1, pause_s=1))
+            self._retries.add(retry)
+            retry.add_done_callback(self._retries.discard)
+        elif status != 200:
+            log.warning("starling has not taken a report: %d %s", status, body.decode(errors="replace"))
 
     async def _ask(self, method: str, path: str, query: dict[str, str]) -> tuple[int, Mapping[str, str], bytes]:
         try:

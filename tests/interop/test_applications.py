@@ -9,6 +9,7 @@ import pathlib
 import re
 import select
 import shutil
+import signal
 import socket
 import subprocess
 import sys
@@ -19,6 +20,7 @@ tree = pathlib.Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(tree / "tests/integration"))
 
 from gateways.process import Process, program
+from gateways.service import Service
 from harness import (
     HTTP_PORT,
     ClusterCase,
@@ -49,6 +51,10 @@ app.post("/")(lambda body=fastapi.Body(): fastapi.Response(body, 201, media_type
 @app.post("/login")
 def login(status: int):
     return fastapi.Response(status_code=status)
+@app.post("/cost")
+def cost(request: fastapi.Request):
+    from starling_fastapi import add_cost
+    add_cost(request, total_tokens=7, tokens=100.5)
 @app.post("/fail")
 def fail():
     raise RuntimeError()
@@ -80,7 +86,16 @@ GUIDE
 app.post("/", express.text(), (request, response) => response.status(201).type("text").send(request.body));
 app.post("/login", (request, response) => response.sendStatus(Number(request.query.status)));
 app.post("/fail", () => { throw new Error(); });
-app.post("/silent", () => {});
+app.post("/silent", (request, response) => response.on("close", () => response.end()));
+app.post("/cost", async (request, response) => {
+  (await import("./starling_express.mjs")).addCost(request, { total_tokens: 7, tokens: 100.5 });
+  response.end();
+});
+app.post("/late", (request, response, next) => { console.warn("handling", request.query.status); next(); });
+app.post("/late", (request, response) => response.on("close", () => {
+  process.once("SIGUSR2", () => response.sendStatus(Number(request.query.status)));
+  console.warn("abandoned", request.query.status);
+}));
 app.post("/stream", async (request, response) => {
   const { addCost } = await import("./starling_express.mjs");
   COST;
@@ -90,13 +105,25 @@ app.listen(process.argv[3], process.argv[2]);
 """
 go_server = """
 package main
-import ("io"; "net"; "net/http"; "net/url"; "os"; "strconv")
+import ("io"; "net"; "net/http"; "net/url"; "os"; "os/signal"; "strconv"; "syscall")
 func main() {
     mux := http.NewServeMux()
     mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) { body, _ := io.ReadAll(r.Body); w.WriteHeader(201); w.Write(body) })
     mux.HandleFunc("/login", func(w http.ResponseWriter, r *http.Request) { status, _ := strconv.Atoi(r.FormValue("status")); w.WriteHeader(status) })
     mux.HandleFunc("/fail", func(http.ResponseWriter, *http.Request) { panic("failed") })
     mux.HandleFunc("/silent", func(w http.ResponseWriter, r *http.Request) { <-r.Context().Done() })
+    mux.HandleFunc("/cost", func(w http.ResponseWriter, r *http.Request) { AddCost(r, "total_tokens", 7); AddCost(r, "tokens", 100.5) })
+    mux.HandleFunc("/late", func(w http.ResponseWriter, r *http.Request) {
+        println("handling", r.FormValue("status"))
+        <-r.Context().Done()
+        resumed := make(chan os.Signal, 1)
+        signal.Notify(resumed, syscall.SIGUSR2)
+        status, _ := strconv.Atoi(r.FormValue("status"))
+        println("abandoned", status)
+        <-resumed
+        if r.FormValue("cost") != "" { COST }
+        http.Error(w, "late", status)
+    })
     mux.HandleFunc("/stream", func(w http.ResponseWriter, r *http.Request) {
         COST
         w.(http.Flusher).Flush()
@@ -236,6 +263,20 @@ class WebSockets:
                                                 "Sec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\n")
 
 
+class HangUps:
+    def test_an_abandoned_call_lasts_until_its_handler_gives_a_status(self):
+        node = self.node_with(f"limits: [{{requests: 9, per: {long_window()[0]}}}], count_statuses: [401], at_once: 1, lease: 1h")
+        app = self.app()
+        for status, failed, unknown in ((200, 0, 0), (401, 1, 0), (500, 1, 1)):
+            with self.begin(app, f"POST /late?status={status}"):
+                wait_until("the handler", lambda status=status: f"handling {status}" in app.log())
+            wait_until("the hang-up", lambda status=status: f"abandoned {status}" in app.log())
+            self.assertEqual(ask(app).status, 429)
+            app.signal(signal.SIGUSR2)
+            wait_equal(f"the outcomes after {status}", lambda: [sum(counts(node, each, "limits")) for each in ("open", "failed", "without_status")],
+                       [0, failed, unknown])
+
+
 class LooseTypes:
     def test_async_keys_may_be_numbers_or_absent_and_wrong_types_raise(self):
         self.node_with("limits: [{requests: 1, per: year}]")
@@ -292,6 +333,26 @@ class Middleware:
             self.assertEqual(status_of(connection), 200)
         wait_equal("the hit of the check and the price", lambda: counts(node), [1 + 2 * 2400])
 
+    def test_a_misspelled_unit_is_logged_and_a_fraction_is_rounded_up(self):
+        node, app = self.node_with("limits: [{tokens: 1000, per: year}]"), self.app()
+        self.assertEqual(ask(app, target="/cost").status, 200)
+        wait_equal("the hit of the check and the tokens", lambda: counts(node), [1 + 101])
+        self.assertIn("found total_tokens", app.log())
+
+    def test_a_report_with_a_lease_is_repeated_after_the_response(self):
+        node, is_back = self.node_with("limits: [{tokens: 1000, per: year}], expected_cost: 5"), threading.Event()
+
+        def drop_reports(message):
+            if message.startswith(b"POST") and not is_back.is_set():
+                raise ConnectionResetError
+
+        self.addCleanup(Service(self.subnet.host(9), node, drop_reports).close)
+        app = self.app(node=9)
+        self.assertEqual(ask(app, target="/cost").status, 200)
+        wait_until("the first try", lambda: "does not answer" in app.log())
+        is_back.set()
+        wait_equal("the tokens", lambda: counts(node), [101])
+
     def test_the_delay_rule_passes_more_than_its_burst(self):
         self.cluster(1, config=self.rules(rule_of("bursts.md", "delay: 2s")))
         app = self.app(key="starling-wait")
@@ -336,7 +397,9 @@ class Middleware:
 
     def test_a_query_that_the_node_refuses_does_not_pass(self):
         self.cluster(1)
-        self.assertEqual(ask(self.app(key="hits")).status, 400)
+        app = self.app(key="hits")
+        self.assertEqual(ask(app).status, 400)
+        self.assertRegex(app.log(), "starling refuses a check: .*hits")
 
     def test_it_fails_open_or_closed_while_no_node_answers(self):
         apps = [self.app(), self.app(fail_open=False)]
@@ -393,7 +456,7 @@ print(*(TestClient(outer).get("/v1/").status_code for _ in range(3)))
         self.assertIn("Access-Control-Allow-Origin", request(apps[0].address, app_port, "/", headers=headers).headers)
 
 
-class Express(Middleware, LooseTypes, ApplicationCase):
+class Express(Middleware, HangUps, LooseTypes, ApplicationCase):
     language = "js"
     shortest = """
 import { limit } from "./starling_express.mjs";
@@ -404,13 +467,37 @@ import { limit } from "./starling_express.mjs";
 app.use(limit("http://127.0.0.1:8080", async (request) => JSON.parse(request.get("X-User"))));
 """
 
+    def test_an_abandoned_call_ends_even_if_its_handler_never_answers(self):
+        node = self.node_with("at_once: 1, lease: 1h")
+        hurry = "const later = setTimeout; globalThis.setTimeout = (run, ms, ...rest) => later(run, ms === 30000 ? 1 : ms, ...rest);"
+        app = self.app(lines=self.shortest + hurry)
+        with self.begin(app, "POST /late?status=200"):
+            wait_until("the handler", lambda: "handling" in app.log())
+        wait_equal("the running calls", lambda: sum(counts(node, "running", "at_once")), 0)
 
-class Go(Middleware, WebSockets, ApplicationCase):
+
+class Go(Middleware, HangUps, WebSockets, ApplicationCase):
     language = "go"
     shortest = """
 keys := func(r *http.Request) url.Values { return url.Values{"user": {r.Header.Get("X-User")}} }
 handler := Limit(mux, "http://127.0.0.1:8080", keys, true)
 """
+
+    def test_a_cost_counts_after_a_timeout_has_ended_the_call(self):
+        node = self.node_with("limits: [{tokens: 9000, per: year}], expected_cost: 5")
+        app = self.app(lines=self.shortest.replace("mux", 'http.TimeoutHandler(mux, 1, "")'))
+        self.assertEqual(ask(app, target="/late?status=200&cost=1").status, 503)
+        wait_until("the handler", lambda: "abandoned" in app.log())
+        app.signal(signal.SIGUSR2)
+        wait_equal("the tokens", lambda: counts(node), [1200])
+
+    def test_an_address_may_end_with_a_slash_and_needs_a_scheme(self):
+        self.node_with("limits: [{requests: 1, per: year}]")
+        app = self.app(lines=self.shortest.replace(":8080", ":8080/"))
+        self.assertEqual([ask(app).status for _ in range(2)], [201, 429])
+        bare = self.start("bare", *self.go_command(shutil.copytree(shipped, self.directory / "bare"), self.shortest.replace("http://", "")))
+        self.assertNotEqual(bare.wait_exit(), 0)
+        self.assertIn("expected an address such as", bare.log())
 
 
 class Together(ApplicationCase):
