@@ -16,8 +16,8 @@
 
 enum { starling_nodes_max = 32 };
 /// Reported for a request that ends while it waits. The service has not seen it, so `count_statuses` should
-/// give its hit back. Without a status, the hit would stay.
-enum { starling_unserved_status = NGX_HTTP_SERVICE_UNAVAILABLE };
+/// give its hit back. Without a status, the hit would stay. Nodes accept up to 999, and rules list up to 599.
+enum { starling_unserved_status = 999 };
 
 typedef struct {
   const ngx_str_t* node;

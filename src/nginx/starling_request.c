@@ -325,7 +325,7 @@ static ngx_int_t report_costs(ngx_http_request_t* r) {
   const ngx_array_t* costs = last->costs != NULL ? last->costs : state->location->costs;
   const ngx_uint_t status = r->err_status != 0 ? r->err_status : r->headers_out.status;  // as $status
   // A call that is cut off during a later check, or refused, has cost nothing.
-  if (state->waiter.question != NULL)
+  if (state->waiter.question != NULL || state->outcome == unavailable)
     end_calls(state, starling_unserved_status, NULL, costs);
   else
     end_calls(state, status, state->outcome < rejected ? r : NULL, costs);

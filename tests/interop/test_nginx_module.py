@@ -430,7 +430,7 @@ class Faults(ModuleCase):
 class Overload(ModuleCase):
     lines = by_key + "starling_cost tokens=5;"
     timeout = "60s"
-    one_failure = 'rules: [{name: login, match: {principal: "*"}, limits: [{requests: 1, per: 366d}], count_statuses: [401]}]'
+    one_failure = 'rules: [{name: login, match: {principal: "*"}, limits: [{requests: 1, per: 366d}], count_statuses: [4xx, 5xx]}]'
 
     def slowed(self, node, variant="open"):
         slow = self.enterContext(SlowNode(self.subnet.host(9), node))
