@@ -392,8 +392,12 @@ void Membership::on_tick(Instant now, Effects& effects, Due& due) {
   greet(now, interval, due);
   census_stale_ = census_stale_ || (last_tick_ < cached_until_ && cached_until_ <= now);
   last_tick_ = now;
-  next_tick_ =
-      now + std::min(interval / ticks_per_interval, now < hurried_until_ ? hurried_interval : tick_max);
+  // Fewer heartbeats must not make the questions about a silent peer rarer, or its death later.
+  const bool is_inquiring = interval == interval_medium && std::ranges::any_of(peers_, [](const auto& item) {
+                              return item.second.state == PeerState::suspect;
+                            });
+  next_tick_ = now + std::min((is_inquiring ? interval_fast : interval) / ticks_per_interval,
+                              now < hurried_until_ ? hurried_interval : tick_max);
 }
 
 void Membership::greet(Instant now, Duration interval, Due& due) {
