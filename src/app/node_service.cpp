@@ -12,6 +12,7 @@
 #include "base/endpoint.hpp"
 #include "health/logs/override_texts.hpp"
 #include "metrics/page.hpp"
+#include "rules/matching.hpp"
 
 namespace starling {
 
@@ -59,17 +60,8 @@ bool NodeService::is_rule_key(std::string_view key) {
   if (const auto rules = node_.rules(); rules != rule_keys_source_.lock()) {
     rule_keys_source_ = rules;
     rule_keys_.clear();
-    const auto add = [&](const auto& part) {
-      for (const Matcher& matcher : part.match) rule_keys_.insert(matcher.key);
-    };
-    for (const Rule& rule : rules->rules) {
-      if (rule.is_sent) continue;
-      add(rule);
-      if (rule.by) rule_keys_.insert(rule.by->begin(), rule.by->end());
-      std::ranges::for_each(rule.overrides, add);
-      std::ranges::for_each(rule.enforcing, add);
-      std::ranges::for_each(rule.ignoring, add);
-    }
+    for (const Rule& rule : rules->rules)
+      if (!rule.is_sent) for_each_used_key(rule, [&](std::string_view each) { rule_keys_.emplace(each); });
   }
   return rule_keys_.contains(key);
 }

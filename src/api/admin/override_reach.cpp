@@ -65,17 +65,6 @@ std::string misfit(const std::vector<Matcher>& match, const Rule& rule) {
   return {};
 }
 
-void add_used_keys(const Rule& rule, std::set<std::string_view>& keys) {
-  const auto add = [&](const auto& part) {
-    for (const Matcher& matcher : part.match) keys.insert(matcher.key);
-  };
-  add(rule);
-  std::ranges::for_each(rule.overrides, add);
-  std::ranges::for_each(rule.enforcing, add);
-  std::ranges::for_each(rule.ignoring, add);
-  for_each_caller_key(rule, [&](std::string_view key) { keys.insert(key); });
-}
-
 }  // namespace
 
 OverrideReach::OverrideReach(const RuleSet& rules, const std::vector<OverrideView>& overrides)
@@ -179,7 +168,7 @@ std::string OverrideReach::unused_key(const RuntimeOverride& what) const {
   const auto [used, is_new] = used_keys_.try_emplace(rule);
   if (is_new)
     for (const Rule& each : rule != nullptr ? std::span(rule, 1) : std::span(rules_.rules))
-      add_used_keys(each, used->second);
+      for_each_used_key(each, [&keys = used->second](std::string_view key) { keys.insert(key); });
   for (const Matcher& matcher : what.match)
     if (!used->second.contains(matcher.key))
       return fmt::format("it reaches nobody unless the gateway sends the key {}; {} the keys [{}]",

@@ -65,4 +65,17 @@ bool fits(const Rule& rule, const Descriptor& descriptor);
 /// keys.
 bool fits(const Rule& rule, const Descriptor& descriptor, std::vector<std::string_view>& principal);
 
+/// Visits each key that the rule has in any place, some of them several times.
+template <class Visit>
+void for_each_used_key(const Rule& rule, const Visit& visit) {
+  const auto visit_match = [&](const auto& part) {
+    for (const Matcher& matcher : part.match) visit(matcher.key);
+  };
+  visit_match(rule);
+  for (const Override& other : rule.overrides) visit_match(other);
+  for (const Caller& caller : rule.enforcing) visit_match(caller);
+  for (const Caller& caller : rule.ignoring) visit_match(caller);
+  for_each_caller_key(rule, visit);
+}
+
 }  // namespace starling
