@@ -38,8 +38,8 @@ class EngineAdmin {
 
   /// Sets a runtime override, here and by gossip on all nodes. It replaces the one with the same
   /// subject, but a temporary one only covers a lasting one. It may name a rule that this node does not have
-  /// (yet). Each node compares `expires_at` with its own wall clock. Errors (state unchanged): table_full;
-  /// bad_field, detail: the OverrideFlaw.
+  /// (yet). Each node compares `expires_at` with its own wall clock.
+  /// Errors (state unchanged): table_full; bad_field, detail: the OverrideFlaw.
   Result<OverrideView> set_override(const RuntimeOverride& what, std::optional<WallTime> expires_at,
                                     std::string_view set_by, Instant now, WallTime wall, Effects& effects) {
     parts_.last_wall = wall;

@@ -25,6 +25,7 @@ ClusterState LiveOrigins::cluster_state(Instant now, WallTime wall) {
       .isolated = is_isolated,
       .has_old_peer = has_old_peer_,
       .all_know_labels = all_know_labels_,
+      .all_know_outcomes = all_know_outcomes_,
       .is_joining = is_joining,
       .may_lack_counts = may_lack_counts_,
       .paused_for = paused_for,
@@ -38,6 +39,7 @@ ClusterState LiveOrigins::cluster_state(Instant now, WallTime wall) {
 void LiveOrigins::find() {
   has_old_peer_ = false;
   all_know_labels_ = true;
+  all_know_outcomes_ = true;
   clock_lead_ms_ = 0;
   is_live_.assign(gossip_.origin_rows_count(), false);
   distances_.by_origin.resize(is_live_.size());
@@ -48,6 +50,7 @@ void LiveOrigins::find() {
     if (!peer.live()) continue;
     has_old_peer_ = has_old_peer_ || !peer.can(wire::Feature::leases);
     all_know_labels_ = all_know_labels_ && peer.can(wire::Feature::labels);
+    all_know_outcomes_ = all_know_outcomes_ && peer.can(wire::Feature::outcomes);
     shares_by_demand_ = shares_by_demand_ && peer.can(wire::Feature::regions);
     clock_lead_ms_ = std::max(clock_lead_ms_, -peer.clock_skew_ms - 1);  // clocks are rounded to 1 ms
     holds_buckets = holds_buckets && peer.can(wire::Feature::held_buckets);

@@ -44,6 +44,7 @@ class LiveOrigins {
   bool shares_by_demand_ = false;
   bool has_old_peer_ = false;
   bool all_know_labels_ = true;
+  bool all_know_outcomes_ = true;
 };
 
 }  // namespace starling

@@ -234,6 +234,8 @@ void Limiter::count_calls_and_refunds(const Request& request, AppliedLimits& app
     if (limit.given_back > 0 && applied.lease_end != LeaseEnd::ended)
       note(usage_.give_back(limit.account(), limit.given_back, Refunds::charge_awaited, around, counters)
                .uncounted);
+    if (limit.given_back > 0 && applied.lease_end != LeaseEnd::ended && has_outcomes(limit))
+      usage_.give_back(outcomes_of(limit.account(), Outcome::failed), limit.given_back, {}, around, counters);
     if (limit.given_back > 0 || (limit.has_cost && limit.status.held > 0)) {
       const Balance after = usage_.balance(limit, around, counters);
       limit.status.used = after.used();

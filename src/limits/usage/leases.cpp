@@ -32,18 +32,21 @@ constexpr Duration brief_place_lasts = std::chrono::seconds(1);
 
 OpenPlace place_under(const Rule& rule, const ClusterState& around) {
   if (!rule.count_open) return OpenPlace::none;
+  if (!around.all_know_outcomes) return OpenPlace::lasting;
   return !rule.count_statuses.empty() && around.paused_for > gateways_wait ? OpenPlace::brief
                                                                            : OpenPlace::lasting;
 }
 
-bool takes_place(const AppliedLimit& limit) {
+bool takes_place(const AppliedLimit& limit, const ClusterState& around) {
+  // An older node would refuse the whole lease, with the costs of all its rules.
+  if (!limit.status.counted && !around.all_know_outcomes) return false;
   return has_outcomes(limit) && limit.begins_call && limit.status.hits > 0 && limit.is_charged_if_passed();
 }
 
 std::vector<OpenCalls::Place> places_of(const AppliedLimits& applied, const ClusterState& around) {
   std::vector<OpenCalls::Place> places;
   for (const AppliedLimit& limit : applied.all) {
-    if (!takes_place(limit)) continue;
+    if (!takes_place(limit, around)) continue;
     const bool is_brief = place_under(*limit.rule, around) == OpenPlace::brief;
     places.push_back(
         {.account = limit.account(),
@@ -112,7 +115,7 @@ void Leases::list_budgets(const AppliedLimits& applied, const ClusterState& arou
                            .place = place_under(*limit.rule, around)});
       budgets.back().slides = budgets.back().slides || account.meter.slides();
       const bool is_freed_here =
-          takes_place(limit) && (!status.counted || budgets.back().place == OpenPlace::brief);
+          takes_place(limit, around) && (!status.counted || budgets.back().place == OpenPlace::brief);
       const bool is_charged = status.counted && !is_freed_here && account.holder.expected_cost == 0 &&
                               limit.is_charged_if_passed();
       const Bucket& bucket = account.meter.bucket();

@@ -109,7 +109,7 @@ Words words_of(Incident incident) {
     case Incident::sent_names_full:
       return {LogLevel::warn, seconds(60), "requests send limits under more than 10000 names"};
     case Incident::reports_refused:
-      return {LogLevel::warn, seconds(60), "reports of calls were refused and dropped"};
+      return {LogLevel::warn, seconds(60), "reports of calls were refused, in whole or in part"};
     default:
       return {};
   }
