@@ -77,8 +77,9 @@ class Edits(ClusterCase):
 
     def test_an_override_that_drops_a_budget_says_so(self):
         node = self.node(1, config=self.write("n1.yaml", "plan", amount="usd: 25")).wait_ready()
-        self.assertIn("the budget per month is no longer counted", self.say(node, "override set --rule plan --limit 25usd/1month"))
-        self.assertNotIn("its budget", self.say(node, "override set --rule plan --limit 30usd/366d"))
+        self.assertIn("the budget per 366d is no longer counted", self.say(node, "override set --rule plan --limit 25usd/1month"))
+        self.say(node, "override delete --rule plan")
+        self.assertNotIn("no longer counted", self.say(node, "override set --rule plan --limit 30usd/366d"))
 
     def test_an_override_is_given_and_shown_in_the_unit_of_its_rule(self):
         node = self.node(1, config=self.write("n1.yaml", "plan", amount="usd: 25")).wait_ready()

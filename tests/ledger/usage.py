@@ -40,7 +40,7 @@ class Usage(NamedTuple):
         need, spent = max(hits, 1), self.booked + self.slid_in()
         reasons = {}
         if spent.high + need > self.limit:
-            reasons["limit"] = self._wait(need)
+            reasons["limit"] = self.wait(need)
         if spent.low + need <= self.limit:
             with_call = spent + self.held() + self.mean.at_least(1)
             if self.running.high and with_call.high > self.limit:
@@ -49,7 +49,7 @@ class Usage(NamedTuple):
                 reasons["none"] = ZERO
         return reasons
 
-    def _wait(self, need: int) -> Span:
+    def wait(self, need: int) -> Span:
         if self.previous is None:
             return exactly(self.left_ms)
         return Span(self._slides_out(self.previous.low, self.booked.low, need, rounding=1),

@@ -67,7 +67,10 @@ class Verdict:
             used |= usage.used()
         expect("remainder", about, (exactly(limit.amount) - used).at_least(0), row["remaining"])
         if row["denial"] == "none" and not wait.high:
-            expect("end of window", about, exactly(usage.left_ms) + self._slack, row["reset_ms"])
+            reset = exactly(usage.left_ms)
+            if after is not usage and row["remaining"] == 0:  # "a spent sliding window resets when the next request fits"
+                reset = after._replace(booked=(booked + exactly(hits)).at_least(0)).wait(hits)
+            expect("end of window", about, reset + self._slack, row["reset_ms"])
         return wait
 
     def _compare_at_once(self, terms: Terms) -> Span:

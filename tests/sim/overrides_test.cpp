@@ -64,7 +64,7 @@ TEST_SUITE("sim.overrides") {
     CHECK(simulation.overrides_disagreement(simulation.overrides_known()).empty());
   }
 
-  TEST_CASE("at 20 % loss a change reaches all of ten nodes within two heartbeats") {
+  TEST_CASE("at 20 % loss a change reaches all of ten nodes within 400 ms") {
     int late = 0;
     for (std::uint64_t seed = 1; seed <= 30; ++seed) {
       SimulationOptions options = small_cluster(seed, 10, 100, 10);

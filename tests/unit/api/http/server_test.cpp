@@ -385,9 +385,9 @@ TEST_SUITE("http.server") {
     fixture.echo.on_drain = [&] { fixture.server->drain(); };
     const auto idle = fixture.connect();
     CHECK(fixture.ask(*idle, get("/i")).size() == 1);
-    const auto all = fixture.ask_once(get("/drain") + get("/never"));
-    REQUIRE(all.size() == 1);
-    CHECK(all[0].has("Connection: close"));
+    const auto all = fixture.ask_once(get("/drain") + get("/read-already"));
+    REQUIRE(all.size() == 2);
+    CHECK(all[1].has("Connection: close"));
     CHECK(fixture.wait(*idle, [&] { return idle->ended(); }));
     CHECK(pump(fixture.loop, [&] { return fixture.server->drained(); }));
   }
