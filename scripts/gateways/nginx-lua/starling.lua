@@ -236,12 +236,15 @@ end
 local function answers_others(node, options) return (ngx.now() - node.answered_at) * 1000 < options.timeout_ms / 2 end
 
 -- Returns the answer; or nil and the reason, which is "overload" if the node is there but there are too many checks.
-local function consult(node, request, options)
+local function consult(node, request, options, keep_turn)
   if node.hangs then return nil, "that it still hangs" end
   local asked_at = ngx.now()
   -- A check keeps waiting while the node answers those before it. If all gave up, nobody would see the late answers. The node would
   -- then seem to hang, and a flood would pass. `answered_up_to` is when the newest answered check was sent.
-  local function is_queued() return answers_others(node, options) and (node.answered_up_to - asked_at) * 1000 < options.timeout_ms / 2 end
+  local function is_queued()
+    if keep_turn then keep_turn() end
+    return answers_others(node, options) and (node.answered_up_to - asked_at) * 1000 < options.timeout_ms / 2
+  end
   local answer, problem, was_kept = try(request, options, is_queued)
   if not answer and was_kept and problem ~= "timeout" then -- the node closed this idle connection a moment ago
     answer, problem = try(request, options, is_queued)
@@ -277,7 +280,9 @@ local function consult_in_turn(node, request, options)
   end
   if turns.free:count() <= -waiting_max or not turns.free:wait(turn_timeouts_max * timeout_s) then return nil, "overload" end
   turns.ends_at[turn] = ngx.now() + 2 * timeout_s
-  local answer, problem = consult(node, request, options)
+  local answer, problem = consult(node, request, options, function()
+    turns.ends_at[turn] = turns.ends_at[turn] and ngx.now() + 2 * timeout_s
+  end)
   end_turn(turns, turn)
   return answer, problem
 end
