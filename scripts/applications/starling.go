@@ -81,6 +81,10 @@ var (
 
 // AddCost adds an amount, such as 1200 "tokens", to the report of r. After that report, it sends another.
 func AddCost(r *http.Request, name string, amount float64) {
+	if math.IsNaN(amount) || math.IsInf(amount, 0) {
+		log.Printf("starling: expected a finite number for %s, found %v; it is not counted", name, amount)
+		return
+	}
 	if !starlingWholeUnits.MatchString(name) && !starlingCurrencies.MatchString(name) {
 		log.Printf("starling: expected a unit such as tokens or usd, found %s; it is not counted", name)
 		return

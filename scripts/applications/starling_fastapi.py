@@ -48,6 +48,8 @@ def add_cost(request: HTTPConnection, model: str | None = None, **amounts: float
             log.warning("starling: expected a unit such as tokens or usd, found %s; it is not counted", name)
             del amounts[name]
     for call in request.scope.get("starling.calls", ()):
+        if call.has_ended:
+            log.warning("starling: the request has ended, so this cost is not counted; add it in the handler or a BackgroundTask")
         call.model = model or call.model
         for name, amount in amounts.items():
             call.amounts[name] = call.amounts.get(name, 0) + amount
@@ -58,6 +60,7 @@ class _Call:
     query: dict[str, str]
     lease: str | None
     status: int | None = None
+    has_ended: bool = False
     model: str | None = None
     amounts: dict[str, float] = field(default_factory=dict)
 
@@ -119,6 +122,7 @@ class StarlingMiddleware:
             call.status = call.status or 500
             raise
         finally:
+            call.has_ended = True
             await self._report(call)
 
     async def _report(self, call: _Call) -> None:
