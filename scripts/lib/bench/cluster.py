@@ -36,7 +36,6 @@ class Callers(NamedTuple):
     prefix: str  # of their names, which selects the rule
     rule: dict[str, Any]
     are_new: bool = False  # otherwise Zipf
-    time_share: float = 1  # under a limit of 5, the cost settles sooner
 
 
 def _per_minute(requests: int, **more: object) -> dict[str, Any]:
@@ -46,11 +45,11 @@ def _per_minute(requests: int, **more: object) -> dict[str, Any]:
 zipf, new, zipf_strict, bucket, login = "Zipf, 60/1m", "all new, 5/1m", "Zipf, 100/1m, strict", "Zipf, 10/1s, burst 20", "Zipf, logins"
 # Cheap cases come first, because the last counts of a case are sent during the next one.
 cases = {zipf: Callers("zipf", _per_minute(60)),
-         new: Callers("new", _per_minute(5), are_new=True, time_share=0.5),
+         new: Callers("new", _per_minute(5), are_new=True),
          zipf_strict: Callers("hundred", _per_minute(100, admission="strict")),
          bucket: Callers("bucket", {"limits": [{"requests": 10, "per": "1s", "burst": 20}]}),
-         f"{new}, strict": Callers("strict", _per_minute(5, admission="strict"), are_new=True, time_share=0.5),
-         login: Callers("login", _per_minute(5, count_statuses=[401, 403], ban=["5m", "1h", "1d"]), time_share=0.5)}
+         f"{new}, strict": Callers("strict", _per_minute(5, admission="strict"), are_new=True),
+         login: Callers("login", _per_minute(5, count_statuses=[401, 403], ban=["5m", "1h", "1d"]))}
 rival_cases = (zipf, new)  # it has only fixed windows, and asks Redis once whatever the limit
 goals: dict[tuple[str, str, str], dict[str, float]] = {
     ("3", zipf, "cpu"): {"ratio_at_most": 0.5}, ("10", zipf, "cpu"): {"ratio_at_most": 0.5}, ("30", zipf, "cpu"): {"ratio_at_most": 0.6},
@@ -134,15 +133,14 @@ def _round(who: str, count: int, build: pathlib.Path, folder: pathlib.Path, seco
         cluster = (Cluster(strict.start_rival(hosts, folder, running), lambda: _redis_traffic(hosts[0])) if who == strict.rival
                    else _start_nodes(hosts, build, folder, running))
         _load(cases[zipf], "warm", hosts, build, folder, seconds / 4)
-        _rest(min(seconds, 0.6))
-        found = {"idle": _spent(cluster, lambda: _rest(min(seconds, 1)))}
+        _rest(min(seconds, 1))
+        found = {"idle": _spent(cluster, lambda: _rest(seconds / 2))}
         for name, callers in cases.items():
             if who == strict.rival and name not in rival_cases:
                 found[name] = found[new if callers.are_new else zipf]
                 continue
-            case_s = seconds * callers.time_share
-            found[name] = _spent(cluster, functools.partial(_load, callers, "", hosts, build, folder, case_s))
-            found[name]["rate"] = found[name]["units"] / case_s
+            found[name] = _spent(cluster, functools.partial(_load, callers, "", hosts, build, folder, seconds))
+            found[name]["rate"] = found[name]["units"] / seconds
         return found | {"end": {"memory": cluster.memory_mib()}}
 
 
@@ -179,6 +177,6 @@ Sums of all processes, for one request. They share the machine, and get {rate:,}
 {least:,.0f}. Zipf is over a million callers. CPU and bytes include heartbeats, and packets do not. Bytes include the headers of IP and UDP or
 TCP. The client's own traffic is left out. Memory is what the processes hold after all cases, without their code.
 
-A case lasts {raw["seconds"]:g} s, or half of that under a limit of 5. The rival has only fixed windows, so its 60/1m stands beside all Zipf cases.
+A case lasts {raw["seconds"]:g} s. The rival has only fixed windows, so its 60/1m stands beside all Zipf cases.
 Logins have [the rule with bans](../../docs/bans.md) and come by HTTP. Each is reported after {logins.login_s:g} s, and {100 * logins.failing_share:g} % fail.
 """}
