@@ -32,10 +32,11 @@ struct BucketHold {
     if (bucket.burst / TokenBucket::held_back_divisor >= Hits{4} * around.nodes_count) return {};
     const Ticks excess =
         Ticks{std::min(burst_max, bucket.burst)} * bucket.hit_ticks() / 8 + bucket.hit_ticks();
-    const Ticks early = std::min(Ticks{around.hold_ms_max} * bucket.rate, excess / 2);
-    const auto hits = static_cast<Hits>((excess - early) / bucket.hit_ticks());
-    if (hits == 0) return {};
-    return {.hits = hits, .early_ms = static_cast<std::uint64_t>(early / bucket.rate)};
+    // Rounded up, so that it covers all hits that wait.
+    const auto early_ms = std::min<std::uint64_t>(around.hold_ms_max, divided_up(excess / 2, bucket.rate));
+    const Ticks hits = (excess - Ticks{early_ms} * bucket.rate) / bucket.hit_ticks();
+    if (hits <= 0) return {};
+    return {.hits = static_cast<Hits>(hits), .early_ms = early_ms};
   }
 
   /// What the flush rule must take for the rest of the limit, so that the watchers allow `hits` and no more.
