@@ -447,6 +447,19 @@ print(*(TestClient(outer).get("/v1/").status_code for _ in range(3)))
         done = subprocess.run([python, "-Bc", script], cwd=shipped, capture_output=True, text=True, timeout=60 * patience(), check=False)
         self.assertEqual((done.stdout, done.stderr), ("404 404 429\n", ""))
 
+    def test_a_cost_after_the_end_of_the_request_is_logged(self):
+        node = self.node_with("limits: [{tokens: 1000, per: year}], expected_cost: 5")
+        app = self.app(lines=self.shortest + """
+from starling_fastapi import add_cost
+@app.post("/detached")
+async def detached(request: fastapi.Request):
+    add_cost(request, tokens=100)
+    asyncio.current_task().add_done_callback(lambda _: add_cost(request, tokens=7))
+""")
+        self.assertEqual(ask(app, target="/detached").status, 200)
+        wait_equal("the tokens", lambda: counts(node), [100])
+        wait_equal("the warnings", lambda: app.log().count("this cost is not counted"), 1)
+
     def test_preflights_are_free_only_if_cors_answers_them(self):
         self.node_with("limits: [{requests: 0, per: 1m}]")
         cors = 'from fastapi.middleware.cors import CORSMiddleware; app.add_middleware(CORSMiddleware, allow_origins=["*"])'
@@ -490,6 +503,18 @@ handler := Limit(mux, "http://127.0.0.1:8080", keys, true)
         wait_until("the handler", lambda: "abandoned" in app.log())
         app.signal(signal.SIGUSR2)
         wait_equal("the tokens", lambda: counts(node), [1200])
+
+    def test_a_cost_that_is_not_finite_is_logged_and_the_others_count(self):
+        node = self.node_with("limits: [{tokens: 1000, per: year}], expected_cost: 5")
+        app = self.app(lines=self.shortest + """
+mux.HandleFunc("/divided", func(w http.ResponseWriter, r *http.Request) {
+    zero := 0.0
+    for _, amount := range []float64{100, 0 / zero, 1 / zero, -1 / zero} { AddCost(r, "tokens", amount) }
+})
+""")
+        self.assertEqual(ask(app, target="/divided").status, 200)
+        wait_equal("the tokens", lambda: counts(node), [100])
+        self.assertEqual(re.findall("a finite number for tokens, found (.*);", app.log()), ["NaN", "+Inf", "-Inf"])
 
     def test_an_address_may_end_with_a_slash_and_needs_a_scheme(self):
         self.node_with("limits: [{requests: 1, per: year}]")
