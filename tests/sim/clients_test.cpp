@@ -5,22 +5,11 @@
 
 #include <list>
 
-#include "rules_file/config_file.hpp"
-
 namespace starling::sim {
 namespace {
 
 enum class Mishap : std::uint8_t { crash, pause, restart, lone_start, full_table, skew };
 constexpr std::array mishap_names{"crash", "pause", "restart", "lone start", "full table", "skew"};
-
-SimulationOptions written_options(std::uint64_t seed, std::size_t nodes, const std::string& rules) {
-  SimulationOptions options = small_cluster(seed, nodes, 1, 1);
-  options.check_every_step = false;
-  const auto config = parse_config("rules: [" + rules + "]", "drawn");
-  if (!config) FAIL(config.error().front().to_string());
-  options.rules = config->rules;
-  return options;
-}
 
 struct BanRules {
   std::string text;
@@ -144,6 +133,10 @@ TEST_SUITE("sim.clients") {
       "a client at 80 % is never banned or sent away for long, and a flood or a guesser is always banned") {
     const auto [first, last] = seeds_from("CLIENT_SEEDS", "1:120");
     for (std::uint64_t seed = first; seed <= last; ++seed) run_clients(seed);
+  }
+
+  TEST_CASE("good requests at a node whose window begins early take no room at the others") {
+    for (const std::uint64_t seed : {30137, 30425}) run_clients(seed);
   }
 
   TEST_CASE("a node that starts alone, or wakes from a pause, empties no bucket and still enforces it") {

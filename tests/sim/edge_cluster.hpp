@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <numeric>
 
+#include "rules_file/config_file.hpp"
 #include "support.hpp"
 
 namespace starling::sim {
@@ -22,6 +23,16 @@ inline SimulationOptions edge_options(std::uint64_t seed, std::size_t nodes, Hit
   options.rules.rules[0].admission = Admission::strict;
   options.rules.rules[0].when_isolated = isolated;
   options.rules.rules.push_back(filler);
+  return options;
+}
+
+/// `rules`: the items of a YAML list, with commas between them.
+inline SimulationOptions written_options(std::uint64_t seed, std::size_t nodes, const std::string& rules) {
+  SimulationOptions options = small_cluster(seed, nodes, 1, 1);
+  options.check_every_step = false;
+  const auto config = parse_config("rules: [" + rules + "]", "drawn");
+  if (!config) FAIL(config.error().front().to_string());
+  options.rules = config->rules;
   return options;
 }
 

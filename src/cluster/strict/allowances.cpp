@@ -140,7 +140,9 @@ wire::Ceiling Allowances::admitted_here(const Account& account, WallTime wall) c
   if (begins_empty(account)) return here;
   CounterId next = account.counter;
   ++next.window.id.value;
-  here.current += share_of(own_origin, gossip_.counts_as(), next);
+  // The asker does not read that window yet, so it cannot subtract the refunds itself.
+  here.current += saturating_sub(share_of(own_origin, gossip_.counts_as(), next),
+                                 share_of(own_origin, gossip_.counts_as(), refunds_of(next)));
   // A stake does not tell a bucket from a sliding window, which has no floors.
   const TokenBucket::Floors floors = TokenBucket::floors_of(account.counter, counters_);
   here.floor = floors.current;
