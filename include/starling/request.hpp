@@ -147,6 +147,7 @@ enum class Denial : std::uint8_t {
   in_flight,  ///< hits are left, but calls that are running will probably use them up
   unproved,   ///< hits may be left, but the peers have not confirmed it in time (`admission: strict`)
   banned,     ///< the caller has broken the limit before, and its ban has not ended
+  crowded,    ///< a shared limit is running out, and the caller has used its share of it (`shrinks_with`)
 };
 
 /// The text for JSON and logs.
@@ -172,6 +173,8 @@ constexpr std::string_view name(Denial denial) {
       return "unproved";
     case Denial::banned:
       return "banned";
+    case Denial::crowded:
+      return "crowded";
   }
   return "unknown";
 }
@@ -302,6 +305,8 @@ struct LimitStatus {
   std::uint64_t paused_ms = 0;
   /// True: another rule with `quota_mode` has more room, so a client need not heed this limit.
   bool is_bypassed = false;
+  /// What `shrinks_with` takes from `limit` at present. `remaining` allows for it.
+  std::uint64_t shrunk_by = 0;
 
   /// What `unlimited`, `window_s` and `period` say together.
   constexpr LimitKind kind() const {

@@ -42,6 +42,8 @@ Json limit_view_document(const LimitView& limit) {
                    {"enforced", limit.enforced},
                    {"denial", name(limit.denial)}};
   if (limit.banned_for_ms > 0) document["banned_for_ms"] = limit.banned_for_ms;
+  if (!limit.shrinks_with.empty())
+    document.update({{"shrinks_with", limit.shrinks_with}, {"shrunk_to", limit.shrunk_to}});
   if (limit.expires_at) document["expires_at"] = time_text(*limit.expires_at);
   if (limit.open + limit.failed + limit.without_status > 0)
     document.update(
@@ -54,6 +56,9 @@ Json missing_keys_document(const RuleSet& set, std::string_view domain, const De
   const auto in_full = [&](std::string_view text) {
     return text.empty() ? std::string_view(set.domain) : text;
   };
+  std::set<std::string_view> shared;  // they decide on this caller's share, whatever their keys are
+  for (const Rule& rule : set.rules)
+    if (!rule.shrinks_with.empty() && fits(rule, given)) shared.insert(rule.shrinks_with);
   Json list = Json::array();
   for (const Rule& rule : set.rules) {
     if (list.size() == rules_with_missing_keys_max) break;
@@ -66,7 +71,7 @@ Json missing_keys_document(const RuleSet& set, std::string_view domain, const De
       else
         has_given_key = true;
     });
-    if (!has_given_key) continue;
+    if (!has_given_key && !shared.contains(rule.name)) continue;
     if (in_full(rule.domain) != in_full(domain)) keys.emplace("domain");
     const bool applies = keys.empty();
     if (applies) {

@@ -56,6 +56,7 @@ void append_explanation(std::string& out, const Decision& decision, const Explai
                    name(limit.unit), limit.held);
     if (limit.kind() == LimitKind::calendar) fmt::format_to(append, R"(,"period":"{}")", name(limit.period));
     if (limit.rate > 0) fmt::format_to(append, R"(,"rate":{},"per_s":{})", limit.rate, limit.per_s);
+    if (limit.shrunk_by > 0) fmt::format_to(append, R"(,"shrunk_to":{})", limit.limit - limit.shrunk_by);
     if (limit.paused_ms > 0) out += R"(,"paused":true)";
     if (!decision.allowed && &limit == decision.tightest) out += R"(,"decides":true)";
     out += '}';

@@ -43,6 +43,8 @@ std::string_view passing_reason(Denial denial) {
       return "the rate limiter has no room for a new caller";
     case Denial::banned:
       return "banned for breaking the limit";
+    case Denial::crowded:
+      return "the service is busy, and this caller has used its share";
     default:
       return {};
   }

@@ -62,6 +62,12 @@ void add_terms(const LabelledRules& rules, FamilyList& out) {
   out.gauge("starling_rule_learning", "1 if the rule is in learning mode, and so denies nothing.");
   for (const auto& [index, rule] : rules)
     out.add({{"domain", rule.domain}, {"rule", rule.name}}, rule.figures.terms.learning ? 1.0 : 0.0);
+  out.gauge(
+      "starling_rule_share_ratio",
+      "The part of their limits that shrinks_with leaves the callers of a rule now. Do not sum over nodes.");
+  for (const auto& [index, rule] : rules)
+    if (const auto& part = rule.figures.present_part)
+      out.add({{"domain", rule.domain}, {"rule", rule.name}}, *part);
 }
 
 void add_spending(const LabelledRules& rules, FamilyList& out) {

@@ -93,6 +93,7 @@ std::string denial_in_words(const Json& limit) {
         render_age(number_of(limit, "banned_for_ms")));
   if (number_of(limit, "limit", 1) == 0) return "it is blocked by a limit of 0";
   if (denial == "in_flight") return "running calls hold the rest of " + terms_in_words(limit);
+  if (denial == "crowded") return "it has used its present share";
   if (denial == "limit") return fmt::format("the limit of {} is used up", terms_in_words(limit));
   return fmt::format("the reason is `{}`; `starling doctor` tells more", denial);
 }
@@ -113,6 +114,10 @@ std::vector<std::string> remarks_on_limit(const Json& limit) {
                     limit.contains("expires_at") ? ", until " + text_of(limit, "expires_at") : ""));
   if (source == "request" && member_of(limit, "limit").is_null())
     remarks.emplace_back("gets its limit from requests, and this node does not know that of this caller");
+  if (limit.contains("shrinks_with"))
+    remarks.push_back(fmt::format("shrinks with rule {}: the present share is {} of {}",
+                                  text_of(limit, "shrinks_with"), amount_of(limit, "shrunk_to"),
+                                  terms_in_words(limit)));
   if (limit.contains("open"))
     remarks.push_back(fmt::format("counts per {}: {} failed, {} still open, {} without a status",
                                   text_of(limit, "per"), amount_of(limit, "failed"), amount_of(limit, "open"),

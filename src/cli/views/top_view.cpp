@@ -43,7 +43,9 @@ std::string limit_of(const Json& row) {
     return fmt::format("{}/{} (burst {})", amount_of(row, "rate", true), text_of(row, "per"),
                        amount_of(row, "limit"));
   const std::string window = format_limit_window(static_cast<std::uint32_t>(number_of(row, "window_s")));
-  return fmt::format("{}/{}", amount_of(row, "limit", true), window);
+  const bool has_shrunk = row.contains("shrunk_to") && number_of(row, "shrunk_to") < number_of(row, "limit");
+  return fmt::format("{}/{}{}", amount_of(row, "limit", true), window,
+                     has_shrunk ? fmt::format(" (now {})", amount_of(row, "shrunk_to")) : "");
 }
 
 std::string usage_of(const Json& row) {

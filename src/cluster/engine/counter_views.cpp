@@ -83,6 +83,10 @@ LimitView limit_view(const AppliedLimit& limit, std::optional<Hits> amount, cons
   // It was judged by the amount that was sent for another caller.
   if (amount != status.limit && limit.ban_ms == 0)
     view.denial = amount && status.used >= *amount ? Denial::limit : Denial::none;
+  if (status.kind() == LimitKind::fixed) {
+    view.shrinks_with = limit.rule->shrinks_with;
+    view.shrunk_to = status.limit - status.shrunk_by;
+  }
   if (!has_outcomes(limit)) return view;
   const auto hits_of = [&](Outcome outcome) {
     return from.usage.balance(outcomes_of(limit.account(), outcome), from.around, from.counters).counted();

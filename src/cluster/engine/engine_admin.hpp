@@ -105,9 +105,9 @@ class EngineAdmin {
     return parts_.top.suggest(query, parts_.live_origins.cluster_state(now, wall), effects);
   }
   std::vector<Nearness> nearness() { return parts_.top.survey().nearness(); }
-  std::vector<RuleFigures> rule_figures(WallTime wall) {
+  std::vector<RuleFigures> rule_figures(Instant now, WallTime wall) {
     parts_.overrides.apply_if_changed(std::nullopt, wall);
-    return parts_.limiter.rule_figures();
+    return parts_.limiter.rule_figures(parts_.live_origins.cluster_state(now, wall), parts_.counters);
   }
   /// One page of what the callers of calendar limits have used.
   tl::expected<UsagePage, UsageRefusal> usage(const UsageQuery& query, Instant now, WallTime wall);

@@ -122,6 +122,8 @@ struct LimitView {
   Hits open = 0;
   Hits failed = 0;
   Hits without_status = 0;
+  std::string shrinks_with = {};
+  Hits shrunk_to = 0;  ///< with `shrinks_with`: what the caller may use at present
 };
 
 /// A runtime override, and how it was set: by which client, on which node and when.

@@ -4,6 +4,8 @@
 #include <cmath>
 #include <utility>
 
+#include "callers/principal_text.hpp"
+#include "limiter/fair_shares.hpp"
 #include "usage/corrections.hpp"
 
 namespace starling {
@@ -94,6 +96,16 @@ std::uint64_t CounterReader::banned_for_s(const Reading& reading) const {
   const CounterId ban =
       ban_counter(limiter_.hash(), {reading.name->caller, limiter_.index().tag(*rule)}, around_.wall);
   return (Ban::read(ban, counters_).left_ms(around_.wall) + 999) / 1000;
+}
+
+std::optional<Hits> CounterReader::shrunk_to(const Reading& reading) const {
+  if (!reading.name || !reading.is_limit_known || reading.account.kind != LimitKind::fixed)
+    return std::nullopt;
+  const auto rule = limiter_.find_rule(reading.name->rule);
+  if (!rule || limiter_.rules().rules[*rule].shrinks_with.empty()) return std::nullopt;
+  const std::vector<Entry> entries = read_principal(&limiter_.rules().rules[*rule], reading.name->principal);
+  const auto part = limiter_.present_part(*rule, {.entries = entries}, around_, counters_);
+  return part ? std::optional(shrunk(reading.name->limit, *part)) : std::nullopt;
 }
 
 std::optional<CounterReader::Reading> CounterReader::read(const CounterId& id, bool needs_name) const {

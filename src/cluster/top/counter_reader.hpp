@@ -60,6 +60,8 @@ class CounterReader {
   std::optional<PresentLimit> present_limit(std::uint32_t rule, const CounterId& id) const;
   /// Seconds until the ban of this caller ends; 0: it has none.
   std::uint64_t banned_for_s(const Reading& reading) const;
+  /// What `shrinks_with` leaves of the limit of this caller; nothing without it, or if that is not known.
+  std::optional<Hits> shrunk_to(const Reading& reading) const;
   /// False if the label of the counter names another rule. Then its name need not be asked for.
   bool may_be_of(const CounterId& id, std::string_view rule) const;
   /// As in `CallerTerms`. Also true if the rules have changed since `prepare`.

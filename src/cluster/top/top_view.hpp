@@ -59,6 +59,7 @@ struct TopRow {
       0;  ///< above 0: the row is a ban, `used` has its seconds left, and `rule` needs no name
   bool is_limit_known = true;      ///< false: `limit` has no meaning, although the row is `named`
   std::uint64_t banned_for_s = 0;  ///< above 0: the rule has banned this caller
+  std::optional<Hits> shrunk_to = {};  ///< what `shrinks_with` leaves of `limit` at present
 
   /// 1 is the whole limit. For a limit of 0, any hit gives the largest value.
   double usage() const {

@@ -252,7 +252,7 @@ NodeCounts Monitor::counts(const SavedCounts& saved) const {
                     .costs_estimated = costs_.estimated(),
                     .costs_unpriced = incidents_.view(Incident::unpriced, Loop::now()).total,
                     .rule_set = engine_->shared_rules(),
-                    .rule_figures = engine_->admin().rule_figures(Loop::wall()),
+                    .rule_figures = engine_->admin().rule_figures(Loop::now(), Loop::wall()),
                     .nearness = engine_->admin().nearness()};
 }
 

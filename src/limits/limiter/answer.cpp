@@ -121,6 +121,15 @@ std::uint64_t next_wait_ms(const AppliedLimit& limit, const Balance& after, Wall
   return std::max(limit.meter.wait_ms(limit.account(), after, used_max, wall), limit.ban_ms);
 }
 
+/// A share follows the other callers, so the end of the window says nothing about when it has room.
+void tell_of_share(LimitStatus& status) {
+  constexpr std::uint64_t crowded_wait_ms = 1000;
+  const Hits left = saturating_sub(status.limit - status.shrunk_by, status.used);
+  if (status.denial == Denial::crowded || (status.allowed && left == 0 && status.remaining > 0))
+    status.reset_ms = crowded_wait_ms;
+  status.remaining = std::min(status.remaining, left);
+}
+
 /// A denied client will try again. So this changes the status to what the limit would answer next.
 void judge_retry(AppliedLimit& limit) {
   LimitStatus& status = limit.status;
@@ -172,6 +181,7 @@ void explain(AppliedLimits& applied, const Usage& usage, const ClusterState& aro
                           : reset_ms_of(limit, around.wall);
     if (status.denial == Denial::limit || status.denial == Denial::held_back)
       status.reset_ms += Turns::further_wait_ms(limit, around);
+    if (status.shrunk_by > 0) tell_of_share(status);
     const bool will_retry = !decision.allowed && status.enforced && !limit.has_cost;
     if (will_retry) judge_retry(limit);
     if (will_retry || limit.meter.is_bucket())

@@ -384,6 +384,12 @@ inline bool LimitFinder::match_rules(RuleIndex::Domain& domain, const Asked& ask
   });
 }
 
+void LimitFinder::find_of_rule(std::uint32_t rule, const Descriptor& caller, WallTime wall,
+                               AppliedLimits& applied) {
+  const Request request{.descriptors = std::span(&caller, 1)};
+  add_folded(rule, {request, caller, wall, wall, applied, 1});
+}
+
 void LimitFinder::find(const Request& request, WallTime wall, WallTime began, AppliedLimits& applied) {
   applied.all.clear();
   applied.traits = {.delay_ms_max = request.delay_ms_max};

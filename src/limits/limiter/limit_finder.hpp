@@ -33,6 +33,8 @@ class LimitFinder {
 
   /// Fills `applied`. `began`: when the call began that the request reports, which selects calendar periods.
   void find(const Request& request, WallTime wall, WallTime began, AppliedLimits& applied);
+  /// Adds the limits that one rule has for this caller, whether or not it matches.
+  void find_of_rule(std::uint32_t rule, const Descriptor& caller, WallTime wall, AppliedLimits& applied);
 
   /// Returns the old rules.
   IndexedRules replace_rules(IndexedRules rules);

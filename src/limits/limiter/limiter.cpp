@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "limiter/answer.hpp"
+#include "limiter/fair_shares.hpp"
 #include "usage/bucket_hold.hpp"
 #include "usage/outcomes.hpp"
 
@@ -136,6 +137,7 @@ CountedDecision Limiter::judge_all(AppliedLimits& applied, const ClusterState& a
   decision.counters = {applied.counters.data(), decision.applied.size()};
   decision.truncated = applied.traits.truncated;
   bool all_allow = true;
+  bool one_shrinks = false;
   for (AppliedLimit& limit : applied.all) {
     if (limit.status.unlimited) continue;
     limit.row = counters.find(limit.counter, limit.row);
@@ -143,7 +145,9 @@ CountedDecision Limiter::judge_all(AppliedLimits& applied, const ClusterState& a
     write_status(limit, around, limit.status);
     if (applied.traits.has_bans) decision.has_banned |= bans_.deny(limit, around.wall, counters);
     all_allow = all_allow && limit.status.allowed;
+    one_shrinks |= !limit.rule->shrinks_with.empty();
   }
+  if (one_shrinks && !shrink_limits(applied)) all_allow = false;
   if (!all_allow) combine_verdicts(applied, decision);
   return decision;
 }
@@ -267,10 +271,19 @@ IndexedRules Limiter::replace_rules(IndexedRules rules) {
   return old;
 }
 
-std::vector<RuleFigures> Limiter::rule_figures() {
+std::optional<double> Limiter::present_part(std::uint32_t rule, const Descriptor& caller,
+                                            const ClusterState& around, const CounterTable& counters) {
+  return starling::present_part(rules().rules[rule], index().terms(rule, caller).learning, caller, finder_,
+                                usage_, around, counters);
+}
+
+std::vector<RuleFigures> Limiter::rule_figures(const ClusterState& around, const CounterTable& counters) {
   std::vector<RuleFigures> all(std::min(rules().rules.size(), RuleTallies::tallies_max));
-  for (std::uint32_t rule = 0; rule < all.size(); ++rule)
+  for (std::uint32_t rule = 0; rule < all.size(); ++rule) {
     all[rule] = {.terms = index().usual_terms(rule), .spent = usage_.spending().of(index().tag(rule))};
+    if (!rules().rules[rule].shrinks_with.empty())
+      all[rule].present_part = present_part(rule, {}, around, counters);
+  }
   return all;
 }
 

@@ -4,7 +4,8 @@
 /// limits. A decision has four steps, which pass on one `AppliedLimit` for each of these limits:
 ///
 /// 1. `find` the limits, by the rules alone (`LimitFinder`).
-/// 2. `judge` each by what the caller has used (`Usage`). The request passes if all allow it.
+/// 2. `judge` each by what the caller has used (`Usage`), and by its share (`fair_shares.hpp`). The request
+///    passes if all allow it.
 /// 3. `count` it in all. A denied request is not counted, so a flood neither fills the counter table nor
 ///    prolongs the denial. A limit in learning mode is judged and counted, but never denies.
 /// 4. `explain` the result to the client (`answer.hpp`).
@@ -133,7 +134,10 @@ class Limiter {
   }
 
   /// Of the first rules, as many as have tallies. Valid until rules or runtime overrides change.
-  std::vector<RuleFigures> rule_figures();
+  std::vector<RuleFigures> rule_figures(const ClusterState& around, const CounterTable& counters);
+  /// As in `fair_shares.hpp`.
+  std::optional<double> present_part(std::uint32_t rule, const Descriptor& caller, const ClusterState& around,
+                                     const CounterTable& counters);
   /// Verdicts per rule since the start, without those of `look`.
   const RuleTallies& tallies() const { return tallies_; }
 

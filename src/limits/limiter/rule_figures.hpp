@@ -9,6 +9,7 @@ namespace starling {
 struct RuleFigures {
   Terms terms;  ///< of callers without an override of their own
   Spending::Totals spent;
+  std::optional<double> present_part = {};  ///< under `shrinks_with`, if all callers share one bucket
 };
 
 }  // namespace starling

@@ -37,7 +37,7 @@ enum class RuleVerdict : std::uint8_t {
 inline constexpr std::array<std::string_view, 4> rule_verdict_names{"allowed", "learning_denied", "exceeded",
                                                                     "denied"};
 
-using DenialCounts = std::array<std::uint64_t, static_cast<std::size_t>(Denial::banned) + 1>;
+using DenialCounts = std::array<std::uint64_t, static_cast<std::size_t>(Denial::crowded) + 1>;
 
 /// For metrics and display. Views are valid until rules are replaced.
 struct RuleTally {

@@ -171,6 +171,7 @@ struct Rule {
   bool count_open = true;        ///< false: under `count_statuses`, a call counts only when it has failed
   std::string message = {};      ///< for denied clients; plain text
   bool is_sent = false;  ///< it stands for a limit that requests send (`sent_limit.hpp`), and is in no file
+  std::string shrinks_with = {};  ///< the rule with the bucket that its callers share; may be empty
 
   /// The name in the keys of its counters, and in its runtime overrides.
   const std::string& counted_name() const { return renamed_from.empty() ? name : renamed_from; }

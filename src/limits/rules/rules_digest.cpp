@@ -102,6 +102,7 @@ class Digest {
         .list(33, rule.count_statuses, std::identity())
         .text(34, rule.message)
         .number(35, rule.count_open ? 0 : 1)
+        .text(36, rule.shrinks_with)
         .number(19, rule.at_once ? 1 + *rule.at_once : 0)
         .number(20, rule.expected_cost)
         .number(21, rule.lease_s)

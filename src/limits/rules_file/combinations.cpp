@@ -40,12 +40,19 @@ auto clashes_of(const Rule& rule) {
   const RuleTrait holds_no_place{"`count_open: false`", !rule.count_open};
   const RuleTrait guarded{"`admission: guarded`", rule.admission == Admission::guarded};
   const RuleTrait strict{"`admission: strict`", rule.admission == Admission::strict};
+  const RuleTrait shrinks{"`shrinks_with`", !rule.shrinks_with.empty()};
   constexpr std::string_view own_rule =
       "give `ban` a rule of its own, with a higher limit per second, minute or hour and `count_denied: all`";
   constexpr std::string_view two_rules = "write a rule for each of the two";
   constexpr std::string_view no_alternative =
       "write a rule for each of the two; the one without `quota_mode` then always applies";
   return std::to_array<Clash>({
+      {shrinks, delay, "remove `delay` and `burst`, and let clients wait by Retry-After"},
+      {shrinks, burst, "write `algorithm: sliding_window` instead, and keep `burst` in the shared rule"},
+      {shrinks, calendar, two_rules},
+      {shrinks, counts_denied, "move `count_denied` to a rule of its own, with a higher limit and `ban`"},
+      {shrinks, quota_mode, "remove `quota_mode`, because callers can already use what others leave"},
+      {shrinks, no_limits, "add the limit that one caller may use alone, because `at_once` does not shrink"},
       {burst,
        {"`algorithm: sliding_window`", rule.algorithm == Algorithm::sliding_window},
        "remove `algorithm`, because a bucket has no window"},
@@ -77,6 +84,20 @@ auto clashes_of(const Rule& rule) {
   });
 }
 
+bool tells_callers_apart(const Rule& rule) {
+  bool has_key = false;
+  for_each_caller_key(rule, [&](std::string_view) { has_key = true; });
+  return has_key;
+}
+
+/// Windows of one length share their counter, whatever the amounts. Buckets do so only if they are equal.
+bool splits_bucket(const Override& other, const Rule& rule) {
+  if (other.limits.empty() || std::ranges::count(other.limits, Hits{0}, &Limit::requests) > 0) return false;
+  return std::ranges::any_of(rule.limits, [&](const Limit& own) {
+    return own.burst > 0 && std::ranges::count(other.limits, own) == 0;
+  });
+}
+
 void warn_of_odd_ban(YamlReader& reader, Place place, const Rule& rule) {
   if (!any_limit(rule, [](const Limit& limit) { return limit.requests > 0; }))
     return reader.warn(place,
@@ -94,9 +115,7 @@ void warn_of_odd_ban(YamlReader& reader, Place place, const Rule& rule) {
     reader.warn(place, fmt::format("rule: ban: the limit may still be used up after the first ban, and then "
                                    "the next request begins another one; write at least {}",
                                    format_duration(std::chrono::seconds(spent_s))));
-  bool has_callers = false;
-  for_each_caller_key(rule, [&](std::string_view) { has_callers = true; });
-  if (!has_callers)
+  if (!tells_callers_apart(rule))
     reader.warn(place,
                 "rule: ban: all callers of this rule share one counter, so they are banned together; add a "
                 "key such as `client_ip: \"*\"`");
@@ -110,6 +129,11 @@ void check_combinations(YamlReader& reader, Place place, const Rule& rule) {
       return reader.error(place,
                           fmt::format("rule: {} does not work with {}; {}", one.name, other.name, remedy));
   if (!rule.ban_s.empty()) warn_of_odd_ban(reader, place, rule);
+  if (!tells_callers_apart(rule) &&
+      std::ranges::any_of(rule.overrides, [&](const Override& other) { return splits_bucket(other, rule); }))
+    reader.warn(place,
+                "rule: overrides: callers with other limits do not count in the shared bucket, so more than "
+                "its limit passes in all; give them a rule of their own instead, so that both apply");
 }
 
 }  // namespace starling

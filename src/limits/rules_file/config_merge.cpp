@@ -13,6 +13,7 @@
 #include "rules_file/ban_reach.hpp"
 #include "rules_file/match_reader.hpp"
 #include "rules_file/replacement_check.hpp"
+#include "rules_file/sharing_check.hpp"
 
 namespace starling {
 namespace {
@@ -41,6 +42,7 @@ class Merge {
   void take_names();
   void check_first_names();
   void check_replacements();
+  void check_sharing();
   void warn_of_twins();
   void warn_of_defaults();
   void warn_of_idle_bans();
@@ -233,13 +235,44 @@ void Merge::check_replacements() {
   }
 }
 
+void Merge::check_sharing() {
+  for (const auto& named : by_name_) {
+    ConfigDocument& document = *named.second.document;
+    const PlacedRule& placed = *named.second.placed;
+    const Rule& rule = placed.rule;
+    if (rule.shrinks_with.empty() || !placed.sound) continue;
+    const auto say = [&](std::vector<ConfigError>& list, const std::string& text) {
+      complain(list, document, placed.place, "rule: shrinks_with: " + text);
+    };
+    const auto found = by_name_.find(rule.shrinks_with);
+    if (found == by_name_.end()) {
+      say(document.errors,
+          fmt::format(
+              "expected the name of a rule, found {}; name the rule with the bucket that the callers share",
+              in_quotes(rule.shrinks_with)));
+      continue;
+    }
+    const PlacedRule& shared = *found->second.placed;
+    if (!shared.sound) continue;
+    if (domain_of(*found->second.document) != domain_of(document))
+      say(document.errors,
+          fmt::format(
+              "{} belongs to another domain, so no request matches both rules; move them into one domain",
+              in_quotes(rule.shrinks_with)));
+    else if (const std::string refusal = sharing_refusal(rule, shared.rule); !refusal.empty())
+      say(document.errors, refusal);
+    else
+      for (const std::string& warning : sharing_warnings(rule, shared.rule)) say(document.warnings, warning);
+  }
+}
+
 /// Equal for rules that could be one rule with the limits of both. Empty if the rule has parts that would
 /// then apply to the other limits too.
 std::string merging_key(const Rule& rule) {
   if (rule.quota_mode || !rule.overrides.empty() || !rule.enforcing.empty() || !rule.ignoring.empty())
     return {};
   if (rule.has_bucket() || !rule.ban_s.empty() || !rule.count_statuses.empty() || !rule.message.empty() ||
-      !rule.ignore_case.empty())
+      !rule.ignore_case.empty() || !rule.shrinks_with.empty())
     return {};
   std::string key = fmt::format("{}:{}:{}:{}:{}:{}:{}:{}:{}:{}:{}:{}:{}", rule.exact, rule.unlimited,
                                 name(rule.unit), rule.expected_cost, rule.lease_s, name(rule.algorithm),
@@ -400,6 +433,7 @@ tl::expected<ConfigFile, std::vector<ConfigError>> Merge::run() {
   take_names();
   check_first_names();
   check_replacements();
+  check_sharing();
   warn_of_twins();
   warn_of_defaults();
   warn_of_idle_bans();

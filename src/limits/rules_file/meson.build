@@ -16,6 +16,7 @@ rules_file_lib = static_library('starling_rules_file',
   'replacement_check.cpp',
   'rule_reader.cpp',
   'sent_reader.cpp',
+  'sharing_check.cpp',
   'yaml_reader.cpp',
   dependencies: [limiter_dep, yaml_dep], override_options: whole_folder)
 rules_file_dep = declare_dependency(link_with: rules_file_lib, dependencies: [limiter_dep, yaml_dep])

@@ -153,6 +153,10 @@ void RuleReader::read_plain_keys(const YamlNode& node) {
        {"count_statuses",
         [&](const YamlNode& value) { rule_.count_statuses = read_statuses(reader_, value); }},
        {"count_open", flag("rule: count_open", rule_.count_open)},
+       {"shrinks_with",
+        [&](const YamlNode& value) {
+          rule_.shrinks_with = reader_.read_name(value, "rule: shrinks_with").value_or("");
+        }},
        {"message", [&](const YamlNode& value) { rule_.message = read_message(reader_, value); }},
        {"renamed_from", [&](const YamlNode& value) {
           rule_.renamed_from = reader_.read_name(value, "rule: renamed_from").value_or("");

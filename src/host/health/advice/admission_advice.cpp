@@ -38,6 +38,11 @@ void advise_on_shaping(const NodeStatus& status, AdviceList& out) {
         "Rule {} bans for failures, which node {} is too old to tell from open requests. Failures that end "
         "there begin no ban here. Finish the upgrade.",
         in_quotes(status.admission.needs_outcomes), shown(*status.peer_without_outcomes));
+  else if (status.peer_without_outcomes && !status.admission.shrinking.empty())
+    out.add("rule_needs_upgrade",
+            "Rule {} has `shrinks_with`, which node {} is too old for. Heavy callers can empty the shared "
+            "bucket there. Finish the upgrade.",
+            in_quotes(status.admission.shrinking), shown(*status.peer_without_outcomes));
   constexpr std::uint64_t unknown_min = 5;  // clients that hang up have no status either
   if (const CallTotals& calls = status.counts.calls;
       calls.statuses_known == 0 && calls.statuses_unknown >= unknown_min)
@@ -94,6 +99,7 @@ AdmissionFacts admission_facts(const RuleSet& rules, Duration strict_wait) {
     if (rule.is_sent || rule.has_bucket() || !rule.ban_s.empty() || !rule.count_statuses.empty())
       facts.needs_new_nodes = rule.name;
     if (!rule.ban_s.empty() && !rule.count_statuses.empty()) facts.needs_outcomes = rule.name;
+    if (!rule.shrinks_with.empty()) facts.shrinking = rule.name;
     if (rule.admission == Admission::strict) {
       facts.has_strict = true;
       if (rule.when_isolated == WhenIsolated::deny) facts.needs_all_nodes = true;

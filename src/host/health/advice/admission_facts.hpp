@@ -28,6 +28,7 @@ struct AdmissionFacts {
   std::optional<Overshoot> overshoot = {};  ///< from `OvershootWatch`
   std::string needs_new_nodes = {};         ///< a rule with a key that 0.3.0 does not know
   std::string needs_outcomes = {};          ///< a rule with `count_statuses` and `ban`
+  std::string shrinking = {};               ///< a rule with `shrinks_with`
 };
 
 }  // namespace starling

@@ -15,10 +15,10 @@ namespace {
 constexpr std::string_view rule_of_requests = "(request)";  // as in the metrics
 
 /// One bit for each reason and each of the three messages.
-std::uint32_t saying_of(const LimitStatus& status) {
-  static_assert(3 * DenialCounts().size() <= 32);
+std::uint64_t saying_of(const LimitStatus& status) {
+  static_assert(3 * DenialCounts().size() <= 64);
   const unsigned message = !status.enforced ? 0 : status.exceeded ? 1 : 2;
-  return 1U << (3 * static_cast<unsigned>(status.denial) + message);
+  return std::uint64_t{1} << (3 * static_cast<unsigned>(status.denial) + message);
 }
 
 std::uint64_t first_second_of(const Window& window) {
@@ -43,7 +43,7 @@ void DenialLog::on_denied(const Request& request, const CountedDecision& decisio
 
 /// Remembers the denial. Returns true if it must be logged.
 bool DenialLog::note(const CounterId& counter, const LimitStatus& status, Instant now, WallTime wall) {
-  const std::uint32_t saying = saying_of(status);
+  const std::uint64_t saying = saying_of(status);
   const auto found = rows_.find(counter);
   if (found != rows_.end() && (found->second.said & saying) != 0) return false;
   if (found == rows_.end() && rows_.size() >= rows_max && now >= forget_again_) forget(now, wall);

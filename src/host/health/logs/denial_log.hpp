@@ -60,7 +60,7 @@ class DenialLog {
 
  private:
   struct Row {
-    std::uint32_t said = 0;     ///< bit set: the kinds of line that were logged
+    std::uint64_t said = 0;     ///< bit set: the kinds of line that were logged
     std::uint32_t lasts_s = 0;  ///< from the beginning of its window; a calendar period may outlast that
   };
 

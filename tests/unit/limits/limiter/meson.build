@@ -5,6 +5,7 @@ unit_sources = files(
   'call_rules_test.cpp',
   'clue_book_test.cpp',
   'envoy_semantics_test.cpp',
+  'fair_shares_test.cpp',
   'guard_test.cpp',
   'kong_semantics_test.cpp',
   'limiter_allocation_test.cpp',

@@ -65,7 +65,8 @@ TEST_SUITE("rules_file.config_file_text") {
           "at_once, "
           "expected_cost, lease, retry_after_max, unlimited, "
           "algorithm, admission, when_isolated, when_full, count_denied, learning, overrides, enforcing, "
-          "ignoring, replaces, ignore_case, ban, count_statuses, count_open, message, renamed_from");
+          "ignoring, replaces, ignore_case, ban, count_statuses, count_open, shrinks_with, message, "
+          "renamed_from");
   }
 
   TEST_CASE("columns count characters") {

@@ -1,0 +1,102 @@
+#include "rules_file/sharing_check.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "base/amount_text.hpp"
+#include "base/shown_text.hpp"
+#include "rules/duration_text.hpp"
+
+namespace starling {
+namespace {
+
+/// A bucket for fewer calls is often empty by chance, and then denies quiet callers too.
+constexpr Hits shared_calls_min = 20;
+/// How many times longer or shorter than the fill time of the bucket a window may be.
+constexpr std::uint64_t window_factor_max = 4;
+
+bool has_burst(const Limit& limit) {
+  return limit.burst > 0;
+}
+
+std::uint64_t fill_s_of(const Limit& bucket) {
+  return divided_up(bucket.span_ms(), 1000);
+}
+
+/// Empty if each of these windows suits one of the shared buckets.
+std::string odd_window_warning(const std::vector<Limit>& limits, const Rule& shared) {
+  const std::uint64_t fill_s = fill_s_of(*std::ranges::find_if(shared.limits, has_burst));
+  for (const Limit& own : limits) {
+    const auto suits = [&](const Limit& bucket) {
+      return has_burst(bucket) && own.window_s <= window_factor_max * fill_s_of(bucket) &&
+             fill_s_of(bucket) <= window_factor_max * own.window_s;
+    };
+    if (own.requests == 0 || std::ranges::any_of(shared.limits, suits)) continue;
+    return fmt::format(
+        "a window of {0} {1}, because the bucket of {2} fills in {3}; write the limit with `per: {3}`, and "
+        "move other windows to a rule without `shrinks_with`",
+        format_limit_window(own.window_s),
+        own.window_s > fill_s ? "denies callers for what they used long ago" : "makes the shares too small",
+        in_quotes(shared.name), format_duration(std::chrono::seconds(fill_s)));
+  }
+  return {};
+}
+
+}  // namespace
+
+std::string sharing_refusal(const Rule& rule, const Rule& shared) {
+  const std::string other = in_quotes(shared.name);
+  const std::string example = fmt::format("`limits: [{{{}: 200, per: 1s, burst: 400}}]`", name(shared.unit));
+  if (&shared == &rule)
+    return "expected another rule, found this one; name a rule with `match: {}` and a bucket, such as " +
+           example;
+  if (!shared.shrinks_with.empty())
+    return fmt::format(
+        "{} shrinks itself, and chains do not work; let both name the rule with the shared bucket", other);
+  if (shared.quota_mode)
+    return fmt::format("{} has `quota_mode`, so it need not deny; remove that, and give its limit a `burst`",
+                       other);
+  if (shared.limits.empty())
+    return fmt::format("expected a bucket in {}, found {}; give it the rate to share, such as {}", other,
+                       shared.at_once ? "only `at_once`, which would leave slots idle" : "`unlimited`",
+                       example);
+  if (std::ranges::none_of(shared.limits, has_burst))
+    return fmt::format(
+        "expected a bucket in {}, found only windows, which share badly; give it a limit with `burst`, such "
+        "as {}",
+        other, example);
+  if (std::ranges::any_of(shared.limits, [](const Limit& limit) { return limit.delay_ms > 0; }))
+    return fmt::format(
+        "{} has `delay`, which needs an empty bucket; remove `delay`, and let clients wait by Retry-After",
+        other);
+  if (std::ranges::count(rule.replaces, shared.name) > 0)
+    return fmt::format(
+        "this rule also replaces {}, so it would never shrink; remove the name from `replaces`", other);
+  return {};
+}
+
+std::vector<std::string> sharing_warnings(const Rule& rule, const Rule& shared) {
+  std::vector<std::string> warnings;
+  const Hits burst_min = shared_calls_min * std::max<Hits>(shared.expected_cost, 1);
+  if (std::ranges::any_of(shared.limits,
+                          [&](const Limit& limit) { return has_burst(limit) && limit.burst < burst_min; }))
+    warnings.push_back(
+        fmt::format("the bucket of {} holds fewer than {} requests, so quiet callers will be denied too; "
+                    "write a `burst` of at least {}",
+                    in_quotes(shared.name), shared_calls_min, format_amount(burst_min, shared.unit)));
+  if (rule.algorithm != Algorithm::sliding_window)
+    warnings.emplace_back(
+        "a fixed window forgets at its end which callers are heavy; add `algorithm: sliding_window`");
+  if (rule.unit == shared.unit && (rule.expected_cost > 0) != (shared.expected_cost > 0))
+    warnings.push_back(
+        fmt::format("running calls count in only one of this rule and {}; give both the same `expected_cost`",
+                    in_quotes(shared.name)));
+  std::string odd = odd_window_warning(rule.limits, shared);
+  for (const Override& other : rule.overrides)
+    if (odd.empty()) odd = odd_window_warning(other.limits, shared);
+  if (!odd.empty()) warnings.push_back(std::move(odd));
+  return warnings;
+}
+
+}  // namespace starling

@@ -1,0 +1,17 @@
+/// Checks a rule with `shrinks_with` against the shared rule that it names.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "rules/rules.hpp"
+
+namespace starling {
+
+/// Why the two cannot work together, and what to write; empty if they can. Both are rules of one domain.
+std::string sharing_refusal(const Rule& rule, const Rule& shared);
+
+/// What will share badly in a pair that is not refused.
+std::vector<std::string> sharing_warnings(const Rule& rule, const Rule& shared);
+
+}  // namespace starling
