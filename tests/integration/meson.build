@@ -32,6 +32,7 @@ foreach theme : [
   'model_clients',
   'strict',
   'shaping',
+  'fair_shares',
   'sent_limits',
   'suggest',
   'rls_json',

@@ -18,6 +18,9 @@ TOKENS = "limits: [{tokens: 100, per: 1h}]"
 DOLLAR = "limits: [{usd: 1, per: 1h}]"
 BAN, ALL, FAILURES, QUOTA = "ban: 1h", "count_denied: all", "count_statuses: [401]", "quota_mode: true"
 PATIENT = "user=a&starling-wait=1h"
+SHARED, OWN = "limits: [{requests: 10, per: 1h, burst: 20}]", "limits: [{requests: 20, per: 2h}]"
+SHRINKS, SLIDING = "shrinks_with: shared", "algorithm: sliding_window"
+FAIR = "user=a&hits=14: ok; user=a: crowded; user=b: ok"
 
 
 def rule(*fields, name="first", match='user: "*"'):
@@ -26,6 +29,14 @@ def rule(*fields, name="first", match='user: "*"'):
 
 def second(*fields, **more):
     return rule(*fields, name="second", **more)
+
+
+def shared(*fields):
+    return rule(*fields, name="shared", match="")
+
+
+def shrinking(*fields, **more):
+    return rule(*fields, SLIDING, SHRINKS, **more)
 
 
 def limits(*each):
@@ -184,6 +195,57 @@ class AdvisedRules(ClusterCase):
         self.then(rule(TWO, FAILURES, "admission: strict"), "user=a: ok ok in_flight")
         self.then(rule(TWO, missing, "count_open: true", "admission: strict"), "user=a: ok ok in_flight")
 
+    def test_what_does_not_work_in_a_shrinking_rule(self):
+        bucket = shared(SHARED)
+        self.advises(bucket + rule(DELAY, SHRINKS), "`delay` and `burst`")
+        self.advises(bucket + rule(BUCKET, SHRINKS), "write `algorithm: sliding_window` instead")
+        self.advises(bucket + shrinking(OWN, QUOTA), "remove `quota_mode`")
+        self.then(bucket + shrinking(OWN), FAIR)
+        self.advises(bucket + rule(MONTHLY, SHRINKS), "write a rule for each of the two")
+        self.then(bucket + shrinking(OWN) + second(limits("requests: 15, per: month")), FAIR + "; user=a&hits=2: limit")
+        self.advises(bucket + shrinking(OWN, ALL), "move `count_denied` to a rule of its own, with a higher limit and `ban`")
+        self.then(bucket + shrinking(OWN) + second(limits("requests: 21, per: 1h"), ALL, BAN),
+                  f"{FAIR}; user=a: {'crowded ' * 5}limit banned")
+        self.advises(bucket + rule("at_once: 2", SHRINKS), "add the limit that one caller may use alone")
+        self.then(bucket + shrinking(OWN, "at_once: 2"), FAIR + " ok limit")
+
+    def test_what_a_rule_cannot_shrink_with(self):
+        own, example = shrinking(OWN), limits("requests: 200, per: 1s, burst: 400")
+        self.advises(own, "name the rule with the bucket that the callers share")
+        self.advises(own + shared(OWN, QUOTA), "remove that, and give its limit a `burst`")
+        self.advises(own + shared(DELAY), "remove `delay`")
+        self.advises(shrinking(OWN, "replaces: [shared]") + shared(SHARED), "remove the name from `replaces`")
+        (self.directory / "two").mkdir()
+        for domain, text in (("a", own), ("b", shared(SHARED))):
+            self.rules(f"domain: {domain}\nrules:\n{text}", f"two/{domain}.yaml")
+        self.assertIn("move them into one domain", self.starling("config", "validate", self.directory / "two").stderr)
+        self.then(own + shared(SHARED), FAIR)
+        for faulty in (shrinking(OWN, name="shared"), own + shared("at_once: 2"), own + shared("unlimited: true"), own + shared(OWN)):
+            self.advises(faulty, f"such as `{example}`")
+        self.then(shrinking(limits("requests: 400, per: 2s")) + shared(example), "user=a&hits=400: ok")  # It refills too fast for FAIR.
+        self.then(own + shared(SHARED, "at_once: 2"), FAIR + "; user=c: limit")
+        self.advises(own + shared(SHARED) + second(OWN, SLIDING, "shrinks_with: first", match='plan: "*"'), "let both name the rule")
+        self.then(own + shared(SHARED) + shrinking(OWN, name="second", match='plan: "*"'),
+                  "user=a&plan=x&hits=14: ok; user=a&plan=y: crowded; user=b&plan=x: crowded; user=b&plan=y: ok")
+
+    def test_what_shares_badly(self):
+        self.advises(shared(SHARED.replace("20", "19")) + shrinking(OWN), "write a `burst` of at least 20")
+        self.advises(shared(SHARED) + rule(OWN, SHRINKS), "add `algorithm: sliding_window`")
+        daily = limits("requests: 15, per: 1d")
+        for odd in (daily, limits("requests: 20, per: 1m"), f"{OWN}, {override('user: c', daily)}"):
+            self.advises(shared(SHARED) + shrinking(odd), "with `per: 2h`, and move other windows to a rule without `shrinks_with`")
+        self.then(shared(SHARED) + shrinking(OWN) + second(daily), FAIR + "; user=a&hits=2: limit")
+        bucket, own, cost = limits("tokens: 100, per: 1h, burst: 200"), limits("tokens: 200, per: 2h"), "expected_cost: 10"
+        self.advises(shared(bucket.replace("200", "199"), cost) + shrinking(own, cost), "write a `burst` of at least 200")
+        for faulty in (shared(bucket, cost) + shrinking(own), shared(bucket) + shrinking(own, cost)):
+            self.advises(faulty, "give both the same `expected_cost`")
+        self.then(shared(bucket, cost) + shrinking(own, cost), f"user=a: {'ok ' * 13}crowded; user=b: ok")
+
+    def test_an_override_that_splits_a_shared_bucket(self):
+        lower = limits("requests: 1, per: 1h, burst: 1")
+        self.advises(shared(BUCKET, override("plan: free", lower)), "give them a rule of their own instead")
+        self.then(shared(BUCKET) + second(lower, match="plan: free"), "plan=free: ok limit; plan=pro: ok limit")
+
     def test_amounts_and_units(self):
         self.advises(rule(limits("requests: 2, tokens: 100, per: 1h")), "expected one amount, found two")
         self.advises(rule(limits("requests: 2, per: 1h", "tokens: 100, per: 1d")), "write a rule of its own for each unit")
@@ -195,11 +257,10 @@ class AdvisedRules(ClusterCase):
         self.then(rule(limits("usd: 1.5000, per: 1h")), "user=a > usd=0.75: ok ok limit")
 
     def test_calendar_periods(self):
-        sliding = "algorithm: sliding_window"
-        self.advises(rule(MONTHLY, sliding), "write `1d`, `1w` or `30d`, or a rule of its own")
+        self.advises(rule(MONTHLY, SLIDING), "write `1d`, `1w` or `30d`, or a rule of its own")
         for per in ("1d", "1w", "30d"):
-            self.then(rule(limits(f"requests: 2, per: {per}"), sliding), "user=a: ok ok limit")
-        self.then(rule(THREE, sliding) + second(MONTHLY), "user=a: ok ok limit")
+            self.then(rule(limits(f"requests: 2, per: {per}"), SLIDING), "user=a: ok ok limit")
+        self.then(rule(THREE, SLIDING) + second(MONTHLY), "user=a: ok ok limit")
         billed = limits("requests: 1, per: month, starts_on: 15")
         self.advises(rule(billed, override("plan: pro", MONTHLY)), "repeat it here, or write out the default")
         for day, answers in ((15, "ok limit"), (1, "ok ok limit")):

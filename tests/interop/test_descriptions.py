@@ -60,6 +60,8 @@ rules:
   - {name: failures, match: {account: "*"}, limits: [{requests: 1, per: 1h}], count_statuses: [4xx], count_open: true}
   - {name: scanners, match: {visitor: "*"}, limits: [{requests: 1, per: 1h}], count_statuses: [404], count_open: false}
   - {name: bucket, match: {vendor: "*"}, limits: [{requests: 1, per: 10m, burst: 1, delay: 10m}]}
+  - {name: capacity, match: {tenant: "*"}, by: [], limits: [{requests: 2, per: 1h, burst: 20}]}
+  - {name: tenants, match: {tenant: "*"}, limits: [{requests: 20, per: 10h}], algorithm: sliding_window, shrinks_with: capacity}
   - {name: short, match: {page: "*"}, limits: [{requests: 100, per: 1s}]}
 """.replace("WINDOW", long_window()[0])
 
@@ -147,6 +149,9 @@ class OpenApi(ClusterCase):
             for accept in ("application/json", "application/problem+json", "text/plain"):
                 call("get", "/v1/check", 429, query=callers | more, headers={"Accept": accept})
         call("get", "/v1/check", 403, query={"client_ip": "192.0.2.7", "deny_status": 403})
+        self.asked.hit(13, tenant="noisy")
+        self.assertIn("crowded", call("get", "/v1/check", 429, query={"tenant": "noisy", "explain": 1}).text)
+        self.assertIn("shrunk_to", call("get", "/v1/counters", query={"tenant": "noisy"}).text)
         for status in (200, 200, 429):
             call("post", "/json", status)
         call("put", "/v1/overrides", 403, headers={"Via": "proxy"})
@@ -263,6 +268,13 @@ class RulesSchema(ClusterCase):
                 for value in tried:
                     file = self.file_with(place, **{key: value})
                     self.assertEqual(self.validator.is_valid(file), not self.complaints(file), (key, value))
+
+    def test_shrinks_with_takes_one_name(self):
+        file = yaml.safe_load(rules)
+        tenants, = (rule for rule in file["rules"] if rule["name"] == "tenants")
+        for value in ("capacity", ["capacity"], "", None):
+            tenants["shrinks_with"] = value
+            self.assertEqual([self.validator.is_valid(file), not self.complaints(file)], 2 * [value == "capacity"], value)
 
 
 if __name__ == "__main__":

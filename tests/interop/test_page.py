@@ -116,6 +116,20 @@ class Page(PageCase):
         for table in ("#rules", "#callers"):
             page.wait_text(table, "2,500.25 usd per 300d")
 
+    def test_a_shrunk_limit_shows_the_present_share(self):
+        node = self.node(1, config=self.rules(
+            'rules:\n  - {name: capacity, match: {}, limits: [{requests: 2, per: 1h, burst: 20}]}\n'
+            '  - {name: tenants, match: {tenant: "*"}, limits: [{requests: 20, per: 10h}], algorithm: sliding_window,\n'
+            '     shrinks_with: capacity}\n')).wait_ready()
+        node.hit(5, tenant="noisy")
+        page = self.look(node)
+        page.wait_text("#callers", "tenant=noisy")
+        self.assertNotIn("(now", page.text("#callers"))
+        node.hit(8, tenant="noisy")
+        page.wait_text("#callers", "20 per 10h (now 10)")
+        page.run("[...document.querySelectorAll('#rules .name')].find((each) => each.innerText === 'tenants').click()")
+        page.wait_text("#rules .inline", "capacity")
+
     def test_overrides_learning_and_where_values_come_from(self):
         node = self.node(1, config=self.rules(
             'rules:\n  - {name: quiet, match: {principal: "*"}, limits: [{requests: 1, per: 1h}], learning: true}\n'
