@@ -45,6 +45,8 @@ rules:
   - {name: each, match: {principal: "*"}, limits: [{requests: 100, per: 1s}]}
   - {name: tried, match: {trial: "*"}, limits: [{requests: 2, per: 10s}], learning: true}
   - {name: narrow, match: {flood: "*"}, limits: [{requests: 1, per: 1s}], admission: guarded}
+  - {name: capacity, match: {tenant: "*"}, by: [], limits: [{requests: 200, per: 1s, burst: 400}]}
+  - {name: tenants, match: {tenant: "*"}, limits: [{requests: 400, per: 2s}], algorithm: sliding_window, shrinks_with: capacity}
   - {name: money, match: {team: "*"}, limits: [{usd: 10, per: year}]}
   - {name: tokens, match: {app: "*"}, limits: [{tokens: 1000, per: 1h}]}
   - {name: bytes, match: {app: "*"}, limits: [{bytes: 1000, per: 1h}]}

@@ -12,6 +12,7 @@ METRICS = {
     "starling_refunded_total": {"domain": None, "rule": None, "unit": None},
     "starling_rule_limit": {"domain": None, "rule": None, "unit": None, "per": None},
     "starling_rule_learning": {"domain": None, "rule": None},
+    "starling_rule_share_ratio": {"domain": None, "rule": None},  # only under `shrinks_with`
     "starling_limit_used_ratio": {"domain": None, "rule": None, "per": None},
     "starling_budget_callers": {"domain": None, "rule": None, "per": None, "used": {"0.8", "1"}},
     "starling_budget_unknown_callers": {"domain": None, "rule": None, "per": None},  # no series at 0
@@ -111,7 +112,7 @@ METRICS = {
 HISTOGRAMS = {"starling_decision_duration_seconds", "starling_loop_busy_seconds", "starling_limit_used_ratio"}
 # Each node tells these of the whole cluster, so a sum over nodes is wrong.
 NOT_SUMMED = {"starling_rule_limit", "starling_rule_learning", "starling_limit_used_ratio", "starling_budget_callers",
-              "starling_budget_unknown_callers"}
+              "starling_budget_unknown_callers", "starling_rule_share_ratio"}
 
 # Prometheus' own: labels that scraping adds, and what it says of targets and alerts.
 TARGET_LABELS = {"job", "namespace", "pod", "instance"}

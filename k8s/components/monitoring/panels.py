@@ -100,7 +100,7 @@ ROWS = [
               "reqps", (by_rule('starling_decisions_total{result="denied", rule=~"$rule"}'), RULE_LEGEND),
               (total('starling_bans_total{result="begun"}'), "began a ban"), height=7),
         graph("Denied by reason", "Why each rule denies. limit: the caller has used it up. in_flight: running calls will probably use "
-              "the rest. docs/asking.md explains all reasons.", "reqps",
+              "the rest. crowded: the caller has used its share of a shared limit. docs/asking.md explains all reasons.", "reqps",
               ("sum by (domain, rule, reason) (" + live_rate('starling_denials_total{rule=~"$rule"}') + ")", RULE_LEGEND + ": {{reason}}"),
               height=7),
         graph("Would be denied in learning mode", "Requests over the limit of a rule in learning mode. They were not denied. "
@@ -145,8 +145,11 @@ ROWS = [
               ('max by (domain, rule, per, used) (starling_budget_callers{rule=~"$rule"})', RULE_LEGEND + " {{per}}: {{used}}"),
               ('max by (domain, rule, per) (starling_budget_unknown_callers{rule=~"$rule"} or 0 * starling_budget_callers{rule=~"$rule"})',
                RULE_LEGEND + " {{per}}: limit unknown")),
+        graph("Fair shares", "The part of their limits that `shrinks_with` leaves the callers of a rule. Below 100 %, the shared bucket is "
+              "less than half full. A rule with several shared buckets, such as one per model, has no line.", "percentunit",
+              ('min by (domain, rule) (starling_rule_share_ratio{rule=~"$rule"})', RULE_LEGEND), empty="none"),
         graph("Money spent", "Charges less refunds per hour, in the currency of each rule.", "suffix: per hour",
-              ("3600 * (" + spent("rate", "rate", 'unit!~"tokens|bytes"') + ")", RULE_LEGEND + ", {{unit}}"), width=24),
+              ("3600 * (" + spent("rate", "rate", 'unit!~"tokens|bytes"') + ")", RULE_LEGEND + ", {{unit}}")),
         graph("Tokens spent", "Charges less refunds.", "suffix: tokens/s", (spent("rate", "rate", 'unit="tokens"'), RULE_LEGEND)),
         graph("Bytes spent", "Charges less refunds.", "Bps", (spent("rate", "rate", 'unit="bytes"'), RULE_LEGEND)),
     ]),
