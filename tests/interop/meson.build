@@ -12,6 +12,7 @@ foreach theme : [
   'envoy_ext_authz',
   'envoy_ratelimit',
   'envoy_tokens',
+  'fair_shares',
   'features',
   'floods',
   'generators',
@@ -48,7 +49,7 @@ foreach theme : [
     env: integration_env,
     depends: starling_exe,
     suite: ['interop'] + (theme in ['calls', 'delays', 'generators', 'sites'] ? ['long'] : []),
-    timeout: theme in ['applications', 'descriptions', 'generators', 'sites', 'models', 'llama', 'litellm', 'kong', 'kong_drawn'] ? 600 : 240,
+    timeout: theme in ['applications', 'descriptions', 'fair_shares', 'generators', 'sites', 'models', 'llama', 'litellm', 'kong', 'kong_drawn'] ? 600 : 240,
     is_parallel: true)
 endforeach
 
