@@ -279,6 +279,17 @@ TEST_SUITE("sim.bucket") {
     }
   }
 
+  TEST_CASE("in a large cluster, waiting hits of buckets go with the next urgent packet") {
+    BucketCluster cluster(bucket_options(14, {.requests = 1, .window_s = 1, .burst = 20}));
+    cluster.pass(seconds(3));
+    REQUIRE(cluster.call(0, "rare"));
+    cluster.pass(milliseconds(2));
+    REQUIRE(viewed(cluster, 1, "rare") == 0);
+    for (int i = 0; i < 10; ++i) REQUIRE(cluster.call(0, "busy"));
+    cluster.pass(milliseconds(2));
+    CHECK(viewed(cluster, 1, "rare") == 1);
+  }
+
   TEST_CASE("the nodes give out places in one queue") {
     BucketCluster cluster(bucket_options(5, {.requests = 10, .window_s = 1, .burst = 1, .delay_ms = 1000}));
     std::vector<std::uint64_t> places;

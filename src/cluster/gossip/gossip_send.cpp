@@ -27,6 +27,15 @@ void Gossip::flush_urgent(Instant now, Effects& effects) {
   due_.clear();
   queue_.take_urgent(now, due_);
   if (due_.empty()) return;
+  // A packet goes to each peer anyway. Hits of buckets that go with it cause no alarm later, which would cost
+  // another one. Those of windows stay: each would make all other nodes that hold hits repeat their hints.
+  const auto is_of_bucket = [this](CounterRow counter) {
+    wire::DeltaEntry entry;
+    store_.read(counter, own_origin, entry);
+    return entry.label.kind() == RowKind::bucket_hits;
+  };
+  if (Watchers::are_worthwhile(membership_.nodes_count(), membership_))
+    queue_.take_held(saturating_sub(entries_per_datagram / 3, due_.size()), is_of_bucket, due_);
   ++counts_.urgent_flushes;
   pace_.on_flush(streams_.size(), streams_.size(), now);
   send_due(Purpose::urgent, now, effects);

@@ -34,6 +34,12 @@ void HintTable::add(OriginId sender, const wire::Hint& hint, std::uint32_t nodes
   }
 }
 
+void HintTable::on_published(OriginId sender, std::uint64_t counter) {
+  if (const auto found = by_counter_.find(counter); found != by_counter_.end())
+    size_ -= std::erase_if(found->second,
+                           [&](const Kept& kept) { return kept.sender == sender && !kept.is_alarmed; });
+}
+
 void HintTable::expire(Instant now) {
   for (auto next = by_counter_.begin(); next != by_counter_.end();) {
     const auto at = next++;

@@ -27,6 +27,8 @@ class HintTable {
   /// element of `alarms`.
   void add(OriginId sender, const wire::Hint& hint, std::uint32_t nodes_count, Instant now,
            std::vector<Alarm>& alarms);
+  /// The sender has published its hits before their time.
+  void on_published(OriginId sender, std::uint64_t counter);
   /// Drops the hints whose hits are published by now.
   void expire(Instant now);
   std::size_t size() const { return size_; }

@@ -107,6 +107,17 @@ bool PublishQueue::take_urgent(Instant now, std::vector<CounterRow>& due) {
   return true;
 }
 
+void PublishQueue::take_held(std::size_t count_max, const std::function<bool(CounterRow)>& is_wanted,
+                             std::vector<CounterRow>& due) {
+  for (std::size_t back = 1; back <= std::min(lazy_.size(), count_max); ++back) {
+    const CounterRow counter = lazy_[lazy_.size() - back];
+    if (!is_held(counter) || !is_wanted(counter)) continue;
+    items_[counter.value].queued = Queued::no;  // its place in the list stays, as for an urgent one
+    --queued_count_;
+    due.push_back(counter);
+  }
+}
+
 bool PublishQueue::take_due(Instant now, std::vector<CounterRow>& due, std::size_t lazy_max) {
   const bool urgent = take_urgent(now, due);
   if (empty() || beat_at_ > now) return urgent;

@@ -15,6 +15,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <optional>
 #include <span>
 #include <utility>
@@ -80,6 +81,9 @@ class PublishQueue {
   bool take_due(Instant now, std::vector<CounterRow>& due, std::size_t lazy_max = lazy_per_turn_max);
   /// The same for urgent counters only.
   bool take_urgent(Instant now, std::vector<CounterRow>& due);
+  /// Adds those of the latest `count_max` waiting counters that are held and wanted.
+  void take_held(std::size_t count_max, const std::function<bool(CounterRow)>& is_wanted,
+                 std::vector<CounterRow>& due);
   /// Takes everything.
   void take_all(Instant now, std::vector<CounterRow>& due);
 

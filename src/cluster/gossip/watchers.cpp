@@ -18,6 +18,10 @@ constexpr std::uint64_t rendezvous_mix(std::uint64_t value) {
   return value ^ value >> 31;
 }
 
+std::uint64_t hinted_counter(const wire::DeltaEntry& entry) {
+  return entry.key.value ^ rendezvous_mix(entry.window_id.value);
+}
+
 }  // namespace
 
 bool Watchers::can_wait(const GossipStore::Own& own, Hits limit) const {
@@ -40,6 +44,10 @@ bool Watchers::takes(CounterRow counter, const GossipStore::Own& own, Hits limit
 
 void Watchers::on_delta(const wire::Delta& delta, Instant now) {
   for (const std::uint32_t row : delta.alarms) publish(CounterRow{row}, now);
+  if (table_.size() > 0 && !delta.patient)
+    for (const wire::DeltaEntry& entry : delta.entries)
+      if (entry.label.kind() == RowKind::bucket_hits)
+        table_.on_published(delta.origin, hinted_counter(entry));
   if (alarms_.size() >= HintTable::hints_max) return;
   for (const wire::Hint& hint : delta.hints)
     table_.add(delta.sender, hint, membership_.nodes_count(), now, alarms_);
@@ -91,7 +99,7 @@ void Watchers::write_hints(CounterRow counter, Instant now) {
   // A flush that is overdue is late again.
   const Duration wait = std::clamp<Duration>(queue_.lazy_at() - now, {}, std::chrono::hours(1)) +
                         std::min<Duration>(queue_.overdue(now), std::chrono::minutes(2));
-  const wire::Hint hint{.counter = entry.key.value ^ rendezvous_mix(entry.window_id.value),
+  const wire::Hint hint{.counter = hinted_counter(entry),
                         .row = counter.value,
                         .remaining = static_cast<std::uint32_t>(*limit - (own.value - hits)),
                         .hits = static_cast<std::uint32_t>(hits),
