@@ -31,6 +31,8 @@ struct Entry {
   /// Leave it false. The node sets it where an operator names a caller by a fingerprint: that is
   /// `counted_as`, and `value` is a text that the same rules match as the secret.
   bool is_stand_in = false;
+  /// True: an `exact` rule matches whether or not it lists this key.
+  bool is_optional = false;
 };
 
 /// A limit that a request sets for one of its descriptors, instead of the limits of the rules (Envoy's

@@ -252,6 +252,16 @@ class Plugin(Rules):
         self.start(starling(rules=True, limit_by="header", header_name="X-Api-Key"))
         self.assertEqual([self.passed(key=key, source=self.client_address()) for key in (self.client_address(), None)], [2, 2])
 
+    def test_an_exact_rule_need_not_list_the_method(self):
+        keys = 'principal: "*", client_ip: "*", service: "*", route: "*"'
+        self.start_node(f"""rules:
+  - {{name: without, match: {{{keys}, path: /a}}, exact: true, limits: [{{requests: 2, per: year}}]}}
+  - {{name: with, match: {{{keys}, path: /b, method: GET}}, exact: true, limits: [{{requests: 3, per: year}}]}}
+  - {{name: too-few-keys, match: {{{keys}, method: GET}}, exact: true, limits: [{{requests: 1, per: year}}]}}
+""")
+        self.start(starling(rules=True))
+        self.assertEqual([self.passed("/a"), self.passed("/b")], [2, 3])
+
     def test_its_own_limit_and_the_rules_both_apply(self):
         self.start_node('rules: [{name: team, match: {header.x-team: "*", route: chat}, limits: [{requests: 1, per: year}]}]')
         self.start(login, starling(year=3, rules=True, rule_headers=["X-Team"]))

@@ -154,7 +154,8 @@ local function check_rules(conf, caller, kind)
     local key = "header." .. name:lower()
     entries[key], secret[#secret + 1] = bounded(kong.request.get_header(name)), key
   end
-  local verdict = ask(conf, entries, { secret = secret, usage = conf.usage })
+  -- An `exact` rule that was written for an older plugin does not list `method`.
+  local verdict = ask(conf, entries, { secret = secret, usage = conf.usage, optional = "method" })
   if verdict.status == 503 then return fail() end
   keep_headers(conf, verdict)
   if not verdict.allowed then return kong.response.exit(verdict.status, verdict.body, verdict.headers) end

@@ -33,6 +33,7 @@ local defaults = {
   timeout_ms = 1000,      -- each for connecting, sending and receiving; if it is short, a flood outruns the check
   wait_ms = 30000,        -- the longest `delay` that a request waits for; 0 denies it instead. Nodes that do not know `delay` take
                           -- this for one more key, so their `exact` rules need 0
+  optional = nil,         -- "method": an `exact` rule need not list that entry
   secret = nil,           -- entries that the node must not show, as { "principal" }; nil: those equal to the request's API key
   fail_open = true,       -- while no node answers: true passes requests uncounted, false refuses them with 503
   usage = false,          -- true: the cost is read from the answer, which the server is asked not to compress
@@ -104,7 +105,7 @@ local function keys_with_credentials(entries)
   return keys
 end
 
-local function question(entries, secret, wait_ms)
+local function question(entries, secret, wait_ms, optional)
   local pairs_of_query, addresses, client = {}, {}, ngx.var.remote_addr
   for key, value in pairs(entries) do
     pairs_of_query[#pairs_of_query + 1] = ngx.escape_uri(key) .. "=" .. ngx.escape_uri(tostring(value))
@@ -115,6 +116,7 @@ local function question(entries, secret, wait_ms)
   if wait_ms > 0 then pairs_of_query[#pairs_of_query + 1] = ("starling-wait=%dms"):format(wait_ms) end
   return "GET /v1/check?" .. table.concat(pairs_of_query, "&") .. " HTTP/1.1\r\nHost: starling\r\n"
     .. (#secret > 0 and "Starling-Secret: " .. table.concat(secret, ",") .. "\r\n" or "")
+    .. (optional and "Starling-Optional: " .. optional .. "\r\n" or "")
     .. (#addresses > 0 and "Starling-Address: " .. table.concat(addresses, ",") .. "\r\n" or "") .. "\r\n"
 end
 
@@ -473,7 +475,7 @@ end
 function starling.ask(entries, options)
   options = with_defaults(options)
   local address = options.port and options.address .. ":" .. options.port or options.address
-  local request = question(entries, options.secret or keys_with_credentials(entries), options.wait_ms)
+  local request = question(entries, options.secret or keys_with_credentials(entries), options.wait_ms, options.optional)
   local check = request_id() .. " " .. address .. " " .. request
   local verdict = ngx.req.is_internal() and passed[check] or decide_and_wait(address, request, options)
   if verdict.allowed then

@@ -247,10 +247,14 @@ RateLimitHeaders& CheckApi::chosen_headers(HeaderFamilies families) {
 }
 
 void CheckApi::mark(const http::RequestView& request, const http::CheckQuery& query) {
+  const std::span<Entry> given = std::span(scratch_.entries).first(query.entries.size());
   // All lines, so that one from a client does not hide that of the gateway.
-  for (const http::Header& header : request.headers)
-    if (http::equals_ignoring_case(header.name, "starling-secret"))
-      mark_secrets(header.value, std::span(scratch_.entries).first(query.entries.size()));
+  for (const http::Header& header : request.headers) {
+    if (http::equals_ignoring_case(header.name, "starling-secret")) mark_secrets(header.value, given);
+    // Only for this key, because some gateways pass on the headers of their clients.
+    if (http::equals_ignoring_case(header.name, "starling-optional") && header.value == "method")
+      for (Entry& entry : given) entry.is_optional = entry.key == "method";
+  }
 }
 
 bool CheckApi::resolve(const http::RequestView& request, http::CheckQuery& query, http::Response& response) {

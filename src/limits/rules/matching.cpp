@@ -3,15 +3,14 @@
 #include <algorithm>
 
 namespace starling {
-namespace {
 
-/// False if the rule is `exact` and the descriptor has further entries. It is enough to compare the sizes:
-/// the keys of a match are unique, so if all are present and the sizes are equal, no entry is left over.
 bool has_no_more_keys(const Rule& rule, const Descriptor& descriptor) {
-  return !rule.exact || descriptor.entries.size() == rule.match.size();
+  if (!rule.exact || descriptor.entries.size() == rule.match.size()) return true;
+  const auto counts = [&](const Entry& entry) {
+    return !entry.is_optional || std::ranges::count(rule.match, entry.key, &Matcher::key) > 0;
+  };
+  return std::ranges::count_if(descriptor.entries, counts) == std::ssize(rule.match);
 }
-
-}  // namespace
 
 bool fits(std::span<const Matcher> match, const Descriptor& descriptor) {
   return std::all_of(match.begin(), match.end(), [&](const Matcher& matcher) {

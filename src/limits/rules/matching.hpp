@@ -58,7 +58,11 @@ inline std::string_view counted_value(const Entry* entry) {
 /// True if every key is present and its value fits. Cost: O(matchers x entries).
 bool fits(std::span<const Matcher> match, const Descriptor& descriptor);
 
-/// The same for a rule. An `exact` rule does not fit a descriptor with further entries, just as nested
+/// False if the rule is `exact` and the descriptor has further entries that are not optional. It only counts
+/// them: the keys of a match are unique, so if all are present and the numbers are equal, none is left over.
+bool has_no_more_keys(const Rule& rule, const Descriptor& descriptor);
+
+/// `fits` for a rule. An `exact` rule does not fit a descriptor with further entries, just as nested
 /// descriptors in an Envoy file do not match a deeper request.
 bool fits(const Rule& rule, const Descriptor& descriptor);
 /// If the rule fits, `principal` contains the values by which it distinguishes callers, in the order of their

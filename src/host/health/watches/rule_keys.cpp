@@ -12,7 +12,7 @@ namespace starling {
 namespace {
 
 bool has_keys_of(const Rule& rule, const Descriptor& descriptor) {
-  if (rule.exact && descriptor.entries.size() != rule.match.size()) return false;
+  if (!has_no_more_keys(rule, descriptor)) return false;
   return std::all_of(rule.match.begin(), rule.match.end(),
                      [&](const Matcher& matcher) { return find_entry(descriptor, matcher.key) != nullptr; });
 }
