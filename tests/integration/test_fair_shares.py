@@ -95,6 +95,21 @@ class FairShares(ClusterCase):
         self.assertIn("share is 10 of 20", self.said(one, "counters show tenant=other"))
         one.hit(1, tenant="gold")
 
+    def test_an_override_that_ends_the_sharing_says_so(self):
+        node, = self.cluster(1, config=self.rules(RULES))
+        for words, warning in (("capacity --limit 100/1m", "no longer shrinks"), ("tenants --limit 30/month", "does not shrink"),
+                               ("capacity --match tenant=gold --limit 6/1h", "a second bucket")):
+            self.assertIn(warning, self.said(node, f"override set -o json --rule {words}"))
+
+    def test_with_the_advised_key_a_caller_is_crowded_only_where_it_is_heavy(self):
+        lacking = RULES.replace("match: {}", 'match: {model: "*"}')
+        told = self.starling("config", "validate", self.rules(lacking))
+        self.assertIn('add "model" to `match`', told.stdout + told.stderr)
+        node, = self.cluster(1, config=self.rules(lacking.replace('{tenant: "*"}', '{tenant: "*", model: "*"}')))
+        node.hit(13, tenant="a", model="x")
+        node.hit(13, tenant="b", model="y")
+        self.assertEqual([verdict(node, "a", model=model) for model in "xy"], [(429, "crowded"), (200, None)])
+
     def test_a_strict_bucket_leaves_exactly_its_rest_to_quiet_callers(self):
         nodes = self.cluster(2, config=self.rules(RULES.replace("optimistic", "strict")))
 

@@ -113,6 +113,31 @@ std::string dropped_bucket(const RuntimeOverride& what, const RuleSet& set) {
          "`limits` has a burst";
 }
 
+/// A warning if the override takes callers out of the fair shares of `shrinks_with`.
+std::string dropped_sharing(const RuntimeOverride& what, const RuleSet& set) {
+  const auto rule =
+      std::ranges::find_if(set.rules, [&](const Rule& each) { return each.is_named(what.rule); });
+  if (rule == set.rules.end() || what.limits.empty() || what.limits.front().requests == 0) return {};
+  const auto is_calendar = [](const Limit& limit) {
+    return period_of_window(limit.window_s) != Period::none;
+  };
+  if (!rule->shrinks_with.empty() && std::ranges::all_of(what.limits, is_calendar))
+    return "a calendar limit does not shrink, so these callers can empty the shared bucket; add a --limit "
+           "with the `per` of the rule";
+  const auto sharing = std::ranges::find(set.rules, rule->name, &Rule::shrinks_with);
+  if (sharing == set.rules.end()) return {};
+  if (!dropped_bucket(what, set).empty())
+    return fmt::format("without a bucket, rule {} no longer shrinks", in_quotes(sharing->name));
+  std::size_t own_keys = 0;
+  for_each_caller_key(
+      *rule, [&](std::string_view key) { own_keys += std::ranges::count(what.match, key, &Matcher::key); });
+  if (own_keys == what.match.size()) return {};
+  return fmt::format(
+      "these callers get a second bucket, so more than the shared limit can pass; for a weight, set the "
+      "override on rule {}",
+      in_quotes(sharing->name));
+}
+
 /// A warning if the name of a caller looks like a network or a pattern.
 std::string odd_principal(const RuntimeOverride& what) {
   if (Matcher::read("", what.principal).kind == Matcher::Kind::equal) return {};
@@ -252,8 +277,9 @@ void OverridesApi::set(const http::RequestView& request, http::Response& respons
   Json document = override_entry_document(*view, reach);
   for (const std::string& warning :
        {*hint, change->warning, dropped_by_setting(change->what, *view, reach.rule_named(view->what.rule)),
-        dropped_bucket(change->what, *rules), odd_principal(view->what), odd_address(view->what),
-        odd_case(change->what, *rules), service_.warning_about(change->what)}) {
+        dropped_bucket(change->what, *rules), dropped_sharing(change->what, *rules),
+        odd_principal(view->what), odd_address(view->what), odd_case(change->what, *rules),
+        service_.warning_about(change->what)}) {
     if (warning.empty()) continue;
     auto& note = document["note"].get_ref<std::string&>();
     note.append(note.empty() ? "" : "; ").append(warning);

@@ -1,5 +1,6 @@
 #include "limiter/answer.hpp"
 
+#include "limiter/fair_shares.hpp"
 #include "limiter/turns.hpp"
 
 namespace starling {
@@ -122,8 +123,10 @@ std::uint64_t next_wait_ms(const AppliedLimit& limit, const Balance& after, Wall
 }
 
 /// A share follows the other callers, so the end of the window says nothing about when it has room.
-void tell_of_share(LimitStatus& status) {
+void tell_of_share(AppliedLimit& limit, const AppliedLimits& applied) {
   constexpr std::uint64_t crowded_wait_ms = 1000;
+  LimitStatus& status = limit.status;
+  status.shrunk_by = shrinkage_of(limit, applied);  // this request has taken from the bucket too
   const Hits left = saturating_sub(status.limit - status.shrunk_by, status.used);
   if (status.denial == Denial::crowded || (status.allowed && left == 0 && status.remaining > 0))
     status.reset_ms = crowded_wait_ms;
@@ -181,7 +184,7 @@ void explain(AppliedLimits& applied, const Usage& usage, const ClusterState& aro
                           : reset_ms_of(limit, around.wall);
     if (status.denial == Denial::limit || status.denial == Denial::held_back)
       status.reset_ms += Turns::further_wait_ms(limit, around);
-    if (status.shrunk_by > 0) tell_of_share(status);
+    if (!limit.rule->shrinks_with.empty()) tell_of_share(limit, applied);
     const bool will_retry = !decision.allowed && status.enforced && !limit.has_cost;
     if (will_retry) judge_retry(limit);
     if (will_retry || limit.meter.is_bucket())

@@ -8,9 +8,9 @@
 namespace starling {
 namespace {
 
-double part_left_by(Hits burst, const Balance& balance) {
-  const double of_half = std::min(
-      1.0, 2 * static_cast<double>(saturating_sub(burst, balance.used())) / static_cast<double>(burst));
+double part_left_by(Hits burst, Hits used) {
+  const double of_half =
+      std::min(1.0, 2 * static_cast<double>(saturating_sub(burst, used)) / static_cast<double>(burst));
   return of_half * of_half;
 }
 
@@ -26,10 +26,11 @@ bool asks_for_room(const AppliedLimit& limit) {
 }
 
 /// In learning mode the request passes. If it emptied the bucket, quiet callers would look denied too.
-void spare_learning_buckets(const Rule& rule, AppliedLimits& applied) {
+/// If it counted in its own window alone, that would stay spent and the bucket would fill.
+void spare_learning_limits(AppliedLimit& limit, AppliedLimits& applied) {
   for (AppliedLimit& shared : applied.all) {
-    if (shared.status.enforced || !is_shrunk_by(rule, true, shared)) continue;
-    shared.is_spared = true;
+    if (shared.status.enforced || !is_shrunk_by(*limit.rule, true, shared)) continue;
+    limit.is_spared = shared.is_spared = true;
     shared.begins_call = false;
   }
 }
@@ -40,25 +41,31 @@ Hits shrunk(Hits limit, double part) {
   return static_cast<Hits>(std::ceil(static_cast<double>(limit) * part));  // limits are below 2^53
 }
 
+Hits shrinkage_of(const AppliedLimit& limit, const AppliedLimits& applied) {
+  if (limit.status.kind() != LimitKind::fixed) return 0;
+  double part = 1;
+  for (const AppliedLimit& shared : applied.all)
+    if (is_shrunk_by(*limit.rule, !limit.status.enforced, shared))
+      part = std::min(part, part_left_by(shared.status.limit, shared.status.used));
+  return limit.status.limit - shrunk(limit.status.limit, part);
+}
+
 bool shrink_limits(AppliedLimits& applied) {
   bool all_allow = true;
   for (AppliedLimit& limit : applied.all) {
     LimitStatus& status = limit.status;
     if (limit.rule->shrinks_with.empty() || status.kind() != LimitKind::fixed) continue;
-    double part = 1;
-    for (const AppliedLimit& shared : applied.all)
-      if (is_shrunk_by(*limit.rule, !status.enforced, shared))
-        part = std::min(part, part_left_by(shared.status.limit, shared.judged.balance));
-    const Hits allowed = shrunk(status.limit, part);
-    status.shrunk_by = status.limit - allowed;
+    status.shrunk_by = shrinkage_of(limit, applied);
     if (!asks_for_room(limit)) continue;
-    // The cost of this request is left out, or cheap requests would always come before it.
-    if (status.allowed && status.shrunk_by > 0 && status.used >= allowed) {
+    // The cost of this request is left out, or cheap requests would always come before it. A caller that has
+    // used nothing is left to the bucket.
+    if (status.allowed && status.shrunk_by > 0 &&
+        status.used >= std::max<Hits>(status.limit - status.shrunk_by, 1)) {
       status.denial = Denial::crowded;
       status.allowed = false;
       all_allow = false;
     }
-    if (!status.allowed && !status.enforced) spare_learning_buckets(*limit.rule, applied);
+    if (!status.allowed && !status.enforced) spare_learning_limits(limit, applied);
   }
   return all_allow;
 }
@@ -82,8 +89,8 @@ std::optional<double> present_part(const Rule& rule, bool is_learning, const Des
   double part = 1;
   for (const AppliedLimit& shared : applied.all)
     if (is_shrunk_by(rule, is_learning, shared))
-      part = std::min(part,
-                      part_left_by(shared.status.limit, usage.balance(shared.account(), around, counters)));
+      part = std::min(
+          part, part_left_by(shared.status.limit, usage.balance(shared.account(), around, counters).used()));
   return part;
 }
 

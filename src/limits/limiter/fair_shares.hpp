@@ -21,6 +21,9 @@ namespace starling {
 /// What remains of `limit`. `part`: from 0 to 1.
 Hits shrunk(Hits limit, double part);
 
+/// `LimitStatus::shrunk_by`, by what the statuses of the request say is used.
+Hits shrinkage_of(const AppliedLimit& limit, const AppliedLimits& applied);
+
 /// Shrinks the judged limits of a request. Returns false if one of them denies it as `crowded`.
 bool shrink_limits(AppliedLimits& applied);
 

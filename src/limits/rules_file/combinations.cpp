@@ -47,11 +47,15 @@ auto clashes_of(const Rule& rule) {
   constexpr std::string_view no_alternative =
       "write a rule for each of the two; the one without `quota_mode` then always applies";
   return std::to_array<Clash>({
-      {shrinks, delay, "remove `delay` and `burst`, and let clients wait by Retry-After"},
+      {shrinks, delay,
+       "replace `delay` and `burst` with `algorithm: sliding_window`, and let clients wait by Retry-After"},
       {shrinks, burst, "write `algorithm: sliding_window` instead, and keep `burst` in the shared rule"},
       {shrinks, calendar, two_rules},
       {shrinks, counts_denied, "move `count_denied` to a rule of its own, with a higher limit and `ban`"},
       {shrinks, quota_mode, "remove `quota_mode`, because callers can already use what others leave"},
+      {shrinks,
+       {"`unlimited`", rule.unlimited && no_limits.is_there},
+       "replace `unlimited` with the limit that one caller may use alone"},
       {shrinks, no_limits, "add the limit that one caller may use alone, because `at_once` does not shrink"},
       {burst,
        {"`algorithm: sliding_window`", rule.algorithm == Algorithm::sliding_window},
@@ -133,7 +137,8 @@ void check_combinations(YamlReader& reader, Place place, const Rule& rule) {
       std::ranges::any_of(rule.overrides, [&](const Override& other) { return splits_bucket(other, rule); }))
     reader.warn(place,
                 "rule: overrides: callers with other limits do not count in the shared bucket, so more than "
-                "its limit passes in all; give them a rule of their own instead, so that both apply");
+                "its limit passes in all; give them a rule of their own instead, so that both apply, and "
+                "keep the highest limit here");
 }
 
 }  // namespace starling

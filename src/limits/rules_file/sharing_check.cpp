@@ -7,6 +7,7 @@
 #include "base/amount_text.hpp"
 #include "base/shown_text.hpp"
 #include "rules/duration_text.hpp"
+#include "rules/matching.hpp"
 
 namespace starling {
 namespace {
@@ -18,6 +19,20 @@ constexpr std::uint64_t window_factor_max = 4;
 
 bool has_burst(const Limit& limit) {
   return limit.burst > 0;
+}
+
+/// A limit of 0 cannot have a `burst`.
+bool is_paused(const Rule& shared) {
+  return std::ranges::count(shared.limits, Hits{0}, &Limit::requests) > 0;
+}
+
+/// True if no counter of the rule mixes two values of the key.
+bool counts_apart_by(const Rule& rule, std::string_view key) {
+  bool is_apart = std::ranges::any_of(rule.match, [&](const Matcher& matcher) {
+    return matcher.key == key && matcher.kind == Matcher::Kind::equal;
+  });
+  for_each_caller_key(rule, [&](std::string_view own) { is_apart = is_apart || own == key; });
+  return is_apart;
 }
 
 std::uint64_t fill_s_of(const Limit& bucket) {
@@ -34,7 +49,8 @@ std::string odd_window_warning(const std::vector<Limit>& limits, const Rule& sha
     };
     if (own.requests == 0 || std::ranges::any_of(shared.limits, suits)) continue;
     return fmt::format(
-        "a window of {0} {1}, because the bucket of {2} fills in {3}; write the limit with `per: {3}`, and "
+        "a window of {0} {1}, because the bucket of {2} fills in {3}; write the same rate with `per: {3}`, "
+        "and "
         "move other windows to a rule without `shrinks_with`",
         format_limit_window(own.window_s),
         own.window_s > fill_s ? "denies callers for what they used long ago" : "makes the shares too small",
@@ -57,15 +73,20 @@ std::string sharing_refusal(const Rule& rule, const Rule& shared) {
   if (shared.quota_mode)
     return fmt::format("{} has `quota_mode`, so it need not deny; remove that, and give its limit a `burst`",
                        other);
-  if (shared.limits.empty())
-    return fmt::format("expected a bucket in {}, found {}; give it the rate to share, such as {}", other,
-                       shared.at_once ? "only `at_once`, which would leave slots idle" : "`unlimited`",
-                       example);
-  if (std::ranges::none_of(shared.limits, has_burst))
+  if (shared.unlimited)
     return fmt::format(
-        "expected a bucket in {}, found only windows, which share badly; give it a limit with `burst`, such "
-        "as {}",
+        "expected a bucket in {}, found `unlimited`; replace that with the rate to share, such as {}", other,
+        example);
+  if (shared.limits.empty())
+    return fmt::format(
+        "expected a bucket in {}, found only `at_once`, which would leave slots idle; give it the rate to "
+        "share, such as {}",
         other, example);
+  if (std::ranges::none_of(shared.limits, has_burst) && !is_paused(shared))
+    return fmt::format(
+        "expected a bucket in {}, found only windows, which share badly; {}give it a limit with `burst`, "
+        "such as {}",
+        other, shared.algorithm == Algorithm::sliding_window ? "remove `algorithm`, and " : "", example);
   if (std::ranges::any_of(shared.limits, [](const Limit& limit) { return limit.delay_ms > 0; }))
     return fmt::format(
         "{} has `delay`, which needs an empty bucket; remove `delay`, and let clients wait by Retry-After",
@@ -73,10 +94,14 @@ std::string sharing_refusal(const Rule& rule, const Rule& shared) {
   if (std::ranges::count(rule.replaces, shared.name) > 0)
     return fmt::format(
         "this rule also replaces {}, so it would never shrink; remove the name from `replaces`", other);
+  if (std::ranges::count(shared.replaces, rule.name) > 0)
+    return fmt::format("{} replaces this rule, so it would never shrink; remove the name from `replaces`",
+                       other);
   return {};
 }
 
 std::vector<std::string> sharing_warnings(const Rule& rule, const Rule& shared) {
+  if (is_paused(shared)) return {};
   std::vector<std::string> warnings;
   const Hits burst_min = shared_calls_min * std::max<Hits>(shared.expected_cost, 1);
   if (std::ranges::any_of(shared.limits,
@@ -92,6 +117,13 @@ std::vector<std::string> sharing_warnings(const Rule& rule, const Rule& shared) 
     warnings.push_back(
         fmt::format("running calls count in only one of this rule and {}; give both the same `expected_cost`",
                     in_quotes(shared.name)));
+  for_each_caller_key(shared, [&](std::string_view key) {
+    if (!counts_apart_by(rule, key))
+      warnings.push_back(
+          fmt::format("{0} has a bucket for each {1}, so a caller that is heavy in one is denied in the "
+                      "others too; add {1} to `{2}` of this rule",
+                      in_quotes(shared.name), in_quotes(key), rule.by ? "by" : "match"));
+  });
   std::string odd = odd_window_warning(rule.limits, shared);
   for (const Override& other : rule.overrides)
     if (odd.empty()) odd = odd_window_warning(other.limits, shared);

@@ -46,7 +46,7 @@ struct AppliedLimit : RuleMatch {
   bool is_billed = false;           ///< as in `Account`
   Denial veto = Denial::none;       ///< of strict admission, if the counts allow the request
   bool may_ban = true;              ///< false: it is not used up by failures (`outcomes.hpp`)
-  bool is_spared = false;  ///< a shared bucket in learning mode that the request would not have reached
+  bool is_spared = false;           ///< it learns, and a share would deny the request (`fair_shares.hpp`)
   Judgement judged;
   std::uint64_t ban_ms = 0;      ///< what is left of the caller's ban
   std::uint64_t full_in_ms = 0;  ///< of a bucket that has allowed and counted the request
@@ -58,7 +58,7 @@ struct AppliedLimit : RuleMatch {
   Hits remaining() const { return ban_ms > 0 ? 0 : saturating_sub(judged.budget, status.used); }
   bool denies() const { return !status.allowed && status.enforced; }
   /// False if a request that passes is not counted here: a bucket in learning mode would never fill again.
-  bool is_charged_if_passed() const { return !meter.is_bucket() || (status.allowed && !is_spared); }
+  bool is_charged_if_passed() const { return !is_spared && (status.allowed || !meter.is_bucket()); }
   /// The time in the limit's `per`.
   std::uint32_t per_s() const { return meter.is_bucket() ? status.per_s : counter.window.length_s; }
   /// As `Limit::span_ms`.

@@ -24,7 +24,7 @@ TEST_SUITE("limiter.fair_shares") {
     CHECK(denied.limit == 100);
     CHECK(denied.remaining == 0);
     CHECK(denied.reset_ms == 1000);
-    CHECK(world.decide(bob).limits[0].remaining == share_of_one - 1);
+    CHECK(world.decide(bob).limits[0].remaining == 58 - 1);  // with 38 left
     CHECK(world.passing(9, bob) == 9);
     world.pass_ms(10'000);
     CHECK(world.allows(alice));
@@ -57,6 +57,21 @@ TEST_SUITE("limiter.fair_shares") {
       CHECK(world.passing(300) == 300);
       CHECK_FALSE(world.decide(bob).learned);
     }
+  }
+
+  TEST_CASE("under lasting overload, learning mode predicts each verdict") {
+    WrittenWorld enforced(sharing());
+    WrittenWorld learning(sharing(", learning: true", ", learning: true"));
+    for (int i = 0; i < 2000; ++i, enforced.pass_ms(100), learning.pass_ms(100)) {
+      const Entries& caller = i % 4 == 0 ? bob : alice;
+      REQUIRE(learning.decide(caller).learned == !enforced.allows(caller));
+    }
+  }
+
+  TEST_CASE("an empty bucket itself denies a caller that has used nothing") {
+    WrittenWorld world(sharing());
+    CHECK(world.allows(alice, 100));
+    CHECK(world.decide(bob).tightest->rule == "all");
   }
 
   TEST_CASE("running calls count on both sides") {
