@@ -100,8 +100,13 @@ void explain(std::vector<ConfigDocument>& documents, std::string_view text) {
   for (ConfigDocument& document : documents) {
     for (auto* list : {&document.errors, &document.warnings})
       for (ConfigError& each : *list) each.column = lines.column({.line = each.line, .column = each.column});
-    for (ConfigError& error : document.errors)
-      error.message += lines.hint({.place = {.line = error.line}, .message = error.message});
+    for (ConfigError& error : document.errors) {
+      const std::string hint = lines.hint({.place = {.line = error.line}, .message = error.message});
+      // With both the hint and the many keys of a rule, the message would be too long for a line of a log.
+      if (!hint.empty() && error.message.starts_with("rule: unknown key "))
+        error.message.resize(std::min(error.message.size(), error.message.rfind("; expected one of: ")));
+      error.message += hint;
+    }
   }
 }
 

@@ -65,9 +65,10 @@ std::string flaw_in(std::string_view line) {
 }
 
 /// What is wrong with a line in which the parser has stopped.
-std::string cause_in(std::string_view line) {
+std::string cause_in(std::string_view line, bool suspects_star) {
   if (std::string flaw = flaw_in(line); !flaw.empty()) return flaw;
-  if (const std::size_t star = bare_star(line.substr(0, line.find(" #"))); star != std::string_view::npos)
+  if (const std::size_t star = bare_star(line.substr(0, line.find(" #")));
+      suspects_star && star != std::string_view::npos)
     return fmt::format("column {} has a `*` without quotes: write \"*\"",
                        characters_in(line.substr(0, star)) + 1);
   const std::size_t digits = digits_after_comma(line);
@@ -101,7 +102,9 @@ int YamlLines::column(Place place) const {
 
 std::string YamlLines::hint(const YamlError& error) const {
   const int number = starts_.size() == 1 && text_.find('\r') != std::string_view::npos ? 1 : error.place.line;
-  if (const std::string cause = cause_in(line(number)); !cause.empty()) return "; " + cause;
+  // A line with an unknown key has been parsed, so a `*` in it is a valid alias.
+  const bool suspects_star = !error.message.starts_with("rule: unknown key ");
+  if (const std::string cause = cause_in(line(number), suspects_star); !cause.empty()) return "; " + cause;
   constexpr int lines_back_max = 50;
   const int last =
       error.message.starts_with(yaml_syntax_error) ? std::max(number - lines_back_max, 1) : number;
