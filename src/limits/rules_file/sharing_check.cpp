@@ -50,8 +50,7 @@ std::string odd_window_warning(const std::vector<Limit>& limits, const Rule& sha
     if (own.requests == 0 || std::ranges::any_of(shared.limits, suits)) continue;
     return fmt::format(
         "a window of {0} {1}, because the bucket of {2} fills in {3}; write the same rate with `per: {3}`, "
-        "and "
-        "move other windows to a rule without `shrinks_with`",
+        "and move other windows to a rule without `shrinks_with`",
         format_limit_window(own.window_s),
         own.window_s > fill_s ? "denies callers for what they used long ago" : "makes the shares too small",
         in_quotes(shared.name), format_duration(std::chrono::seconds(fill_s)));
