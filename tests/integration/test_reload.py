@@ -196,7 +196,9 @@ class Reload(ClusterCase):
     def test_a_refusal_is_told_whole_and_the_node_stays_ready(self):
         path = self.one_rule(10, self.window)
         node = self.node(1, config=path).wait_ready()
-        self.rules("rulez: []\ndomain: [a]\nlearning: maybe\n")
+        # Renamed, because a node that has just started could also refuse the empty file of a write in place.
+        (self.directory / ".new").write_text("rulez: []\ndomain: [a]\nlearning: maybe\n", encoding="utf-8")
+        (self.directory / ".new").rename(path)
         wait_equal("the refusals", lambda: self.reloads(node)[1], 1)
         for place in ("1:1", "2:9", "3:11"):
             wait_until(f"the error at {place} in the log", lambda: f"{path}:{place}: " in node.log())
