@@ -14,7 +14,7 @@ using std::chrono::milliseconds;
 using std::chrono::seconds;
 
 /// How long an ack may wait for a delta in the other direction that can carry it.
-constexpr Duration ack_delay = milliseconds(25);
+constexpr Duration ack_delay = milliseconds(35);
 constexpr Duration sweep_interval = seconds(1);
 constexpr std::uint32_t doubts_max = 3;
 /// How long an origin of which nothing is held is remembered after a pull that brought nothing usable.
@@ -199,6 +199,8 @@ Result<void> Gossip::on_delta(const wire::Delta& delta, const Address& from, boo
       stream->second.ack_at = std::min(stream->second.ack_at, enough ? now : now + ack_delay);
       watch(delta.sender, stream->second);
     }
+    // An ack that is due now waits for the tick, so that it covers all deltas that have arrived together.
+    if (next_urgent() > now) tick_streams(now, effects);
   }
   return outcome;
 }

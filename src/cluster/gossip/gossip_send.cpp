@@ -11,6 +11,8 @@ using std::chrono::milliseconds;
 
 /// A peer may delay an ack this long, so the timeout must not be shorter.
 constexpr Duration ack_allowance = milliseconds(40);
+/// A node that is awake anyway sends acks this much early. To wake up for one costs more than its packet.
+constexpr Duration ack_slack = milliseconds(12);
 constexpr Duration retransmit_min = milliseconds(60);
 constexpr Duration retransmit_max = milliseconds(2000);
 constexpr std::uint32_t backoff_doublings_max = 5;
@@ -191,12 +193,16 @@ void Gossip::watch(OriginId origin, Stream& stream) {
 
 void Gossip::tick_streams(Instant now, Effects& effects) {
   push_to_regions(now, effects);
-  while (!watched_.empty() && watched_.begin()->first <= now) {
+  const Instant soon = now + ack_slack;
+  while (!watched_.empty() && watched_.begin()->first <= soon) {
     const auto [due, origin] = *watched_.begin();
-    watched_.erase(watched_.begin());
     const auto found = streams_.find(origin);
-    // Of an earlier stream to this peer.
-    if (found == streams_.end() || found->second.watched != due) continue;
+    const bool is_of_earlier_stream = found == streams_.end() || found->second.watched != due;
+    if (due > now && !is_of_earlier_stream &&
+        (found->second.retransmit_at <= soon || outbox_.next(Purpose::ack) > now))
+      break;
+    watched_.erase(watched_.begin());
+    if (is_of_earlier_stream) continue;
     Stream& stream = found->second;
     stream.watched = never;
     const Peer* peer = membership_.find(origin);
@@ -209,7 +215,7 @@ void Gossip::tick_streams(Instant now, Effects& effects) {
       stream.retransmit_at = never;
       send_new(stream, *peer, Purpose::retransmit, Version{}, now, effects);
     }
-    if (stream.ack_at <= now) {
+    if (stream.ack_at <= soon) {
       if (outbox_.may_send(Purpose::ack, now)) {
         send_ack(stream, *peer, effects);
       } else {

@@ -1,4 +1,4 @@
-/// Urgent counts while a large periodic flush is under way.
+/// When urgent counts and their acks are sent, beside other traffic.
 #include <doctest/doctest.h>
 #include <fmt/format.h>
 
@@ -21,6 +21,30 @@ TEST_SUITE("engine.flush_order") {
     CHECK(net.total(b, "urgent") == 10);
     net.pass(std::chrono::seconds(1));
     CHECK(b.engine->sizes().counters == 1501);
+  }
+
+  TEST_CASE("a node that a delta wakes sends the acks that are nearly due") {
+    using std::chrono::milliseconds;
+    Net net(one_limit(10, 3600));
+    Net::Side& first = net.add();
+    Net::Side& second = net.add();
+    net.add();
+    net.settle();
+    std::vector<int> received(3);
+    net.copies = [&](const Net::Datagram& datagram, std::size_t to) {
+      received[to] += datagram.via == Port::sync ? 1 : 0;
+      return 1;
+    };
+    net.ask(first, "alice", 10);
+    net.pass(milliseconds(22));
+    CHECK(received == std::vector{0, 1, 1});
+    net.now += milliseconds(2);  // `pass` would wake all nodes
+    net.ask(second, "bob", 10);
+    second.engine->on_tick(net.now, net.wall(), second);
+    net.deliver();
+    CHECK(received == std::vector{2, 1, 2});  // the delta, and the ack of the third node
+    net.pass(milliseconds(100));
+    CHECK(received == std::vector{2, 3, 2});  // the other acks prevent a retransmission
   }
 
   TEST_CASE("an urgent count overtakes a periodic flush that waits for acks") {
