@@ -215,6 +215,7 @@ class AdvisedRules(ClusterCase):
         self.advises(own + shared(OWN, QUOTA), "remove that, and give its limit a `burst`")
         self.advises(own + shared(DELAY), "remove `delay`")
         self.advises(shrinking(OWN, "replaces: [shared]") + shared(SHARED), "remove the name from `replaces`")
+        self.advises(own + shared(SHARED, "replaces: [first]"), "replaces this rule, so it would never shrink")
         (self.directory / "two").mkdir()
         for domain, text in (("a", own), ("b", shared(SHARED))):
             self.rules(f"domain: {domain}\nrules:\n{text}", f"two/{domain}.yaml")
@@ -227,6 +228,9 @@ class AdvisedRules(ClusterCase):
         self.advises(own + shared(SHARED) + second(OWN, SLIDING, "shrinks_with: first", match='plan: "*"'), "let both name the rule")
         self.then(own + shared(SHARED) + shrinking(OWN, name="second", match='plan: "*"'),
                   "user=a&plan=x&hits=14: ok; user=a&plan=y: crowded; user=b&plan=x: crowded; user=b&plan=y: ok")
+
+    def test_a_shared_limit_of_zero_needs_no_burst(self):
+        self.then(shrinking(OWN) + shared(limits("requests: 0, per: 1h")), "user=a: limit")
 
     def test_what_shares_badly(self):
         self.advises(shared(SHARED.replace("20", "19")) + shrinking(OWN), "write a `burst` of at least 20")

@@ -101,6 +101,13 @@ class FairShares(ClusterCase):
                                ("capacity --match tenant=gold --limit 6/1h", "a second bucket")):
             self.assertIn(warning, self.said(node, f"override set -o json --rule {words}"))
 
+    def test_the_advised_overrides_keep_the_sharing(self):
+        node, = self.cluster(1, config=self.rules(RULES))
+        for words in ("capacity --limit 2/1h", "tenants --limit 30/month --limit 20/10h"):
+            self.assertNotIn("shrink", self.said(node, f"override set -o json --rule {words}"))
+        node.hit(13, tenant="noisy")
+        self.assertEqual([verdict(node, tenant) for tenant in ("noisy", "quiet")], [(429, "crowded"), (200, None)])
+
     def test_with_the_advised_key_a_caller_is_crowded_only_where_it_is_heavy(self):
         lacking = RULES.replace("match: {}", 'match: {model: "*"}')
         told = self.starling("config", "validate", self.rules(lacking))
