@@ -12,10 +12,11 @@ import re
 import subprocess
 import time
 from collections.abc import Callable, Sequence
+from statistics import median
 from typing import Any, NamedTuple
 
 from bench import logins, rivals, strict
-from bench.figures import figure, table
+from bench.figures import amount, figure, table
 from bench.frontends import rate_limit_request
 from bench.million import baseline
 from bench.nodes import Node, network
@@ -159,6 +160,17 @@ def measure(options: argparse.Namespace, folder: pathlib.Path, progress: Callabl
     return {"seconds": seconds, "sizes": sizes}
 
 
+def _traffic_table(sizes: dict[str, Any]) -> str:
+    """Only medians, because the traffic varies little between rounds."""
+    def row(title: str, who: str, case: str) -> list[str]:
+        return [title, *("; ".join(amount(median(each[case][key] for each in results[who])) for key in ("packets", "bytes"))
+                         for results in sizes.values())]
+
+    rows = [["packets; bytes", *(f"{count} nodes" for count in sizes)], ["---"] * (len(sizes) + 1),
+            *(row(case, "nodes", case) for case in cases), row(f"{strict.rival}, Zipf", strict.rival, zipf)]
+    return "".join(f"| {' | '.join(cells)} |\n" for cells in rows)
+
+
 def summarize(raw: dict[str, Any]) -> dict[str, Any]:
     sizes = raw["sizes"]
     rows = [(case, key, f"{case}: {title}", unit) for case in cases
@@ -172,7 +184,10 @@ def summarize(raw: dict[str, Any]) -> dict[str, Any]:
                        other_values=[each[case]["cpu"] for each in results[baseline]], ratio_at_most=1)
                 for count, results in sizes.items() if baseline in results for case in cases]
     least = min(each[case]["rate"] for results in sizes.values() for rounds in results.values() for each in rounds for case in cases)
-    return {"figures": figures, "text": table(figures) + f"""
+    traffic = tuple(f"{case}: {key}" for case in cases for key in ("packets", "bytes"))
+    shown = [each for each in figures if each["met"] is not None or not each["what"].endswith(traffic)]
+    return {"figures": figures, "text": table(shown) + f"""
+{_traffic_table(sizes)}
 Sums of all processes, for one request. They share the machine, and get {rate:,} gRPC requests a second in all; the slowest run answered
 {least:,.0f}. Zipf is over a million callers. CPU and bytes include heartbeats, and packets do not. Bytes include the headers of IP and UDP or
 TCP. The client's own traffic is left out. Memory is what the processes hold after all cases, without their code.
