@@ -98,7 +98,8 @@ class FairShares(ClusterCase):
     def test_an_override_that_ends_the_sharing_says_so(self):
         node, = self.cluster(1, config=self.rules(RULES))
         for words, warning in (("capacity --limit 100/1m", "no longer shrinks"), ("tenants --limit 30/month", "does not shrink"),
-                               ("capacity --match tenant=gold --limit 6/1h", "a second bucket")):
+                               ("capacity --match tenant=gold --limit 6/1h", "a second bucket"),
+                               ("tenants --match tenant=gold --limit 6/1h", "the same rate with `per: 10h`")):
             self.assertIn(warning, self.said(node, f"override set -o json --rule {words}"))
 
     def test_the_advised_overrides_keep_the_sharing(self):

@@ -17,6 +17,7 @@
 #include "rules/duration_text.hpp"
 #include "rules/limit_window.hpp"
 #include "rules/matching.hpp"
+#include "rules_file/sharing_check.hpp"
 
 namespace starling::admin {
 namespace {
@@ -113,8 +114,8 @@ std::string dropped_bucket(const RuntimeOverride& what, const RuleSet& set) {
          "`limits` has a burst";
 }
 
-/// A warning if the override takes callers out of the fair shares of `shrinks_with`.
-std::string dropped_sharing(const RuntimeOverride& what, const RuleSet& set) {
+/// A warning if the override ends or distorts the fair shares of `shrinks_with`.
+std::string odd_sharing(const RuntimeOverride& what, const RuleSet& set) {
   const auto rule =
       std::ranges::find_if(set.rules, [&](const Rule& each) { return each.is_named(what.rule); });
   if (rule == set.rules.end() || what.limits.empty() || what.limits.front().requests == 0) return {};
@@ -124,6 +125,9 @@ std::string dropped_sharing(const RuntimeOverride& what, const RuleSet& set) {
   if (!rule->shrinks_with.empty() && std::ranges::all_of(what.limits, is_calendar))
     return "a calendar limit does not shrink, so these callers can empty the shared bucket; add a --limit "
            "with the `per` of the rule";
+  if (const auto shared = std::ranges::find(set.rules, rule->shrinks_with, &Rule::name);
+      shared != set.rules.end())
+    return odd_window_warning(what.limits, *shared);
   const auto sharing = std::ranges::find(set.rules, rule->name, &Rule::shrinks_with);
   if (sharing == set.rules.end()) return {};
   if (!dropped_bucket(what, set).empty())
@@ -277,9 +281,8 @@ void OverridesApi::set(const http::RequestView& request, http::Response& respons
   Json document = override_entry_document(*view, reach);
   for (const std::string& warning :
        {*hint, change->warning, dropped_by_setting(change->what, *view, reach.rule_named(view->what.rule)),
-        dropped_bucket(change->what, *rules), dropped_sharing(change->what, *rules),
-        odd_principal(view->what), odd_address(view->what), odd_case(change->what, *rules),
-        service_.warning_about(change->what)}) {
+        dropped_bucket(change->what, *rules), odd_sharing(change->what, *rules), odd_principal(view->what),
+        odd_address(view->what), odd_case(change->what, *rules), service_.warning_about(change->what)}) {
     if (warning.empty()) continue;
     auto& note = document["note"].get_ref<std::string&>();
     note.append(note.empty() ? "" : "; ").append(warning);

@@ -7,6 +7,7 @@
 #include "base/amount_text.hpp"
 #include "base/shown_text.hpp"
 #include "rules/duration_text.hpp"
+#include "rules/limit_window.hpp"
 #include "rules/matching.hpp"
 
 namespace starling {
@@ -39,15 +40,19 @@ std::uint64_t fill_s_of(const Limit& bucket) {
   return divided_up(bucket.span_ms(), 1000);
 }
 
-/// Empty if each of these windows suits one of the shared buckets.
+}  // namespace
+
 std::string odd_window_warning(const std::vector<Limit>& limits, const Rule& shared) {
-  const std::uint64_t fill_s = fill_s_of(*std::ranges::find_if(shared.limits, has_burst));
+  const auto first_bucket = std::ranges::find_if(shared.limits, has_burst);
+  if (first_bucket == shared.limits.end()) return {};
+  const std::uint64_t fill_s = fill_s_of(*first_bucket);
   for (const Limit& own : limits) {
     const auto suits = [&](const Limit& bucket) {
       return has_burst(bucket) && own.window_s <= window_factor_max * fill_s_of(bucket) &&
              fill_s_of(bucket) <= window_factor_max * own.window_s;
     };
-    if (own.requests == 0 || std::ranges::any_of(shared.limits, suits)) continue;
+    const bool shrinks = own.requests > 0 && period_of_window(own.window_s) == Period::none;
+    if (!shrinks || std::ranges::any_of(shared.limits, suits)) continue;
     return fmt::format(
         "a window of {0} {1}, because the bucket of {2} fills in {3}; write the same rate with `per: {3}`, "
         "and move other windows to a rule without `shrinks_with`",
@@ -57,8 +62,6 @@ std::string odd_window_warning(const std::vector<Limit>& limits, const Rule& sha
   }
   return {};
 }
-
-}  // namespace
 
 std::string sharing_refusal(const Rule& rule, const Rule& shared) {
   const std::string other = in_quotes(shared.name);
@@ -124,8 +127,10 @@ std::vector<std::string> sharing_warnings(const Rule& rule, const Rule& shared) 
                       in_quotes(shared.name), in_quotes(key), rule.by ? "by" : "match"));
   });
   std::string odd = odd_window_warning(rule.limits, shared);
-  for (const Override& other : rule.overrides)
-    if (odd.empty()) odd = odd_window_warning(other.limits, shared);
+  for (std::size_t i = 0; odd.empty() && i < rule.overrides.size(); ++i) {
+    odd = odd_window_warning(rule.overrides[i].limits, shared);
+    if (!odd.empty()) odd = fmt::format("in overrides[{}], {}", i, odd);
+  }
   if (!odd.empty()) warnings.push_back(std::move(odd));
   return warnings;
 }
