@@ -497,8 +497,9 @@ void Chaos::agree() {
   const Duration calls_last = calling_ ? calling_->lasts() : Duration::zero();
   simulation_->run_until(peace + calm_load + calls_last);
   const Instant last_request = simulation_->now();
-  const bool equal = simulation_->run_until([this] { return disagreement().empty(); },
-                                            peace + agree_within + calls_last, agree_poll);
+  // The last late flush may leave at the end of `agree_within`.
+  const Instant deadline = peace + agree_within + calls_last + options_.link.delay + options_.link.jitter;
+  const bool equal = simulation_->run_until([this] { return disagreement().empty(); }, deadline, agree_poll);
   if (broken()) return;
   if (!equal)
     return fail(fmt::format("seed {}: the views still differ {} s after the faults: {}", report_.seed,
