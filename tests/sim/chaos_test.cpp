@@ -59,10 +59,14 @@ TEST_SUITE("sim.chaos") {
   }
 
   TEST_CASE("nodes that refused different counts of a dead origin soon stop asking each other") {
-    for (const std::uint64_t seed : {5'700'332U, 5'700'704U}) {
+    for (const std::uint64_t seed : {5'700'332U, 5'700'704U, 80'664U, 90'249U, 90'350U}) {
       const ChaosReport report = run_chaos({.seed = seed});
       CHECK_MESSAGE(report.failure.empty(), report.failure);
     }
+  }
+
+  TEST_CASE("counts of the last moment arrive with the last late flush") {
+    CHECK(run_chaos({.seed = 80'031}).failure == "");
   }
 
   TEST_CASE("a run is repeated bit for bit by its seed") {

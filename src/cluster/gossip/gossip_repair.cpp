@@ -73,7 +73,7 @@ void Gossip::on_holdings(const Peer& peer, const wire::Heartbeat& heartbeat, Ins
     if (holding.watermark <= origin.watermark) {
       if (live || origin.pull_until > now || !may_hold_more(origin, holding)) continue;
       const std::uint64_t ours = origin.log.hash_above(origin.watermark);
-      const Version reached = origin.differences.reached(holding.beyond, ours);
+      const Version reached = origin.differences.reached(holding.beyond);
       pull(origin, peer, std::max(origin.watermark, reached), now, effects);
       origin.pull_theirs = holding.beyond;
       origin.pull_ours = ours;

@@ -1,5 +1,7 @@
 #include "gossip/origin_table.hpp"
 
+#include <utility>
+
 #include "base/check.hpp"
 
 namespace starling {
@@ -26,27 +28,20 @@ Version Claims::advance(Version watermark) {
   return watermark;
 }
 
-const Differences::Asked* Differences::find(std::uint64_t theirs, std::uint64_t ours) const {
-  const auto found = std::find_if(asked_.begin(), asked_.end(), [&](const Asked& asked) {
-    return asked.theirs == theirs && asked.ours == ours;
-  });
-  return found == asked_.end() ? nullptr : &*found;
-}
-
 bool Differences::worth_asking(std::uint64_t theirs, std::uint64_t ours) const {
-  const Asked* asked = find(theirs, ours);
-  return asked == nullptr || (asked->answers < answers_max && asked->whole_answers < whole_answers_max);
+  const auto asked = std::ranges::find(asked_, theirs, &Asked::theirs);
+  return asked == asked_.end() ||
+         (asked->whole_answers < whole_answers_max && (asked->answers < answers_max || asked->ours != ours));
 }
 
-Version Differences::reached(std::uint64_t theirs, std::uint64_t ours) const {
-  const Asked* asked = find(theirs, ours);
-  return asked == nullptr ? Version{} : asked->reached;
+Version Differences::reached(std::uint64_t theirs) const {
+  const auto asked = std::ranges::find(asked_, theirs, &Asked::theirs);
+  return asked == asked_.end() ? Version{} : asked->reached;
 }
 
 void Differences::on_answer(std::uint64_t theirs, std::uint64_t ours, Version expected, Version from,
                             Version to) {
-  auto asked = std::find_if(asked_.begin(), asked_.end(),
-                            [&](const Asked& known) { return known.theirs == theirs && known.ours == ours; });
+  auto asked = std::ranges::find(asked_, theirs, &Asked::theirs);
   if (asked == asked_.end()) {
     if (asked_.size() < remembered_max) {
       asked = asked_.insert(asked_.end(), Asked{});
@@ -56,13 +51,15 @@ void Differences::on_answer(std::uint64_t theirs, std::uint64_t ours, Version ex
     }
     *asked = Asked{.theirs = theirs, .ours = ours};
   }
-  if (from != expected) asked->has_gap = true;
+  if (std::exchange(asked->ours, ours) != ours) asked->answers = 0;
+  if (asked->received.size() == 0) asked->received.add(Version{}, expected);
   if (to > from) {
+    asked->received.add(from, to);
     asked->reached = std::max(asked->reached, to);
   } else {
     ++asked->answers;
-    if (!asked->has_gap) ++asked->whole_answers;
-    asked->has_gap = false;
+    if (asked->received.advance(Version{}) >= from) ++asked->whole_answers;
+    asked->received.clear();
     asked->reached = Version{};
   }
 }

@@ -58,11 +58,12 @@ class Differences {
   /// can look like the end of this one.
   static constexpr std::uint32_t whole_answers_max = 2;
 
-  /// True if asking may still help.
+  /// True if asking may still help. Whole answers stay valid when our own hash changes.
   bool worth_asking(std::uint64_t theirs, std::uint64_t ours) const;
-  /// Up to here this difference was answered. The next question begins here: a peer that may send only a few
-  /// packets at a time would otherwise repeat the first ones, and never come to those that differ.
-  Version reached(std::uint64_t theirs, std::uint64_t ours) const;
+  /// Up to here the holder of `theirs` has answered. The next question begins here, also if the answers have
+  /// changed our hash. A peer that may send only a few packets at a time would otherwise repeat the first
+  /// ones.
+  Version reached(std::uint64_t theirs) const;
   /// Call for each packet of an answer. One that leads no further ends the answer: the peer holds no more.
   /// `expected`: where the packet begins if none before it was lost.
   void on_answer(std::uint64_t theirs, std::uint64_t ours, Version expected, Version from, Version to);
@@ -72,12 +73,11 @@ class Differences {
   struct Asked {
     std::uint64_t theirs = 0;
     std::uint64_t ours = 0;
-    std::uint32_t answers = 0;  ///< those that were followed to their end
+    std::uint32_t answers = 0;  ///< those that were followed to their end since `ours` has changed
     std::uint32_t whole_answers = 0;
-    bool has_gap = false;  ///< in the present answer
+    Claims received;  ///< of the present answer, whose packets may come in any order
     Version reached;
   };
-  const Asked* find(std::uint64_t theirs, std::uint64_t ours) const;
 
   std::vector<Asked> asked_;
   std::size_t oldest_ = 0;

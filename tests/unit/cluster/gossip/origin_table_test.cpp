@@ -141,7 +141,7 @@ TEST_SUITE("gossip.origin_table differences") {
     CHECK_FALSE(differences.worth_asking(1, 2));
     answer(differences, 1, 3);
     answer(differences, 2, 2);
-    CHECK_FALSE(differences.worth_asking(1, 2));
+    CHECK_FALSE(differences.worth_asking(1, 3));
   }
 
   TEST_CASE("two answers without a lost packet end the questions") {
@@ -158,12 +158,33 @@ TEST_SUITE("gossip.origin_table differences") {
     Differences differences;
     for (std::uint64_t version = 0; version < 60; ++version) {
       differences.on_answer(1, 2, Version{version}, Version{version}, Version{version + 1});
-      CHECK(differences.reached(1, 2) == Version{version + 1});
+      CHECK(differences.reached(1) == Version{version + 1});
     }
     CHECK(differences.worth_asking(1, 2));
     differences.on_answer(1, 2, Version{60}, Version{60}, Version{60});
-    CHECK(differences.reached(1, 2) == Version{});  // the next one begins anew: a packet may be lost
-    CHECK(differences.reached(1, 3) == Version{});
+    CHECK(differences.reached(1) == Version{});  // the next one begins anew: a packet may be lost
+  }
+
+  TEST_CASE("answers are whole in any order of their packets, whatever we learn later") {
+    Differences differences;
+    for (std::uint32_t i = 0; i < Differences::whole_answers_max; ++i) {
+      differences.on_answer(1, 2, Version{3}, Version{5}, Version{7});
+      differences.on_answer(1, 2, Version{7}, Version{3}, Version{5});
+      differences.on_answer(1, 2, Version{7}, Version{7}, Version{7});
+    }
+    CHECK_FALSE(differences.worth_asking(1, 2));
+    CHECK_FALSE(differences.worth_asking(1, 3));
+  }
+
+  TEST_CASE("an answer goes on although its counts change our hash") {
+    Differences differences;
+    differences.on_answer(1, 2, Version{0}, Version{0}, Version{7});
+    differences.on_answer(1, 3, Version{7}, Version{7}, Version{9});
+    CHECK(differences.reached(1) == Version{9});
+    CHECK(differences.reached(2) == Version{});
+    differences.on_answer(1, 4, Version{9}, Version{9}, Version{9});
+    CHECK(differences.reached(1) == Version{});
+    CHECK(differences.worth_asking(1, 4));
   }
 
   TEST_CASE("what is remembered is bounded") {
