@@ -69,6 +69,10 @@ TEST_SUITE("sim.chaos") {
     CHECK(run_chaos({.seed = 80'031}).failure == "");
   }
 
+  TEST_CASE("a refund is told twice in a window that a node with a wrong clock has forgotten") {
+    CHECK(run_chaos({.seed = 100'041}).failure == "");
+  }
+
   TEST_CASE("a run is repeated bit for bit by its seed") {
     for (std::uint64_t seed = 41; seed < 41 + scenes_count; ++seed) {
       const ChaosReport once = run_chaos({.seed = seed});

@@ -125,7 +125,11 @@ void CallingClients::check_amounts(Simulation& simulation) {
   };
   std::map<CounterId, Told> all;
   for (const Call& call : calls_) {
-    for (const CounterId& id : call.charged) all[id].given_back += call.given_back;
+    for (const CounterId& id : call.charged) {
+      all[id].given_back += call.given_back;
+      // A lender whose clock was ahead may have forgotten its charge. That hides what was taken back.
+      if (clock_was_ahead_ && !call.is_calm) all[id].is_calm = false;
+    }
     if (call.taken_count < 2) continue;
     for (const auto& [id, hits] : call.booked) {
       all[id].doubled += hits;
