@@ -41,6 +41,12 @@ int try_input(const std::uint8_t* data, std::size_t bytes_count) {
   write_base64(std::as_bytes(std::span(content)), written);
   if (!lease.read(written, hash)) return 0;
   REQUIRE_THAT(lease.budgets.size() <= Lease::budgets_max);
+  // `place` says how due hits count. A lease without any is written in an older format, which lacks it.
+  const auto has_due_hits = [](const LeasedBudget& budget) {
+    return std::ranges::any_of(budget.limits, [](const LeasedLimit& limit) { return limit.due > 0; });
+  };
+  if (std::ranges::none_of(lease.budgets, has_due_hits))
+    for (LeasedBudget& budget : lease.budgets) budget.place = OpenPlace::lasting;
   Lease again;
   if (lease.write(hash, written) == 0) REQUIRE_THAT(again.read(written, hash) && again == lease);
   return 0;
