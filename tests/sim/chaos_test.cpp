@@ -73,6 +73,10 @@ TEST_SUITE("sim.chaos") {
     CHECK(run_chaos({.seed = 100'041}).failure == "");
   }
 
+  TEST_CASE("an override expires after a cost that is above both limits") {
+    CHECK(run_chaos({.seed = 110'281}).failure == "");
+  }
+
   TEST_CASE("a run is repeated bit for bit by its seed") {
     for (std::uint64_t seed = 41; seed < 41 + scenes_count; ++seed) {
       const ChaosReport once = run_chaos({.seed = seed});

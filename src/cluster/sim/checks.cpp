@@ -178,6 +178,8 @@ void Simulation::check_in_time(NodeIndex node, const CounterId& id, const LimitS
   if (observer != nullptr && observer->refused) return;
   // What was far from a higher limit is sent later, and the limit was lowered since.
   if (counter->entry.limit_highest > status.limit) return;
+  // So is what was far above a lower limit.
+  if (counter->entry.was_used_up_when_set) return;
   // What is above a sliding limit that only learns is sent later, too.
   if (!status.enforced && slides(status.rule)) return;
   const LinkOptions& link = options_.link;

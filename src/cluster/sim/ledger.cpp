@@ -54,7 +54,10 @@ Ledger::Counter& Ledger::counter(const CounterId& id, std::string_view rule, std
     counter.key = Key{std::string(rule), id.window.length_s, id.window.id.value, std::string(principal)};
   }
   Counter& counter = counters_[found->second];
-  if (counter.entry.limit != limit) counter.entry.used_up_at = never;
+  if (counter.entry.limit != limit) {
+    counter.entry.used_up_at = never;
+    counter.entry.was_used_up_when_set = counter.entry.admitted >= limit && counter.entry.admitted > 0;
+  }
   counter.entry.limit = limit;
   counter.entry.limit_highest = std::max(counter.entry.limit_highest, limit);
   return counter;

@@ -48,6 +48,7 @@ class Ledger {
   struct Entry {
     Hits limit = 0;              ///< the most recent value; overrides may change it
     Hits limit_highest = 0;      ///< the highest value so far
+    bool was_used_up_when_set = false;  ///< by hits that were counted under another limit
     Hits admitted = 0;           ///< hits, including reported costs
     Instant used_up_at = never;  ///< when `admitted` reached `limit`
     std::uint64_t offered = 0;
