@@ -169,7 +169,10 @@ TEST_SUITE("discovery.resolver") {
     const Dnsmasq server(hosts);
     World world;
     world.start("n0.test,n1.test,n2.test", server.endpoint(), patient(once()));
-    const Resolution& result = world.first_result();
+    // On a busy machine, the first names are reported before the last one has its answer.
+    const auto& results = world.recorder.results;
+    REQUIRE(world.run_until([&] { return !results.empty() && !results.back().errors.empty(); }));
+    const Resolution& result = results.back();
     CHECK(result.endpoints.size() == endpoints_max);
     CHECK_FALSE(result.complete);
     REQUIRE(result.errors.size() == 1);
