@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """The Kong plugin and kong.yaml: with a stand-in for Kong in nginx, and with the `kong` command in $STARLING_KONG."""
 
+import collections
 import concurrent.futures
 import itertools
 import json
@@ -302,17 +303,25 @@ class Plugin(Rules):
     def test_a_check_that_stays_unanswered_while_others_are_answered_does_not_pass(self):
         self.assertEqual(self.statuses_beside_others(lambda: True), [500, 500])
 
-    def test_a_node_that_is_two_timeouts_behind_lets_no_flood_pass(self):
+    def flood_a_slow_node(self, jumps_the_queue):
         node, self.node_address, turn = self.start_node(), self.subnet.host(9), threading.Lock()
+        arrivals = itertools.count()
 
         def work(_):
-            with turn:
-                time.sleep(0.05 * patience())
+            if next(arrivals) not in jumps_the_queue:
+                with turn:
+                    time.sleep(0.05 * patience())
 
         self.addCleanup(Service(self.node_address, node, work).close)
         self.start(starling(year=1, timeout=int(1000 * patience())))
         statuses = together(lambda _: [self.get().status for _ in range(2)], range(40))
-        self.assertEqual(sum(each.count(200) for each in statuses), 1, self.kong.log())
+        return collections.Counter(itertools.chain(*statuses))
+
+    def test_a_node_that_is_two_timeouts_behind_lets_no_flood_pass(self):
+        self.assertEqual(self.flood_a_slow_node(jumps_the_queue=()), {200: 1, 429: 79}, self.kong.log())
+
+    def test_a_slow_node_may_answer_out_of_order(self):
+        self.assertEqual(self.flood_a_slow_node(jumps_the_queue=(55, 75)), {200: 1, 429: 79}, self.kong.log())
 
     def test_a_node_that_does_not_know_sent_limits_is_in_the_log(self):
         self.addCleanup(Backend(self.node_address, HTTP_PORT).close)  # it also answers 200 without rate limit headers

@@ -80,7 +80,8 @@ local function request_id() return ngx.var.connection .. " " .. ngx.var.connecti
 
 local function node_at(address)
   -- `reports` is a queue from `first` to `last`. `ending` counts them for each question.
-  nodes[address] = nodes[address] or { address = address, answered_at = 0, answered_up_to = 0, reports = {}, first = 1, last = 0, ending = {} }
+  nodes[address] = nodes[address]
+    or { address = address, answered_at = 0, answered_late_at = 0, answered_up_to = 0, reports = {}, first = 1, last = 0, ending = {} }
   return nodes[address]
 end
 
@@ -235,7 +236,7 @@ local function watch(_, node, options)
   node.hangs = (problem == "timeout" or problem == "overload") and timer_at(probe_pause_s, watch, node, options)
 end
 
-local function answers_others(node, options) return (ngx.now() - node.answered_at) * 1000 < options.timeout_ms / 2 end
+local function is_recent(time, options) return (ngx.now() - time) * 1000 < options.timeout_ms / 2 end
 
 -- Returns the answer; or nil and the reason, which is "overload" if the node is there but there are too many checks.
 local function consult(node, request, options, keep_turn)
@@ -245,7 +246,9 @@ local function consult(node, request, options, keep_turn)
   -- then seem to hang, and a flood would pass. `answered_up_to` is when the newest answered check was sent.
   local function is_queued()
     if keep_turn then keep_turn() end
-    return answers_others(node, options) and (node.answered_up_to - asked_at) * 1000 < options.timeout_ms / 2
+    -- Slow nodes do not keep the order of different connections. So while late answers come, later checks may be far ahead.
+    local lead_ms_max = options.timeout_ms * (is_recent(node.answered_late_at, options) and turn_timeouts_max or 0.5)
+    return is_recent(node.answered_at, options) and (node.answered_up_to - asked_at) * 1000 < lead_ms_max
   end
   local answer, problem, was_kept = try(request, options, is_queued)
   if not answer and was_kept and problem ~= "timeout" then -- the node closed this idle connection a moment ago
@@ -253,8 +256,9 @@ local function consult(node, request, options, keep_turn)
   end
   if answer then
     node.answered_at = ngx.now()
+    if not is_recent(asked_at, options) then node.answered_late_at = ngx.now() end
     node.answered_up_to = math.max(node.answered_up_to, asked_at)
-  elseif problem == "timeout" and answers_others(node, options) then
+  elseif problem == "timeout" and is_recent(node.answered_at, options) then
     -- This request must not pass unchecked. If later checks have overtaken it, its node may be one of several.
     if not is_queued() then answer = try_another_node(request, options) end
     problem = not answer and "overload" or nil
