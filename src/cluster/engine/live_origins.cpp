@@ -52,7 +52,7 @@ void LiveOrigins::find() {
     all_know_labels_ = all_know_labels_ && peer.can(wire::Feature::labels);
     all_know_outcomes_ = all_know_outcomes_ && peer.can(wire::Feature::outcomes);
     shares_by_demand_ = shares_by_demand_ && peer.can(wire::Feature::regions);
-    clock_lead_ms_ = std::max(clock_lead_ms_, -peer.clock_skew_ms - 1);  // clocks are rounded to 1 ms
+    clock_lead_ms_ = std::max(clock_lead_ms_, -peer.clock_skew.ms() - 1);  // clocks are rounded to 1 ms
     holds_buckets = holds_buckets && peer.can(wire::Feature::held_buckets);
     distances_.farthest = std::max(distances_.farthest, peer.distance());
     if (const auto index = gossip_.index_of(origin)) {

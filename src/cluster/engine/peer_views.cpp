@@ -33,7 +33,7 @@ std::vector<PeerView> peer_views(const Membership& membership, const Gossip& gos
                   .lag_ms = std::chrono::duration_cast<milliseconds>(lag.behind).count(),
                   .missing_versions = lag.missing_versions,
                   .unacked_versions = lag.unacked_versions,
-                  .clock_skew_ms = peer.clock_skew_ms,
+                  .clock_skew_ms = peer.clock_skew.ms(),
                   .software = peer.software,
                   .key = peer.key,
                   .rules_digest = peer.rules_digest,

@@ -35,8 +35,6 @@ constexpr Duration hurried_interval = milliseconds(26);  // every second one may
 constexpr std::uint32_t hurried_tries_max = 12;
 /// CoreDNS keeps an answer for 30 s.
 constexpr Duration cache_lasts = seconds(45);
-constexpr std::int64_t skew_gain_inverse = 8;
-constexpr Duration packet_wait_min = milliseconds(50);
 
 Notice notice_of(Notice::Kind kind, const Peer& peer) {
   return Notice{.kind = kind, .peer = peer.origin, .endpoint = peer.heartbeat, .name = peer.name};
@@ -323,27 +321,11 @@ void Membership::estimate(Peer& peer, const wire::Heartbeat& heartbeat, Instant 
   const Duration sample = std::max(now.time_since_epoch(), sent) - sent - held;
   if (sample < Duration::zero()) return;  // it claims to have held our clock for longer than since we sent it
   peer.on_rtt(sample);
-  // The skew is `least_ms` plus the heartbeat's time on its way, which is a part of the round trip. Usually
-  // it is a half. If a packet has waited, as it does for a node that stands still, it can be any part.
-  const std::int64_t least_ms = (heartbeat.wall - wall).count();
-  const std::int64_t trip_ms = std::chrono::duration_cast<milliseconds>(sample).count();
-  const bool has_waited = sample > peer.rtt_least + packet_wait_min;
-  const std::int64_t skew_ms =
-      has_waited ? std::clamp(peer.clock_skew_ms, least_ms, least_ms + trip_ms) : least_ms + trip_ms / 2;
-  // The estimate is smoothed, but a step of a clock by more than 1 s is followed at once.
-  const std::int64_t error_ms = skew_ms - peer.clock_skew_ms;
-  const std::int64_t gain_ms = std::abs(error_ms) < skew_gain_inverse
-                                   ? std::clamp<std::int64_t>(error_ms, -1, 1)
-                                   : error_ms / skew_gain_inverse;
-  peer.clock_skew_ms += std::abs(error_ms) > 1000 ? error_ms : gain_ms;
-  const auto worth_a_warning_ms = static_cast<std::int64_t>(options_.span_ms_smallest / 10);
-  const bool skewed = std::abs(peer.clock_skew_ms) > worth_a_warning_ms;
-  if (skewed && !peer.skew_reported) {
-    Notice notice = notice_of(Notice::Kind::clock_skew, peer);
-    notice.detail = peer.clock_skew_ms;
-    effects.notify(notice);
-  }
-  peer.skew_reported = skewed;
+  peer.clock_skew.add((heartbeat.wall - wall).count(), sample, peer.rtt_least);
+  if (!peer.clock_skew.take_warning(options_.span_ms_smallest / 10)) return;
+  Notice notice = notice_of(Notice::Kind::clock_skew, peer);
+  notice.detail = peer.clock_skew.ms();
+  effects.notify(notice);
 }
 
 void Membership::update_peer_delay(Instant now) {

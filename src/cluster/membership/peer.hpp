@@ -10,6 +10,7 @@
 #include "base/endpoint.hpp"
 #include "base/ids.hpp"
 #include "base/time.hpp"
+#include "membership/clock_skew.hpp"
 #include "membership/heartbeat_loss.hpp"
 #include "membership/peer_delay.hpp"
 #include "membership/sent_clocks.hpp"
@@ -90,8 +91,7 @@ struct Peer {
   Duration reported_delay{};       ///< the largest peer delay that it reports as measured
   std::optional<wire::KeyId> key;  ///< that sealed its last heartbeat; nullopt: it was not sealed
   std::uint64_t rules_digest = 0;  ///< of its rules, as it reports; 0: not reported
-  std::int64_t clock_skew_ms = 0;  ///< its wall clock minus ours, smoothed
-  bool skew_reported = false;
+  ClockSkew clock_skew;
   /// The shortest round trip so far. No network takes longer than the initial value.
   Duration rtt_least = std::chrono::milliseconds(500);
   HeartbeatLoss loss;

@@ -315,7 +315,7 @@ TEST_SUITE("membership.membership") {
     wire::Heartbeat skewed = f.from(other, &ours);
     skewed.wall = f.wall + milliseconds(5000);
     f.hear(at(2), skewed);
-    CHECK(f.membership.find(other)->clock_skew_ms >= 5000);
+    CHECK(f.membership.find(other)->clock_skew.ms() >= 5000);
     CHECK(f.effects.count(Notice::Kind::clock_skew) == 1);
   }
 
