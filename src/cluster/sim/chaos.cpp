@@ -5,11 +5,9 @@
 #include <algorithm>
 #include <array>
 
-#include "sim/calling_clients.hpp"
+#include "sim/cast.hpp"
 #include "sim/delayer.hpp"
 #include "sim/faults.hpp"
-#include "sim/flood.hpp"
-#include "sim/key_changes.hpp"
 #include "sim/metered_callers.hpp"
 #include "sim/outsiders.hpp"
 #include "sim/simulation.hpp"
@@ -18,7 +16,6 @@
 namespace starling::sim {
 namespace {
 
-using std::chrono::microseconds;
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
@@ -43,29 +40,17 @@ constexpr Duration refetches_end_within = 2 * Refetch::pause_max;
 constexpr double heartbeats_per_link_s_max = 7;
 constexpr double heartbeats_to_nobody_per_s_max = 10;
 
-struct Cast {
-  Scene scene{};
-  std::size_t nodes = 3;
-  Duration faults_length{};
-  bool settles_first = true;
-  std::vector<std::string> principals;
-  Hits hits_max = 1;
-  double per_second_max =
-      10;  ///< requests/s per node and principal; scenes with many principals use bursts instead
-  std::uint64_t overrides = 0;  ///< number of runtime overrides to set or delete
-};
-
 class Chaos {
  public:
-  explicit Chaos(const ChaosOptions& options) : random_(options.seed * 0x9e3779b97f4a7c15 + 1) {
+  explicit Chaos(const ChaosOptions& options)
+      : random_(options.seed * 0x9e3779b97f4a7c15 + 1), cast_(options.seed, random_) {
     report_.seed = options.seed;
-    draw();
   }
 
   ChaosReport run() {
-    Simulation simulation(options_);
+    Simulation simulation(cast_.options);
     simulation_ = &simulation;
-    simulation.network().set_regions(regions_);
+    simulation.network().set_regions(cast_.regions);
     hire_metered_callers();
     began_ = simulation.now();
     simulation.run_until(began_ + milliseconds(random_.below(10'000)));
@@ -112,24 +97,12 @@ class Chaos {
     }
   }
   bool broken() {
-    if (calling_ && !calling_->failure().empty()) fail(calling_->failure());
+    if (cast_.calling && !cast_.calling->failure().empty()) fail(cast_.calling->failure());
     if (!simulation_->failure().empty()) fail(simulation_->failure());
     return !report_.failure.empty();
   }
 
-  template <class T, std::size_t n>
-  T one_of(const std::array<T, n>& all) {
-    return all[random_.below(n)];
-  }
-
-  void draw();
-  void draw_rules();
-  void draw_policies(Rule& rule);
-  void draw_tables();
-  void draw_keys();
   void hire_metered_callers();
-  void invite_calling_clients();
-  void threaten_flood();
   void rest_from_calls();
   void start_nodes();
   void let_in(std::unique_ptr<Fault> hostile);
@@ -155,127 +128,14 @@ class Chaos {
   ChaosReport report_;
   Random random_;
   Cast cast_;
-  SimulationOptions options_;
-  Regions regions_;
-  Arena arena_;
   std::vector<std::unique_ptr<Fault>> hostile_;  // active until all views agree
   bool is_delayed_ = false;                      // one of them is a `Delayer`
   std::optional<MeteredCallers> metered_;
-  std::optional<CallingClients> calling_;
-  std::optional<Flood> flood_;
   Simulation* simulation_ = nullptr;
   Instant began_{};
   WallTime truthful_since_{};
   OverrideTruth::Known overrides_known_;
 };
-
-void Chaos::draw() {
-  cast_.scene = scene_of(report_.seed);
-  cast_.nodes = 2 + random_.below(6);
-  cast_.settles_first = random_.chance(0.7);
-  cast_.faults_length = seconds(5) + milliseconds(random_.below(20'000));
-  options_.seed = report_.seed;
-  options_.nodes = cast_.nodes;
-  options_.believe_damage = cast_.scene == Scene::forged;
-  options_.link.delay = microseconds(100 + random_.below(2'000));
-  options_.link.jitter = microseconds(random_.below(1'000));
-  if (report_.seed % 7 == 6) {
-    regions_ = {.nodes_each = 2 + random_.below(2), .delay_within = options_.link.delay};
-    options_.link.delay = milliseconds(10 + random_.below(71));
-  }
-  draw_rules();
-  invite_calling_clients();
-  draw_tables();
-  threaten_flood();
-  draw_keys();
-  arena_.nodes = cast_.nodes;
-  arena_.length = cast_.faults_length;
-  arena_.calm = options_.link;
-  arena_.forgeries = cast_.scene == Scene::forged;
-}
-
-void Chaos::draw_rules() {
-  constexpr std::array<std::uint32_t, 8> any{1, 2, 3, 5, 10, 60, 3600, 86'400};
-  constexpr std::array<std::uint32_t, 3> short_ones{1, 2, 3};
-  constexpr std::array<Hits, 6> limits{1, 7, 20, 100, 500, 5000};
-  const bool is_crowded = cast_.scene == Scene::crowded;
-  options_.rules.rules.clear();
-  const std::uint64_t rules = is_crowded ? 1 : 1 + random_.below(3);
-  for (std::uint64_t i = 0; i < rules; ++i) {
-    Rule rule;
-    rule.name = fmt::format("rule-{}", i);
-    const bool is_prefix = i > 0 && random_.chance(0.5);
-    rule.match = {Matcher{.key = "principal",
-                          .kind = is_prefix ? Matcher::Kind::prefix : Matcher::Kind::any,
-                          .text = is_prefix ? "user-1" : ""}};
-    for (std::uint64_t count = is_crowded ? 1 : 1 + random_.below(2); count > 0; --count) {
-      const Limit limit{.requests = is_crowded ? 1'000'000 : one_of(limits),
-                        .window_s = cast_.scene == Scene::forged ? one_of(short_ones) : one_of(any)};
-      const auto same = [&](const Limit& other) { return other.window_s == limit.window_s; };
-      if (std::any_of(rule.limits.begin(), rule.limits.end(), same)) continue;
-      rule.limits.push_back(limit);
-      arena_.windows_s.push_back(limit.window_s);
-    }
-    draw_policies(rule);
-    options_.rules.rules.push_back(std::move(rule));
-  }
-}
-
-void Chaos::draw_policies(Rule& rule) {
-  if (random_.chance(0.3)) rule.algorithm = Algorithm::sliding_window;
-  if (random_.chance(0.3)) rule.admission = Admission::guarded;
-  if (random_.chance(0.3)) rule.when_full = WhenFull::deny;
-  if (random_.chance(0.5))
-    rule.when_isolated =
-        one_of(std::array<WhenIsolated, 3>{WhenIsolated::share, WhenIsolated::learning, WhenIsolated::deny});
-}
-
-void Chaos::draw_tables() {
-  std::uint64_t principals = 1 + random_.below(3);
-  options_.engine.counters_max = 2000;
-  options_.engine.components_max = 40'000;
-  cast_.hits_max = one_of(std::array<Hits, 4>{1, 1, 5, 50});
-  cast_.per_second_max = one_of(std::array<double, 3>{3, 20, 80});
-  // A small minimum makes nodes defer counts, as a node with thousands of callers does. It is derived from
-  // the seed instead of drawn, so that the other draws of a seed do not change.
-  if (report_.seed % 2 != 0) options_.engine.late_per_beat_min = report_.seed % 5;
-  // Likewise: these few nodes behave as a large cluster does.
-  if (report_.seed % 3 == 0) options_.engine.large_nodes_min = 2;
-  if (random_.chance(0.2)) options_.engine.egress_bytes_per_s = 500'000;
-  if (random_.chance(0.6)) cast_.overrides = 1 + random_.below(30);
-  if (random_.chance(0.2)) options_.engine.runtime_overrides_max = 2 + random_.below(8);
-  if (cast_.scene == Scene::crowded) {
-    principals = 200 + random_.below(1800);
-    options_.engine.counters_max = 100'000;
-    options_.engine.components_max = 400'000;
-  } else if (cast_.scene == Scene::full) {
-    principals = 5 + random_.below(60);
-    options_.engine.counters_max = static_cast<std::uint32_t>(2 + random_.below(60));
-    options_.engine.components_max =
-        static_cast<std::uint32_t>(2 + random_.below(std::uint64_t{3} * options_.engine.counters_max));
-  } else if (cast_.scene == Scene::forged) {
-    // Invented counters must not fill the table; the scene `full` tests that case.
-    options_.engine.counters_max = 20'000;
-    options_.engine.components_max = 80'000;
-  }
-  for (std::uint64_t i = 0; i < principals; ++i) cast_.principals.push_back(fmt::format("user-{}", i));
-}
-
-void Chaos::draw_keys() {
-  using wire::PlainPackets;
-  wire::KeyRing& ring = *arena_.keys;
-  const bool is_sealed_scene = cast_.scene == Scene::sealed;
-  if (is_sealed_scene || random_.chance(0.3)) {
-    ring = wire::KeyRing{.keys = {draw_key(random_)}, .plain = PlainPackets::refused};
-    // In the scene `forged`, the forgers have the key.
-    options_.keys_are_secret = cast_.scene != Scene::forged;
-    arena_.keys_change = random_.chance(0.6);
-    arena_.keys_go_wrong = random_.chance(0.3);
-  } else {
-    arena_.keys_change = random_.chance(0.2);  // from plain packets to sealed ones
-  }
-  options_.engine.keys = ring;
-}
 
 void Chaos::let_in(std::unique_ptr<Fault> hostile) {
   tell(hostile->begin(*simulation_));
@@ -305,14 +165,14 @@ void Chaos::start_nodes() {
       "seed {}, scene {}: {} nodes, {} principals, up to {} hits per request, at most {} counters and {} "
       "components, at least {} deferred counts per flush; network without faults: {}",
       report_.seed, name(cast_.scene), cast_.nodes, cast_.principals.size(), cast_.hits_max,
-      options_.engine.counters_max, options_.engine.components_max, options_.engine.late_per_beat_min,
-      options_.link.to_string()));
-  if (regions_.nodes_each != 0) tell(fmt::format("regions of {} nodes", regions_.nodes_each));
-  if (!arena_.keys->keys.empty()) tell("packets are sealed");
+      cast_.options.engine.counters_max, cast_.options.engine.components_max,
+      cast_.options.engine.late_per_beat_min, cast_.options.link.to_string()));
+  if (cast_.regions.nodes_each != 0) tell(fmt::format("regions of {} nodes", cast_.regions.nodes_each));
+  if (!cast_.arena.keys->keys.empty()) tell("packets are sealed");
   if (metered_) tell("some callers check first and report their hits afterwards");
-  if (calling_) tell("some clients make calls with leases");
-  if (flood_) tell("invented callers flood the last rule");
-  for (const Rule& rule : options_.rules.rules)
+  if (cast_.calling) tell("some clients make calls with leases");
+  if (cast_.flood) tell("invented callers flood the last rule");
+  for (const Rule& rule : cast_.options.rules.rules)
     for (const Limit& limit : rule.limits)
       tell(fmt::format("{} for principal {}: {} hits per {} s, {}, {}, when isolated {}, when full {}",
                        rule.name, rule.match[0].to_string(), limit.requests, limit.window_s,
@@ -340,7 +200,7 @@ void Chaos::offer_burst() {
 void Chaos::hire_metered_callers() {
   if (report_.seed / scenes_count % 2 != 0) return;
   Hits highest = 0;
-  for (const Rule& rule : options_.rules.rules)
+  for (const Rule& rule : cast_.options.rules.rules)
     for (const Limit& limit : rule.limits) highest = std::max(highest, limit.requests);
   const std::size_t count = std::min(cast_.principals.size(), metered_principals_max);
   metered_.emplace(
@@ -353,34 +213,18 @@ void Chaos::hire_metered_callers() {
                               .seed = report_.seed});
 }
 
-/// Also derived from the seed.
-void Chaos::invite_calling_clients() {
-  // What is counted about calls lives longer than the windows that forgers may spoil.
-  if (report_.seed / scenes_count % 4 >= 2 || cast_.scene == Scene::forged) return;
-  calling_.emplace(report_.seed);
-  options_.rules.rules.push_back(calling_->draw_rule(arena_.windows_s));
-}
-
-/// Also derived from the seed. In the other scenes the rules need more than their reserves.
-void Chaos::threaten_flood() {
-  if (report_.seed / scenes_count % 3 != 1 || (cast_.scene != Scene::few && cast_.scene != Scene::sealed))
-    return;
-  flood_.emplace(report_.seed);
-  flood_->prepare(options_, arena_.windows_s);
-}
-
 /// Requires that no call counts any more when all leases are over.
 void Chaos::rest_from_calls() {
-  if (!calling_ || broken()) return;
-  calling_->rest(*simulation_);
+  if (!cast_.calling || broken()) return;
+  cast_.calling->rest(*simulation_);
   (void)broken();
 }
 
 void Chaos::offer_load(Duration length, double share) {
   const Instant end = simulation_->now() + length;
-  if (calling_) calling_->call_until(*simulation_, end, share < 1);
+  if (cast_.calling) cast_.calling->call_until(*simulation_, end, share < 1);
   if (metered_) metered_->call_until(end);
-  if (flood_) flood_->plan(*simulation_, length);
+  if (cast_.flood) cast_.flood->plan(*simulation_, length);
   if (cast_.scene == Scene::few || cast_.scene == Scene::forged || cast_.scene == Scene::sealed) {
     for (NodeIndex node = 0; node < cast_.nodes; ++node)
       for (const std::string& principal : cast_.principals)
@@ -397,7 +241,7 @@ void Chaos::offer_load(Duration length, double share) {
 
 void Chaos::misbehave() {
   const Instant start = simulation_->now();
-  std::vector<PlannedFault> plans = draw_faults(random_, arena_);
+  std::vector<PlannedFault> plans = draw_faults(random_, cast_.arena);
   for (PlannedFault& plan : plans) {
     Fault* fault = plan.fault.get();
     simulation_->at(start + plan.begin, [this, fault, &plan] {
@@ -425,8 +269,9 @@ void Chaos::plan_overrides(Duration length) {
 /// Uses few subjects, so that several nodes change the same one.
 void Chaos::change_override() {
   using Kind = RuntimeOverride::Kind;
-  const std::size_t of_principals = options_.rules.rules.size() - (calling_ ? 1 : 0) - (flood_ ? 1 : 0);
-  const Rule& rule = options_.rules.rules[random_.below(of_principals)];
+  const std::size_t of_principals =
+      cast_.options.rules.rules.size() - (cast_.calling ? 1 : 0) - (cast_.flood ? 1 : 0);
+  const Rule& rule = cast_.options.rules.rules[random_.below(of_principals)];
   const std::string& principal =
       cast_.principals[random_.below(std::min<std::size_t>(cast_.principals.size(), 4))];
   RuntimeOverride what{.kind = static_cast<Kind>(random_.below(4)), .rule = rule.name};
@@ -442,7 +287,7 @@ void Chaos::change_override() {
     what.unlimited = random_.chance(0.1);
     if (!what.unlimited)
       what.limits = {Limit{.requests = random_.below(200),
-                           .window_s = arena_.windows_s[random_.below(arena_.windows_s.size())]}};
+                           .window_s = cast_.arena.windows_s[random_.below(cast_.arena.windows_s.size())]}};
   }
   what.learning = what.kind == Kind::learning && random_.chance(0.5);
   std::optional<WallClock::duration> expires_in;
@@ -456,23 +301,23 @@ void Chaos::make_peace() {
   // A table that is too small for all overrides keeps a part of them, the same part on every node. An entry
   // that is in no table now may still be on its way, so none is required.
   const std::size_t subjects = std::max(overrides_known_.size(), simulation_->override_subjects_count());
-  if (subjects > options_.engine.runtime_overrides_max) overrides_known_.clear();
+  if (subjects > cast_.options.engine.runtime_overrides_max) overrides_known_.clear();
   simulation_->network().heal();
-  simulation_->network().set_options(options_.link);
+  simulation_->network().set_options(cast_.options.link);
   simulation_->forget_datagrams();
   std::vector<NodeIndex> all;
   for (NodeIndex node = 0; node < cast_.nodes; ++node) {
     all.push_back(node);
     if (simulation_->is_up(node) && simulation_->engine(node).state() >= EngineState::leaving)
       simulation_->kill(node);
-    if (!arena_.keys->keys.empty()) simulation_->replace_keys(node, *arena_.keys);
+    if (!cast_.arena.keys->keys.empty()) simulation_->replace_keys(node, *cast_.arena.keys);
     if (!simulation_->is_up(node)) simulation_->start(node);
   }
   simulation_->list_in_dns(all);
   if (cast_.scene == Scene::forged) {
     // Nodes may have accepted forged counts for windows that begin later.
     std::uint64_t ahead_ms = 0;
-    for (const std::uint32_t window_s : arena_.windows_s) {
+    for (const std::uint32_t window_s : cast_.arena.windows_s) {
       const std::uint64_t ahead = 2 + (1000 + window_s * 1000 - 1) / (window_s * 1000);
       ahead_ms = std::max(ahead_ms, ahead * window_s * 1000);
     }
@@ -494,11 +339,12 @@ void Chaos::agree() {
   simulation_->run_until(peace + all_heard);
   if (hears_in_time()) simulation_->demand_timely_denials();
   simulation_->run_until(peace + calm_load);
-  const Duration calls_last = calling_ ? calling_->lasts() : Duration::zero();
+  const Duration calls_last = cast_.calling ? cast_.calling->lasts() : Duration::zero();
   simulation_->run_until(peace + calm_load + calls_last);
   const Instant last_request = simulation_->now();
   // The last late flush may leave at the end of `agree_within`.
-  const Instant deadline = peace + agree_within + calls_last + options_.link.delay + options_.link.jitter;
+  const Instant deadline =
+      peace + agree_within + calls_last + cast_.options.link.delay + cast_.options.link.jitter;
   const bool equal = simulation_->run_until([this] { return disagreement().empty(); }, deadline, agree_poll);
   if (broken()) return;
   if (!equal)
@@ -547,7 +393,7 @@ void Chaos::fall_quiet() {
   double heard = 0;
   // Nodes with full tables ask a fixed number of times for what they cannot hold, and far answers take
   // longer.
-  const int tries = regions_.nodes_each == 0 ? quiet_tries : 2 * quiet_tries;
+  const int tries = cast_.regions.nodes_each == 0 ? quiet_tries : 2 * quiet_tries;
   const Instant deadline = simulation_->now() + refetches_end_within;
   for (int i = 0; i < tries && (i == 0 || !said.empty()); ++i) {
     const auto sent_before = pass_without_refetch(deadline);

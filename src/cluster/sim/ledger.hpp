@@ -48,9 +48,10 @@ class Ledger {
   struct Entry {
     Hits limit = 0;              ///< the most recent value; overrides may change it
     Hits limit_highest = 0;      ///< the highest value so far
-    bool was_used_up_when_set = false;  ///< by hits that were counted under another limit
     Hits admitted = 0;           ///< hits, including reported costs
     Instant used_up_at = never;  ///< when `admitted` reached `limit`
+    /// By hits that were counted under another limit.
+    bool was_used_up_when_set = false;
     std::uint64_t offered = 0;
     std::uint64_t false_rejections =
         0;  ///< requests denied although the cluster as a whole was below the limit

@@ -1,0 +1,44 @@
+/// Draws what a run of `chaos.hpp` begins with: the nodes, their network, rules, tables and keys, and the
+/// clients.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "sim/calling_clients.hpp"
+#include "sim/chaos.hpp"
+#include "sim/faults.hpp"
+#include "sim/flood.hpp"
+#include "sim/simulation.hpp"
+
+namespace starling::sim {
+
+struct Cast {
+  Cast(std::uint64_t seed, Random& random);
+
+  Scene scene;
+  std::size_t nodes = 3;
+  Duration faults_length{};
+  bool settles_first = true;
+  std::vector<std::string> principals;
+  Hits hits_max = 1;
+  /// Requests/s per node and principal. Scenes with many principals use bursts instead.
+  double per_second_max = 10;
+  std::uint64_t overrides = 0;  ///< number of runtime overrides to set or delete
+  SimulationOptions options;
+  Regions regions;
+  Arena arena;
+  std::optional<CallingClients> calling;
+  std::optional<Flood> flood;
+
+ private:
+  void draw_rules(Random& random);
+  void draw_tables(Random& random);
+  void draw_keys(Random& random);
+  void invite_calling_clients();
+  void threaten_flood();
+};
+
+}  // namespace starling::sim
