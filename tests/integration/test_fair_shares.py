@@ -99,7 +99,7 @@ class FairShares(ClusterCase):
         node, = self.cluster(1, config=self.rules(RULES))
         for words, warning in (("capacity --limit 100/1m", "no longer shrinks"), ("tenants --limit 30/month", "does not shrink"),
                                ("capacity --match tenant=gold --limit 6/1h", "a second bucket"),
-                               ("tenants --match tenant=gold --limit 6/1h", "the same rate with `per: 10h`")):
+                               ("tenants --match tenant=gold --limit 6/1h", "the same rate as --limit AMOUNT/10h")):
             self.assertIn(warning, self.said(node, f"override set -o json --rule {words}"))
 
     def test_the_advised_overrides_keep_the_sharing(self):

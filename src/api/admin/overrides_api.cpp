@@ -127,7 +127,8 @@ std::string odd_sharing(const RuntimeOverride& what, const RuleSet& set) {
            "with the `per` of the rule";
   if (const auto shared = std::ranges::find(set.rules, rule->shrinks_with, &Rule::name);
       shared != set.rules.end())
-    return odd_window_warning(what.limits, *shared);
+    if (const auto odd = odd_window(what.limits, *shared))
+      return fmt::format("{}; set the same rate as --limit AMOUNT/{}", odd->problem, odd->better);
   const auto sharing = std::ranges::find(set.rules, rule->name, &Rule::shrinks_with);
   if (sharing == set.rules.end()) return {};
   if (!dropped_bucket(what, set).empty())

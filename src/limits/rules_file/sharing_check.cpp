@@ -42,7 +42,7 @@ std::uint64_t fill_s_of(const Limit& bucket) {
 
 }  // namespace
 
-std::string odd_window_warning(const std::vector<Limit>& limits, const Rule& shared) {
+std::optional<OddWindow> odd_window(const std::vector<Limit>& limits, const Rule& shared) {
   const auto first_bucket = std::ranges::find_if(shared.limits, has_burst);
   if (first_bucket == shared.limits.end()) return {};
   const std::uint64_t fill_s = fill_s_of(*first_bucket);
@@ -53,12 +53,13 @@ std::string odd_window_warning(const std::vector<Limit>& limits, const Rule& sha
     };
     const bool shrinks = own.requests > 0 && period_of_window(own.window_s) == Period::none;
     if (!shrinks || std::ranges::any_of(shared.limits, suits)) continue;
-    return fmt::format(
-        "a window of {0} {1}, because the bucket of {2} fills in {3}; write the same rate with `per: {3}`, "
-        "and move other windows to a rule without `shrinks_with`",
-        format_limit_window(own.window_s),
-        own.window_s > fill_s ? "denies callers for what they used long ago" : "makes the shares too small",
-        in_quotes(shared.name), format_duration(std::chrono::seconds(fill_s)));
+    const std::string fill = format_duration(std::chrono::seconds(fill_s));
+    const std::string_view harm =
+        own.window_s > fill_s ? "denies callers for what they used long ago" : "makes the shares too small";
+    return OddWindow{
+        .problem = fmt::format("a window of {} {}, because the bucket of {} fills in {}",
+                               format_limit_window(own.window_s), harm, in_quotes(shared.name), fill),
+        .better = fill};
   }
   return {};
 }
@@ -126,12 +127,15 @@ std::vector<std::string> sharing_warnings(const Rule& rule, const Rule& shared) 
                       "others too; add {1} to `{2}` of this rule",
                       in_quotes(shared.name), in_quotes(key), rule.by ? "by" : "match"));
   });
-  std::string odd = odd_window_warning(rule.limits, shared);
-  for (std::size_t i = 0; odd.empty() && i < rule.overrides.size(); ++i) {
-    odd = odd_window_warning(rule.overrides[i].limits, shared);
-    if (!odd.empty()) odd = fmt::format("in overrides[{}], {}", i, odd);
+  std::optional<OddWindow> odd = odd_window(rule.limits, shared);
+  for (std::size_t i = 0; !odd && i < rule.overrides.size(); ++i) {
+    odd = odd_window(rule.overrides[i].limits, shared);
+    if (odd) odd->problem = fmt::format("in overrides[{}], {}", i, odd->problem);
   }
-  if (!odd.empty()) warnings.push_back(std::move(odd));
+  if (odd)
+    warnings.push_back(fmt::format(
+        "{}; write the same rate with `per: {}`, and move other windows to a rule without `shrinks_with`",
+        odd->problem, odd->better));
   return warnings;
 }
 
