@@ -221,7 +221,7 @@ Result<Membership::Heard> Membership::on_heartbeat(const Endpoint& from, const w
                                     (!is_for_us || needs_proof || heartbeat.wants_answer)};
   const bool is_sign_of_life = is_for_us ? is_answer : form == wire::Form::plain;
   if (is_sign_of_life && heartbeat.state != wire::NodeState::left && known != nullptr &&
-      known->is_newer(heartbeat)) {
+      known->is_newer(heartbeat) && speaks_from(heartbeat.sender, from.address)) {
     known->newest_sent_ns = heartbeat.sent_ns;
     known->last_word = is_for_us && heartbeat.echo_ns != 0 ? written_at(heartbeat) : now;
     on_sign_of_life(heartbeat.sender, from.address, now, effects);

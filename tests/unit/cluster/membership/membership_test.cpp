@@ -235,6 +235,18 @@ TEST_SUITE("membership.membership") {
     CHECK(f.membership.nodes_count() == 2);
   }
 
+  TEST_CASE("a clock from an address that a peer has not proven does not silence it at all") {
+    Fixture f;
+    f.meet(other, at(2));
+    wire::Heartbeat forged = f.from(other);
+    forged.sent_ns = ~std::uint64_t{0};
+    f.hear(at(3), forged);
+    f.now += seconds(1);
+    const wire::Heartbeat ours = f.compose(at(2));
+    f.hear(at(2), f.from(other, &ours));
+    CHECK(f.membership.find(other)->last_heard == f.now);
+  }
+
   TEST_CASE("a version that a peer never published is gone with its next heartbeat") {
     Fixture f;
     f.meet(other, at(2));
