@@ -178,13 +178,13 @@ void Simulation::check_in_time(NodeIndex node, const CounterId& id, const LimitS
   if (observer != nullptr && observer->refused) return;
   // What was far from a higher limit is sent later, and the limit was lowered since.
   if (counter->entry.limit_highest > status.limit) return;
-  // So is what was far above a lower limit.
-  if (counter->entry.was_used_up_when_set) return;
   // What is above a sliding limit that only learns is sent later, too.
   if (!status.enforced && slides(status.rule)) return;
   const LinkOptions& link = options_.link;
-  const Duration told_within =
+  Duration told_within =
       cached_deltas_max * (options_.engine.flush_coalesce + link.delay + link.jitter) + Duration(1);
+  // What was far above a lower limit waits for a late flush.
+  if (counter->entry.was_used_up_when_set) told_within += LateList::beats_max * options_.engine.sync_interval;
   const Duration late = now_ - counter->entry.used_up_at;
   if (late <= told_within || !all_heard_before(counter->entry.used_up_at)) return;
   fail_check(fmt::format(
