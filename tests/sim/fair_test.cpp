@@ -195,6 +195,12 @@ TEST_SUITE("sim.fair") {
       });
   }
 
+  TEST_CASE("shares are steady, because peers learn in time that a tenant has used its own") {
+    SharingTenants tenants(unequal_scene(), 1, 10);
+    tenants.run(4);
+    for (int i = 0; i < 10; ++i) CHECK(tenants.run(5).worst_share >= 0.95);
+  }
+
   TEST_CASE("without overload nothing is denied") {
     on_fair_seeds({"no overload", {{"large", 1, 0.75}, {"quiet", 5, 0.03}}},
                   [](SharingTenants& tenants) { CHECK(tenants.run(15).used == 1); });

@@ -4,8 +4,7 @@
 ///
 /// Under overload the bucket settles at the level where heavy callers get equal parts of their own limits. It
 /// is then neither full, which would waste its rate, nor empty, which would deny quiet callers. Every node
-/// has all counts, so this needs no message and no state. Gossip and strict admission know only the written
-/// limit.
+/// has all counts, so this needs no message and no state. Strict admission knows only the written limit.
 ///
 /// Source: the dynamic threshold of Choudhury and Hahne (1998). Without the square, the bucket settles so low
 /// that expensive requests never fit.

@@ -13,8 +13,9 @@ namespace {
 
 /// The value of the counter that peers must learn of in time (`Charge::limit`).
 Hits decisive_value(const AppliedLimit& limit) {
-  if (limit.remaining() > 0) return limit.judged.spent_at;
   const LimitStatus& status = limit.status;
+  // If peers learned late that a share is used, the caller that asks most often would get more than others.
+  if (limit.remaining() > 0) return saturating_sub(limit.judged.spent_at, status.shrunk_by);
   const Balance& balance = limit.judged.balance;
   // A node that knows dead peers may have no share of a small limit, while others still admit all of it.
   if (balance.counted() < status.limit || status.kind() == LimitKind::at_once)
