@@ -323,6 +323,15 @@ class Plugin(Rules):
     def test_a_slow_node_may_answer_out_of_order(self):
         self.assertEqual(self.flood_a_slow_node(jumps_the_queue=(55, 75)), {200: 1, 429: 79}, self.kong.log())
 
+    def test_a_node_that_answers_each_message_late_is_waited_for_once_it_has_answered(self):
+        node, self.node_address, is_frozen = self.start_node(), self.subnet.host(9), threading.Event()
+        self.addCleanup(Service(self.node_address, node, lambda _: is_frozen.is_set() or time.sleep(patience())).close)
+        self.start(starling(year=1, timeout=int(500 * patience())))
+        wait_until("a denial", lambda: self.get().status == 429)
+        self.assertEqual([self.get().status for _ in range(2)], [429, 429])
+        is_frozen.set()
+        self.assertEqual(self.get().status, 200)
+
     def test_a_node_that_does_not_know_sent_limits_is_in_the_log(self):
         self.addCleanup(Backend(self.node_address, HTTP_PORT).close)  # it also answers 200 without rate limit headers
         self.start(starling(year=1))

@@ -51,6 +51,7 @@ local searches_max = 10 -- connections that `try_another_node` probes within one
 local turns_max = 128 -- checks that a worker has open at one address
 local waiting_max = 4096 -- checks that wait for a turn
 local turn_timeouts_max = 10 -- how long they wait, in timeouts
+local slow_factor = 3 -- after a late answer, checks wait so many times as long as it took
 local reports_max = 10000 -- that a worker holds while no node answers
 local report_pause_s = 1
 local warning_pause_s = 60
@@ -81,7 +82,7 @@ local function request_id() return ngx.var.connection .. " " .. ngx.var.connecti
 local function node_at(address)
   -- `reports` is a queue from `first` to `last`. `ending` counts them for each question.
   nodes[address] = nodes[address]
-    or { address = address, answered_at = 0, answered_late_at = 0, answered_up_to = 0, reports = {}, first = 1, last = 0, ending = {} }
+    or { address = address, answered_at = 0, answered_up_to = 0, slow_until = 0, reports = {}, first = 1, last = 0, ending = {} }
   return nodes[address]
 end
 
@@ -230,13 +231,35 @@ local function try_another_node(request, options)
   end
 end
 
--- Runs in a timer while a node hangs, so that no request has to wait to find out.
-local function watch(_, node, options)
-  local _, problem = try(probe, options)
-  node.hangs = (problem == "timeout" or problem == "overload") and timer_at(probe_pause_s, watch, node, options)
+local function is_recent(time, options) return (ngx.now() - time) * 1000 < options.timeout_ms / 2 end
+
+local function wait_s_max(options) return turn_timeouts_max * options.timeout_ms / 1000 end
+
+-- A late answer shows that the node is slow. Its next answers may come after a silence, and in any order.
+local function note_answer(node, asked_at, options)
+  node.hangs = false
+  if is_recent(asked_at, options) then return end
+  local patience_s = math.min(slow_factor * (ngx.now() - asked_at), wait_s_max(options))
+  if ngx.now() + patience_s > node.slow_until then node.slow_until, node.patience_s = ngx.now() + patience_s, patience_s end
 end
 
-local function is_recent(time, options) return (ngx.now() - time) * 1000 < options.timeout_ms / 2 end
+-- Runs in a timer while a node hangs, so that no request has to wait to find out. After its timeout a probe starts the next one, which
+-- may reach another node, and goes on waiting for a late answer.
+local function watch(_, node, options)
+  local asked_at, has_next = ngx.now(), false
+  local function go_on()
+    if node.hangs and not has_next then node.hangs, has_next = timer_at(probe_pause_s, watch, node, options), true end
+    return node.hangs and ngx.now() - asked_at < wait_s_max(options) and not ngx.worker.exiting()
+  end
+  local answer, problem = try(probe, options, go_on)
+  if answer then
+    note_answer(node, asked_at, options)
+  elseif problem == "timeout" or problem == "overload" then
+    go_on()
+  elseif not has_next then
+    node.hangs = false
+  end
+end
 
 -- Returns the answer; or nil and the reason, which is "overload" if the node is there but there are too many checks.
 local function consult(node, request, options, keep_turn)
@@ -246,17 +269,16 @@ local function consult(node, request, options, keep_turn)
   -- then seem to hang, and a flood would pass. `answered_up_to` is when the newest answered check was sent.
   local function is_queued()
     if keep_turn then keep_turn() end
-    -- Slow nodes do not keep the order of different connections. So while late answers come, later checks may be far ahead.
-    local lead_ms_max = options.timeout_ms * (is_recent(node.answered_late_at, options) and turn_timeouts_max or 0.5)
-    return is_recent(node.answered_at, options) and (node.answered_up_to - asked_at) * 1000 < lead_ms_max
+    if ngx.now() < node.slow_until and ngx.now() - asked_at < node.patience_s then return true end
+    return is_recent(node.answered_at, options) and (node.answered_up_to - asked_at) * 1000 < options.timeout_ms / 2
   end
   local answer, problem, was_kept = try(request, options, is_queued)
   if not answer and was_kept and problem ~= "timeout" then -- the node closed this idle connection a moment ago
     answer, problem = try(request, options, is_queued)
   end
   if answer then
+    note_answer(node, asked_at, options)
     node.answered_at = ngx.now()
-    if not is_recent(asked_at, options) then node.answered_late_at = ngx.now() end
     node.answered_up_to = math.max(node.answered_up_to, asked_at)
   elseif problem == "timeout" and is_recent(node.answered_at, options) then
     -- This request must not pass unchecked. If later checks have overtaken it, its node may be one of several.
@@ -284,7 +306,7 @@ local function consult_in_turn(node, request, options)
       if ends_at < now then end_turn(turns, other) end
     end
   end
-  if turns.free:count() <= -waiting_max or not turns.free:wait(turn_timeouts_max * timeout_s) then return nil, "overload" end
+  if turns.free:count() <= -waiting_max or not turns.free:wait(wait_s_max(options)) then return nil, "overload" end
   turns.ends_at[turn] = ngx.now() + 2 * timeout_s
   local answer, problem = consult(node, request, options, function()
     turns.ends_at[turn] = turns.ends_at[turn] and ngx.now() + 2 * timeout_s
