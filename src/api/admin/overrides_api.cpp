@@ -128,7 +128,9 @@ std::string odd_sharing(const RuntimeOverride& what, const RuleSet& set) {
   if (const auto shared = std::ranges::find(set.rules, rule->shrinks_with, &Rule::name);
       shared != set.rules.end())
     if (const auto odd = odd_window(what.limits, *shared))
-      return fmt::format("{}; set the same rate as --limit AMOUNT/{}", odd->problem, odd->better);
+      return fmt::format(
+          "{}; set the same rate as --limit AMOUNT/{}, and other windows on a rule without `shrinks_with`",
+          odd->problem, odd->better);
   const auto sharing = std::ranges::find(set.rules, rule->name, &Rule::shrinks_with);
   if (sharing == set.rules.end()) return {};
   if (!dropped_bucket(what, set).empty())

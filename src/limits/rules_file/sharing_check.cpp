@@ -55,7 +55,7 @@ std::optional<OddWindow> odd_window(const std::vector<Limit>& limits, const Rule
     if (!shrinks || std::ranges::any_of(shared.limits, suits)) continue;
     const std::string fill = format_duration(std::chrono::seconds(fill_s));
     const std::string_view harm =
-        own.window_s > fill_s ? "denies callers for what they used long ago" : "makes the shares too small";
+        own.window_s > fill_s ? "makes the shares unequal for that long" : "makes the shares too small";
     return OddWindow{
         .problem = fmt::format("a window of {} {}, because the bucket of {} fills in {}",
                                format_limit_window(own.window_s), harm, in_quotes(shared.name), fill),
