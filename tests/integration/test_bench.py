@@ -162,6 +162,7 @@ class Steps(unittest.TestCase):
         self.assertEqual([met[f"30 nodes, {case}: CPU"] for case in (cluster.zipf, cluster.zipf_strict, cluster.bucket, cluster.login)],
                          [False, True, True, None])
         self.assertIs(met["3 nodes, Zipf, 60/1m: CPU beside 0.4.0"], False)
+        self.assertIn("| Zipf, 60/1m | 1.17 **missed** |", found["text"])
 
     def test_a_merge_must_be_half_as_fast_again_as_the_baseline(self):
         for ours_ns, is_met in ((99, True), (101, False)):

@@ -16,7 +16,7 @@ from statistics import median
 from typing import Any, NamedTuple
 
 from bench import logins, rivals, strict
-from bench.figures import amount, figure, table
+from bench.figures import amount, between, figure, table, verdict
 from bench.frontends import rate_limit_request
 from bench.million import baseline
 from bench.nodes import Node, network
@@ -160,15 +160,25 @@ def measure(options: argparse.Namespace, folder: pathlib.Path, progress: Callabl
     return {"seconds": seconds, "sizes": sizes}
 
 
+def _grid(title: str, counts: Sequence[str], rows: list[list[str]]) -> str:
+    head = [[title, *(f"{count} nodes" for count in counts)], ["---"] * (len(counts) + 1)]
+    return "".join(f"| {' | '.join(cells)} |\n" for cells in head + rows)
+
+
+def _baseline_table(figures: dict[str, dict[str, Any]]) -> str:
+    """`figures`: by the number of nodes and the case."""
+    rows = [[case, *(f"{between(each[case]['ratio'])} {verdict(each[case])}" for each in figures.values())] for case in cases]
+    return _grid(f"CPU beside {baseline}, goal <= 1x", list(figures), rows) + "\n" if figures else ""
+
+
 def _traffic_table(sizes: dict[str, Any]) -> str:
     """Only medians, because the traffic varies little between rounds."""
     def row(title: str, who: str, case: str) -> list[str]:
         return [title, *("; ".join(amount(median(each[case][key] for each in results[who])) for key in ("packets", "bytes"))
                          for results in sizes.values())]
 
-    rows = [["packets; bytes", *(f"{count} nodes" for count in sizes)], ["---"] * (len(sizes) + 1),
-            *(row(case, "nodes", case) for case in cases), row(f"{strict.rival}, Zipf", strict.rival, zipf)]
-    return "".join(f"| {' | '.join(cells)} |\n" for cells in rows)
+    rows = [*(row(case, "nodes", case) for case in cases), row(f"{strict.rival}, Zipf", strict.rival, zipf)]
+    return _grid("packets; bytes", list(sizes), rows)
 
 
 def summarize(raw: dict[str, Any]) -> dict[str, Any]:
@@ -180,14 +190,15 @@ def summarize(raw: dict[str, Any]) -> dict[str, Any]:
                       other_values=[each[case][key] for each in results[strict.rival]], **goals.get((count, case, key), {}))
                for count, results in sizes.items() for case, key, title, unit in rows]
     figures += [figure(f"{count} nodes, idle: bytes", "B/s", [each["idle"]["bytes"] for each in results["nodes"]]) for count, results in sizes.items()]
-    figures += [figure(f"{count} nodes, {case}: CPU beside {baseline}", "us", [each[case]["cpu"] for each in results["nodes"]], other=baseline,
-                       other_values=[each[case]["cpu"] for each in results[baseline]], ratio_at_most=1)
-                for count, results in sizes.items() if baseline in results for case in cases]
+    beside = {count: {case: figure(f"{count} nodes, {case}: CPU beside {baseline}", "us", [each[case]["cpu"] for each in results["nodes"]],
+                                   other=baseline, other_values=[each[case]["cpu"] for each in results[baseline]], ratio_at_most=1)
+                      for case in cases} for count, results in sizes.items() if baseline in results}
     least = min(each[case]["rate"] for results in sizes.values() for rounds in results.values() for each in rounds for case in cases)
     traffic = tuple(f"{case}: {key}" for case in cases for key in ("packets", "bytes"))
     shown = [each for each in figures if each["met"] is not None or not each["what"].endswith(traffic)]
+    figures += [made for each in beside.values() for made in each.values()]
     return {"figures": figures, "text": table(shown) + f"""
-{_traffic_table(sizes)}
+{_baseline_table(beside)}{_traffic_table(sizes)}
 Sums of all processes, for one request. They share the machine, and get {rate:,} gRPC requests a second in all; the slowest run answered
 {least:,.0f}. Zipf is over a million callers. CPU and bytes include heartbeats, and packets do not. Bytes include the headers of IP and UDP or
 TCP. The client's own traffic is left out. Memory is what the processes hold after all cases, without their code.
