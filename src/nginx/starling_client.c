@@ -8,6 +8,8 @@ enum {
   held_reports_max = 10000,
   queued_bytes_max = 96 * 1024 * 1024,  // of one link
   behind_count_min = 1000,              // open questions of one link
+  patience_factor = 3,                  // after a late answer, a silence may last so many times as long
+  patience_timeouts_max = 8,            // a node that hangs must be found before its checks are overdue
 };
 
 typedef enum { node_up, node_gone, node_silent } NodeState;
@@ -18,6 +20,7 @@ typedef struct {
   uint32_t bit;
   NodeState state;
   StarlingFailure failure;  ///< the last one
+  ngx_msec_t patience_ms;   ///< how long the node still counts as slow; the prober counts it down
   StarlingLink* link;
   StarlingLink* retired;
   ngx_event_t prober;
@@ -33,6 +36,10 @@ struct StarlingClient {
 };
 
 static const StarlingLinkEvents link_events;
+
+static bool is_slow(const Node* node) {
+  return node->patience_ms > 0;
+}
 
 static bool is_full(const Node* node) {
   return node->link != NULL && node->link->queued_bytes > queued_bytes_max;
@@ -69,7 +76,11 @@ static void probe(Node* node) {
 
 static void on_prober(ngx_event_t* event) {
   Node* node = event->data;
-  if (node->state != node_up || node->client->held_count > 0) probe(node);
+  node->patience_ms -= ngx_min(node->patience_ms, probe_interval_ms);
+  if (is_slow(node)) probe_soon(node);
+  // Without probes, a slow node that gets few checks would seem fast again. But they keep an old worker
+  // alive.
+  if (node->state != node_up || node->client->held_count > 0 || (is_slow(node) && !ngx_exiting)) probe(node);
 }
 
 static void mark(Node* node, NodeState state, const char* reason, ngx_err_t error) {
@@ -106,7 +117,8 @@ static void give_up_overloaded(Node* node, StarlingQuestion* question, const cha
 
 static bool is_better(const Node* node, const Node* other) {
   if (node->state != other->state) return node->state < other->state;
-  return is_overloaded(other) && !is_overloaded(node);
+  if (is_overloaded(node) != is_overloaded(other)) return is_overloaded(other);
+  return is_slow(other) && !is_slow(node);
 }
 
 /// Null: no node is left for this question.
@@ -192,8 +204,19 @@ static void on_check_answer(Node* node, StarlingQuestion* check, const StarlingA
   }
 }
 
+/// A late answer shows that the node is slow and does not hang. Its next answer may follow a silence.
+static void note_delay(Node* node, ngx_msec_t delay_ms) {
+  const ngx_msec_t timeout_ms = node->client->timeout_ms;
+  if (delay_ms <= timeout_ms / 2) return;
+  const ngx_msec_t patience_ms = ngx_min(patience_factor * delay_ms, patience_timeouts_max * timeout_ms);
+  node->patience_ms = ngx_max(node->patience_ms, patience_ms);
+  if (node->state == node_silent) node->state = node_gone;  // gets checks again, unless another node is up
+  probe_soon(node);
+}
+
 static void on_answer(StarlingLink* link, StarlingQuestion* question, const StarlingAnswer* answer) {
   Node* node = link->owner;
+  note_delay(node, starling_link_age_ms(link, question));
   if (question->kind == starling_probe) on_probe_answer(node, answer);
   if (question->kind == starling_report) on_report_answer(node, question, answer);
   if (question->kind == starling_check) on_check_answer(node, question, answer);
@@ -267,9 +290,10 @@ static void on_silence(StarlingLink* link) {
     if (link->silent_ms >= late_answer_ms_max) on_end(link, starling_link_unreachable, 0);
     return;
   }
+  if (is_slow(node)) return;
   const bool has_only_a_probe = node->state == node_silent;
   mark(node, node_silent, "has not answered within starling_timeout", 0);
-  if (has_only_a_probe)
+  if (has_only_a_probe && node->retired != NULL)  // one link is enough to hear a late answer
     starling_link_close(link);
   else
     retire_link(node);

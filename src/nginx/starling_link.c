@@ -15,6 +15,10 @@ bool starling_link_has_overdue(const StarlingLink* link) {
   return is_overdue(link, ngx_queue_head(&link->questions));
 }
 
+ngx_msec_t starling_link_age_ms(const StarlingLink* link, const StarlingQuestion* question) {
+  return (link->ticks - question->tick) * link->tick_ms;
+}
+
 // From here on, the functions that return a bool return false if the link is closed.
 
 static bool end_link(StarlingLink* link, StarlingLinkEnd end, ngx_err_t error) {
@@ -40,6 +44,7 @@ static bool take_answer(StarlingLink* link, const StarlingAnswer* answer) {
   --link->queued_count;
   link->queued_bytes -= bytes_of(question);
   link->has_answered = true;
+  link->silent_ms = 0;
   link->heard_tick = link->ticks;
   link->events->on_answer(link, question, answer);
   ngx_free(question);

@@ -42,7 +42,7 @@ struct StarlingLink {
   size_t queued_count;
   /// With their requests. One that has ended still counts, or clients that leave could queue minutes of work.
   size_t queued_bytes;
-  ngx_msec_t silent_ms;  ///< sum of all timeouts so far
+  ngx_msec_t silent_ms;  ///< sum of the timeouts since the last answer
   /// No request waits for it: it ends with its last answer, and does not keep an old worker alive.
   bool is_retired;
 
@@ -68,5 +68,6 @@ StarlingLink* starling_link_open(ngx_addr_t* address, ngx_msec_t timeout_ms, con
 /// The link owns the question from now on.
 void starling_link_send(StarlingLink* link, StarlingQuestion* question);
 bool starling_link_has_overdue(const StarlingLink* link);
+ngx_msec_t starling_link_age_ms(const StarlingLink* link, const StarlingQuestion* question);
 /// Frees the link and its questions.
 void starling_link_close(StarlingLink* link);

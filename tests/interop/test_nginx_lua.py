@@ -36,6 +36,7 @@ class NginxLua(Contract, Scripted, GatewayCase):
     variant_by_tcp = "tcp"
     unchecked_mark = "the request passes uncounted"
     avoids_hung_node = True
+    waits_for_slow_node = True
     has_cramped_variant = True
 
     def start_proxy(self, node_address, listen, scratch, variant):

@@ -6,6 +6,7 @@ import select
 import signal
 import socket
 import subprocess
+import time
 import types
 
 from gateways import (
@@ -23,6 +24,7 @@ from gateways import (
 )
 from gateways.case import first_gateway_host, gateway_port
 from gateways.process import program
+from gateways.service import Service
 from gateways.sites import files, password
 from gateways.slow import SlowNode, streams
 from gateways.steady import SteadyClients
@@ -90,6 +92,7 @@ class Promises(Contract, ModuleCase):
     variants_limited = ("open", "closed", "unix")
     unchecked_mark = "starling: the request passes unchecked"
     avoids_hung_node = True
+    waits_for_slow_node = True
     has_cramped_variant = True
 
 
@@ -276,10 +279,10 @@ class Directives(ModuleCase):
 class Faults(ModuleCase):
     lines = by_key + "starling_cost tokens=$arg_cost;"
 
-    def reload(self, process):
+    def reload(self, process, workers_count=2):
         ended = process.log().count("exited with code 0")
         process.signal(signal.SIGHUP)
-        wait_equal("the workers that have ended", lambda: process.log().count("exited with code 0"), ended + 2)
+        wait_equal("the workers that have ended", lambda: process.log().count("exited with code 0"), ended + workers_count)
 
     def relayed(self, node):
         """Starts nginx with a relay in place of the node. Returns the process, and functions that take a check and give an answer."""
@@ -316,6 +319,18 @@ class Faults(ModuleCase):
         first.pause()
         self.assertEqual(self.statuses(3), [200, 200, 429])
         self.reload(process)
+
+    def test_the_second_node_answers_for_a_slow_one_and_old_workers_still_exit(self):
+        self.workers = "worker_processes 1;"
+        first, _ = self.cluster(2, config=self.one_rule(2), max_counters="10000")
+        slow, messages = types.SimpleNamespace(address=self.subnet.host(9)), []
+        self.addCleanup(Service(slow.address, first, lambda data: messages.append(data) or time.sleep(1.3)).close)
+        process = self.gateway(slow, variant="two")
+        self.assertEqual(self.get(key="bob").status, 200)
+        wait_until("a late answer", lambda: "answers again" in process.log())
+        self.assertEqual(self.statuses(3), [200, 200, 429])
+        self.assertNotIn(b"alice", b"".join(messages))
+        self.reload(process, workers_count=1)
 
     def test_the_first_request_after_a_restart_is_checked(self):
         node = self.beside(0)

@@ -6,12 +6,15 @@ What a proxy cannot do is said by the flags below, in its test file and in READM
 import contextlib
 import select
 import socket
+import time
+import types
 
 from harness import HTTP_PORT, patience, request, wait_equal, wait_until
 from harness.burst import together
 
 from . import spellings
 from .case import first_gateway_host, gateway_port
+from .service import Service
 
 limit_names = ("RateLimit-Policy", "RateLimit", "X-RateLimit-Limit", "X-RateLimit-Remaining", "X-RateLimit-Reset")
 body_bytes = 300_000
@@ -30,6 +33,7 @@ class Contract:
     has_timeout = True           # short enough for a test to wait for it
     unchecked_mark = None        # what its log says once for each request that passes unchecked
     avoids_hung_node = False     # stops asking a node that hangs
+    waits_for_slow_node = False  # beyond its timeout of 1 s, after a late answer
     has_cramped_variant = False  # "cramped": fails open, and has fewer than 150 connections
 
     def assert_denied(self, answer):
@@ -272,6 +276,19 @@ class Contract:
         node.resume()
         wait_until("requests to count again", lambda: self._status("bob") and node.total(principal="bob"))
         self.assertLess(node.total(principal="alice"), requests_count / 2)
+
+    def test_a_node_that_answers_each_message_late_is_waited_for_until_it_hangs(self):
+        if not self.waits_for_slow_node:
+            self.skipTest("does not apply: this proxy has a fixed timeout")
+        node, slow = self.beside(1), types.SimpleNamespace(address=self.subnet.host(9))
+        node.hit(1, principal="alice")
+        self.addCleanup(Service(slow.address, node, lambda _: time.sleep(1.3)).close)
+        self.gateway(slow, variant=self.variant_by_tcp)
+        wait_until("a denial", lambda: self._status("alice") == 429)
+        self.assertEqual([self._status(key) for key in ("alice", "bob", "bob")], [429, 200, 429])
+        node.pause()
+        self.addCleanup(node.resume)
+        self.assertEqual(self._status("alice"), 200)
 
     def _node_goes_and_comes_back(self, variant, expect_without):
         """`expect_without(answer)` looks at what clients get meanwhile."""
