@@ -14,6 +14,7 @@ class HaProxy(Contract, Scripted, GatewayCase):
     keeps_connection_with_refused_body = False  # closes when the body was not there yet
     unchecked_mark = "the request is unchecked"
     avoids_hung_node = True
+    waits_for_slow_node = True
     has_cramped_variant = True
 
     def start_proxy(self, node_address, listen, scratch, variant):
@@ -47,6 +48,7 @@ class HaProxyWithRelay(HaProxy):
     """A site's own haproxy.cfg, written for version 0.2, with today's starling.lua."""
 
     avoids_hung_node = False
+    waits_for_slow_node = False
 
     def config(self, path, substitutes, way):
         quiet = ".if version_atleast(3.2)\n tune.lua.bool-sample-conversion normal\n.endif\n lua-load-per-thread"

@@ -21,6 +21,7 @@ local relay = "abns@starling"
 local relay_timeout_s = 3
 
 local timeout_s = 1 -- for a busy node; if it is short, a flood outruns the check. A node that is gone refuses at once
+local slow_timeout_s = 5 * timeout_s -- replaces it for this long after a late answer
 local kept_max = 64 -- connections that each thread keeps open to a node
 local turn_pause_ms_max = 40 -- Lua in HAProxy 2.6 cannot wake another request, so those that wait look again
 local default_wait_ms = 30000
@@ -28,6 +29,7 @@ local second_try_pause_ms = 100
 local watch_interval_ms = 100
 local principal_bytes_max = 1024 -- a longer one may not fit into a request when escaped
 local emfile = 24
+local probe = "GET /healthcheck HTTP/1.1\r\nHost: starling\r\n\r\n"
 
 local told = {
   "ratelimit-policy", "ratelimit", "x-ratelimit-limit", "x-ratelimit-remaining", "x-ratelimit-reset",
@@ -50,8 +52,16 @@ end
 local nodes = {}
 
 local function node_at(address)
-  nodes[address] = nodes[address] or { address = address, kept = {}, kept_count = 0, idle = {}, answered_at = 0, hangs = false }
+  nodes[address] = nodes[address]
+    or { address = address, kept = {}, kept_count = 0, idle = {}, answered_at = 0, slow_until = 0, hangs = false }
   return nodes[address]
+end
+
+local function is_slow(node) return now_s() < node.slow_until end
+
+local function note_answer(node, asked_at)
+  node.answered_at, node.hangs = now_s(), false
+  if now_s() - asked_at > timeout_s / 2 then node.slow_until = now_s() + slow_timeout_s end
 end
 
 local function connect(socket, address, wait_s)
@@ -89,9 +99,9 @@ local function drop(node, socket)
   socket:close()
 end
 
-local function ask_and_keep(node, socket, request)
+local function ask_and_keep(node, socket, request, wait_s)
   node.kept[socket] = node.kept[socket] and now_s()
-  socket:settimeout(timeout_s)
+  socket:settimeout(wait_s)
   local answer = exchange(socket, request)
   if answer and answer.headers.connection ~= "close" and node.kept[socket] then
     node.kept[socket] = now_s()
@@ -111,13 +121,13 @@ local function idle_socket(node)
   end
 end
 
-local function ask_on_new_socket(node, request)
+local function ask_on_new_socket(node, request, wait_s)
   if node.kept_count >= kept_max or core.thread == 0 then -- 0 with lua-load: a socket cannot go from thread to thread
-    return ask_once(node.address, request, timeout_s)
+    return ask_once(node.address, request, wait_s)
   end
   local socket = core.tcp()
   node.kept[socket], node.kept_count = now_s(), node.kept_count + 1
-  if connect(socket, node.address, timeout_s) then return ask_and_keep(node, socket, request) end
+  if connect(socket, node.address, wait_s) then return ask_and_keep(node, socket, request, wait_s) end
   drop(node, socket)
 end
 
@@ -143,14 +153,14 @@ end
 local function consult(node, request)
   if node.hangs then return nil, false end
   if not wait_for_turn(node) then return nil, true end
-  local began = now_s()
-  local function timed_out() return now_s() - began > timeout_s * 0.9 end
+  local began, wait_s = now_s(), is_slow(node) and slow_timeout_s or timeout_s
+  local function timed_out() return now_s() - began > wait_s * 0.9 end
   for _ = 1, 3 do -- the node may have closed an idle connection, or HAProxy may have had no file for a moment
     local socket = idle_socket(node)
-    local answer = socket and ask_and_keep(node, socket, request)
-    if not answer and not timed_out() then answer = ask_on_new_socket(node, request) end
+    local answer = socket and ask_and_keep(node, socket, request, wait_s)
+    if not answer and not timed_out() then answer = ask_on_new_socket(node, request, wait_s) end
     if answer then
-      node.answered_at = now_s()
+      note_answer(node, began)
       return answer
     end
     if timed_out() then
@@ -171,19 +181,27 @@ local function watch(node)
   end
   if not node.hangs and not node.suspected then return end
   local began = now_s()
-  local answer = ask_once(node.address, "GET /healthcheck HTTP/1.1\r\nHost: starling\r\n\r\n", timeout_s)
-  node.hangs = not answer and node.answered_at < began and now_s() - began > timeout_s / 2
+  local answer = ask_once(node.address, probe, timeout_s)
+  node.hangs = not answer and not is_slow(node) and node.answered_at < began and now_s() - began > timeout_s / 2
   node.suspected = false
 end
 
-core.register_task(function()
-  while true do
-    core.msleep(watch_interval_ms)
-    pcall(function() -- an error must not end the task: a node would hang for ever
-      for _, node in pairs(nodes) do watch(node) end
-    end)
-  end
-end)
+-- Tells a slow node from one that hangs. `watch` cannot wait so long, because requests wait for it.
+local function listen_for_late_answer(node)
+  local began = now_s()
+  if (node.hangs or node.suspected or is_slow(node)) and ask_once(node.address, probe, slow_timeout_s) then note_answer(node, began) end
+end
+
+for _, look_at in ipairs({ watch, listen_for_late_answer }) do
+  core.register_task(function()
+    while true do
+      core.msleep(watch_interval_ms)
+      pcall(function() -- an error must not end the task: a node would hang for ever
+        for _, node in pairs(nodes) do look_at(node) end
+      end)
+    end
+  end)
+end
 
 local function question(txn, principal)
   local secret = txn:get_var("txn.starling_secret")
