@@ -1,10 +1,13 @@
 #!/usr/bin/env python3
 """HAProxy with Lua, as scripts/gateways/haproxy has it."""
 
+import itertools
 import pathlib
+import types
 
 from gateways import NODE, TIMEOUT, Contract, GatewayCase, Process, copied, main, need
 from gateways.scripted import Scripted
+from gateways.service import Service
 
 haproxy, = need("haproxy", "haproxy")
 
@@ -42,6 +45,14 @@ class HaProxy(Contract, Scripted, GatewayCase):
         super().assert_log_is_quiet(process)
         self.assertNotIn("ALERT", process.log())
         self.assertNotIn("WARNING", process.log())
+
+    def test_a_check_that_times_out_while_the_node_answers_is_sent_again(self):
+        if not self.avoids_hung_node:
+            self.skipTest("does not apply: the relay has its own timeouts")
+        service, numbers = types.SimpleNamespace(address=self.subnet.host(9)), itertools.count()
+        self.addCleanup(Service(service.address, self.beside(1), lambda _: next(numbers) == 0).close)
+        self.gateway(service)
+        self.assertEqual([self._status("alice") for _ in range(2)], [200, 429])
 
 
 class HaProxyWithRelay(HaProxy):

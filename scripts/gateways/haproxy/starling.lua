@@ -150,7 +150,7 @@ local function out_of_files()
 end
 
 -- Returns the answer; or nil, and whether the reason is an overload and not the node.
-local function consult(node, request)
+local function consult(node, request, is_repeated)
   if node.hangs then return nil, false end
   if not wait_for_turn(node) then return nil, true end
   local began, wait_s = now_s(), is_slow(node) and slow_timeout_s or timeout_s
@@ -167,7 +167,8 @@ local function consult(node, request)
       -- HAProxy itself may have been too slow, so `watch` decides.
       node.suspected = true
       while node.suspected and now_s() - began < 10 * timeout_s do core.msleep(watch_interval_ms) end
-      return nil, not node.hangs
+      if is_repeated then return nil, not node.hangs end
+      return consult(node, request, true) -- it may count twice, but an honest client is not denied
     end
     if out_of_files() then return nil, true end
   end
@@ -182,8 +183,9 @@ local function watch(node)
   if not node.hangs and not node.suspected then return end
   local began = now_s()
   local answer = ask_once(node.address, probe, timeout_s)
-  node.hangs = not answer and not is_slow(node) and node.answered_at < began and now_s() - began > timeout_s / 2
-  node.suspected = false
+  local is_silent = not answer and node.answered_at < began and now_s() - began > timeout_s / 2
+  if is_silent and is_slow(node) then return end -- too early to tell
+  node.hangs, node.suspected = is_silent, false
 end
 
 -- Tells a slow node from one that hangs. `watch` cannot wait so long, because requests wait for it.
