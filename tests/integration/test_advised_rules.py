@@ -237,7 +237,7 @@ class AdvisedRules(ClusterCase):
         self.advises(shared(SHARED) + rule(OWN, SHRINKS), "add `algorithm: sliding_window`")
         daily = limits("requests: 15, per: 1d")
         for odd in (daily, limits("requests: 20, per: 1m"), f"{OWN}, {override('user: c', daily)}"):
-            self.advises(shared(SHARED) + shrinking(odd), "with `per: 2h`, and move other windows to a rule without `shrinks_with`")
+            self.advises(shared(SHARED) + shrinking(odd), "with `per: 2h`, and move other windows to a new rule with the same `match`")
         self.advises(shared(SHARED) + shrinking(OWN, override("user: c", daily)), "in overrides[0], a window of 1d")
         self.then(shared(SHARED) + shrinking(OWN) + second(daily), FAIR + "; user=a&hits=2: limit")
         bucket, own, cost = limits("tokens: 100, per: 1h, burst: 200"), limits("tokens: 200, per: 2h"), "expected_cost: 10"

@@ -129,7 +129,7 @@ std::string odd_sharing(const RuntimeOverride& what, const RuleSet& set) {
       shared != set.rules.end())
     if (const auto odd = odd_window(what.limits, *shared))
       return fmt::format(
-          "{}; set the same rate as --limit AMOUNT/{}, and other windows on a rule without `shrinks_with`",
+          "{}; set the same rate as --limit AMOUNT/{}, and other windows on a new rule with the same `match`",
           odd->problem, odd->better);
   const auto sharing = std::ranges::find(set.rules, rule->name, &Rule::shrinks_with);
   if (sharing == set.rules.end()) return {};

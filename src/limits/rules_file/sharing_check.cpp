@@ -134,7 +134,7 @@ std::vector<std::string> sharing_warnings(const Rule& rule, const Rule& shared) 
   }
   if (odd)
     warnings.push_back(fmt::format(
-        "{}; write the same rate with `per: {}`, and move other windows to a rule without `shrinks_with`",
+        "{}; write the same rate with `per: {}`, and move other windows to a new rule with the same `match`",
         odd->problem, odd->better));
   return warnings;
 }
