@@ -28,6 +28,7 @@ foreach theme : [
   'image',
   'reports',
   'running_calls',
+  'abandoned_checks',
   'prices',
   'model_clients',
   'strict',

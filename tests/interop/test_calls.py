@@ -25,7 +25,7 @@ from gateways import (
     nginx_module,
 )
 from gateways.process import lua_modules, program
-from harness import ClusterCase, main, request, wait_equal, wait_until
+from harness import ClusterCase, Session, main, request, wait_equal, wait_until
 from model import Model
 
 REPORTS, gateway_port = "127.0.0.1:4292", 8000
@@ -125,6 +125,23 @@ class Calls:
         for number in range(1, at_once + 1):
             wait_until(f"a place for call {number}", lambda: self.try_to_hold() is not None)
 
+    def test_a_check_that_a_frozen_node_answers_too_late_holds_no_place(self):
+        # One connection, so that the same thread of the gateway asks again. It is connected to the node by then.
+        client = self.enterContext(Session(self.address, gateway_port, timeout_s=60))
+        self.assertEqual(client.request("/?tokens=1", headers=alice).status, 200)
+        self.wait_spent(1)
+        for node in self.nodes:
+            node.pause()
+        self.assertEqual(client.request("/?tokens=1", headers=alice).status, 200)  # unchecked, when the gateway gives up
+        for node in self.nodes:
+            node.resume()
+
+        def calls(result):
+            return sum(node.metrics().value("starling_calls_total", result=result) for node in self.nodes)
+
+        wait_until("the late call to end before it expires", lambda: calls("ended") == calls("begun") > 1)
+        self.assertEqual(calls("expired"), 0)
+
     def test_a_node_that_is_killed_frees_the_places_that_it_has_lent(self):
         for _ in range(at_once):
             self.hold()
@@ -191,9 +208,10 @@ class HaProxySpoe(Calls, ClusterCase):
 
     def start_gateway(self, nodes):
         scratch = self.directory / f"haproxy-{len(list(self.directory.glob('haproxy-*')))}"
+        copied("haproxy/starling-spoe.conf", scratch / "starling-spoe.conf", {"#calls ": ""})
         config = copied("haproxy/spoe.cfg", scratch / "haproxy.cfg", {
             "127.0.0.1:8082": f"{nodes[0].address}:8082", REPORTS: f"{nodes[1].address}:4292", GATEWAY: f"{self.address}:{gateway_port}",
-            BACKEND: f"{self.subnet.host(101)}:{app_port}", "/etc/haproxy": f"{gateways}/haproxy", "#calls ": ""})
+            BACKEND: f"{self.subnet.host(101)}:{app_port}", "/etc/haproxy": str(scratch), "#calls ": ""})
         return Started(self, [program("haproxy"), "-db", "-f", config], scratch)
 
 

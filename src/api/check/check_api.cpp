@@ -405,6 +405,7 @@ void CheckApi::write(const http::CheckQuery& query, const Decision& decision, De
     if (far_s == 0) response.add_header("Starling-Begins-Anew", "never");
   }
   if (!decision.lease.empty()) response.add(lease_header, decision.lease);
+  response.set_lease({.lender = &service_, .text = decision.lease});
   if (decision.delay_ms > 0) response.add_header(wait_header, decision.delay_ms);
   if (decision.allowed || query.explain) return;
   write_denial({.form = form,

@@ -55,6 +55,7 @@ void RlsApi::write(http::Response& response) const {
     if (answer.retry_after_s() > 0) response.add_header("Retry-After", answer.retry_after_s());
   }
   append_rls_json(response.body(), answer);
+  response.set_lease(decider_.lease());
 }
 
 }  // namespace starling::check

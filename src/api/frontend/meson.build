@@ -1,6 +1,7 @@
 frontend_lib = static_library('starling_frontend',
   'call_report.cpp',
   'denial_reason.cpp',
+  'given_leases.cpp',
   'http_date.cpp',
   'openai_error.cpp',
   'policy_names.cpp',

@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "frontend/check_service.hpp"
+#include "frontend/given_leases.hpp"
 #include "frontend/late_answer.hpp"
 #include "frontend/rls_answer.hpp"
 #include "frontend/rls_request.hpp"
@@ -48,6 +49,7 @@ class RlsDecider {
   const RlsAnswer& answer() const { return answer_; }   ///< if it was answered
   std::string_view error() const { return error_; }     ///< for the client, if it was not
   std::uint64_t failures() const { return failures_; }  ///< since the start
+  GivenLease lease() const { return {.lender = &service_, .text = answer_.lease()}; }
 
  private:
   Decision end_call(const Request& request, const CallReport& report);

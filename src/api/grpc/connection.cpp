@@ -137,6 +137,8 @@ void Connection::flush() {
     more_output_ = output == Session::Output::more;
   }
   if (in_flight_bytes_ > 0 || output_.empty()) return;
+  if (GivenLeases& leases = session_.leases(); leases.has_unsent())
+    has_hung_up(client_stream()) ? leases.on_client_gone() : leases.on_sent();
   in_flight_bytes_ = write(output_);
   if (closed_) return;
   if (in_flight_bytes_ == 0) return empty(output_);
@@ -224,6 +226,7 @@ void Connection::settle() {
   if (!closed_ && last_ && input_ended_ && queued_bytes() == 0) closed_ = true;
   if (!closed_ && last_ && !lingering_ && queued_bytes() == 0) begin_linger();
   if (!closed_) update_reading();
+  if (closed_) session_.leases().on_client_gone();
   if (closed_) return owner_.on_closed(*this);
   if (more_output_ ? in_flight_bytes_ == 0 : has_more_) owner_.on_wants_turn(*this);
 }

@@ -8,6 +8,7 @@
 #include <string>
 #include <string_view>
 
+#include "frontend/given_leases.hpp"
 #include "frontend/late_answer.hpp"
 
 namespace starling::grpc {
@@ -70,6 +71,8 @@ class UnaryMethod {
   virtual CallStatus call(std::string_view request, std::string& reply) = 0;
   /// The reply to the last call, if that `is_late`. Its code is `ok`.
   virtual std::unique_ptr<LateBytes> later() { return nullptr; }
+  /// Of the reply that was made last, late or not.
+  virtual GivenLease lease() const { return {}; }
   /// Not empty: the method takes large messages, and this is its reply if the server has no room for one.
   virtual std::string_view reply_without_room() const { return {}; }
 

@@ -40,6 +40,7 @@ class RateLimitService final : public UnaryMethod {
   }
   CallStatus call(std::string_view request, std::string& reply) override;
   std::unique_ptr<LateBytes> later() override;
+  GivenLease lease() const override { return decider_.lease(); }
   /// `overall_code: OVER_LIMIT`. A client chooses the size of its headers, so an error would lift its limits.
   std::string_view reply_without_room() const override { return "\x08\x02"; }
 

@@ -209,6 +209,7 @@ int Session::on_header(std::string_view name, std::string_view value) {
   // Headers that are too large are still decoded, because the compression of later headers depends on them,
   // but they are ignored.
   if (head.list_bytes > context_.options.header_list_bytes_max) return 0;
+  is_envoy_ = is_envoy_ || name.starts_with("x-envoy-");
   if (name == ":path")
     find_method(*head_of_, value);
   else
@@ -232,6 +233,9 @@ int Session::on_frame(const nghttp2_frame& frame) {
     case NGHTTP2_RST_STREAM:
       if (const Call* call = call_of(frame.hd.stream_id); call != nullptr && !call->answer_ended)
         ++context_.counters[ErrorReason::call_reset];
+      // Envoy cancels with NO_ERROR. From other clients that code may follow an answer that they have read.
+      if (frame.rst_stream.error_code != NGHTTP2_NO_ERROR || is_envoy_)
+        leases_.on_cancelled(frame.hd.stream_id);
       return 0;
     default:
       return 0;

@@ -22,6 +22,7 @@
 #include <string_view>
 #include <vector>
 
+#include "frontend/given_leases.hpp"
 #include "grpc/call.hpp"
 #include "grpc/counters.hpp"
 #include "grpc/server_options.hpp"
@@ -82,6 +83,8 @@ class Session {
   /// When the oldest open call began. There must be one.
   std::uint64_t oldest_call_ms() const { return calls_.front().since_ms; }
 
+  GivenLeases& leases() { return leases_; }
+
   Leaving leaving() const { return leaving_; }
   void announce_leaving();
   /// Sends the final GOAWAY: no further calls. Streams end with UNAVAILABLE.
@@ -139,6 +142,7 @@ class Session {
   std::list<Call> calls_;    ///< oldest first
   std::list<Call> streams_;  ///< those that a StreamMethod has accepted
   Call* head_of_ = nullptr;  ///< whose request headers are arriving; HTTP/2 does not interleave them
+  GivenLeases leases_;
   std::size_t buffered_bytes_ = 0;
   std::uint64_t frames_count_ = 0;
   std::size_t block_list_bytes_ = 0;  ///< of the current header block, uncompressed
@@ -146,6 +150,7 @@ class Session {
   Leaving leaving_ = Leaving::no;
   bool greeted_ = false;
   bool asked_ = false;
+  bool is_envoy_ = false;
   bool receiving_ = false;
   bool in_headers_ = false;
   /// The client has acknowledged the PING after the first GOAWAY. The second GOAWAY must wait until

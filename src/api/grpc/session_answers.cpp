@@ -109,7 +109,9 @@ void Session::answer_unary(Call& call) {
     status = {Code::internal, "the call could not be handled"};
   }
   if (status.code != Code::ok) return answer_status(call, status.code, status.message);
-  status.is_late ? await_reply(call) : send_reply(call);
+  if (status.is_late) return await_reply(call);
+  leases_.add(call.unary->lease(), call.id);
+  send_reply(call);
 }
 
 void Session::refuse_for_room(Call& call, ErrorReason reason, std::string_view message) {
@@ -124,6 +126,7 @@ void Session::await_reply(Call& call) {
   call.late = call.unary->later();
   call.late->deliver_to([this, &call](std::string_view reply) {
     call.output += reply;
+    leases_.add(call.unary->lease(), call.id);
     send_reply(call);
     owner_.on_news();
   });

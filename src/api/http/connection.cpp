@@ -14,6 +14,9 @@ namespace {
 /// Maximum capacity that an idle connection keeps in a buffer. There can be thousands of connections.
 constexpr std::size_t kept_bytes_max = std::size_t{8} * 1024;
 
+/// A client that hangs up after so long has given up. A TCP proxy passes on its hang-up, but not its reset.
+constexpr std::chrono::milliseconds given_up_after{500};
+
 void empty(std::string& buffer) {
   buffer.clear();
   if (buffer.capacity() > kept_bytes_max) buffer.shrink_to_fit();
@@ -116,10 +119,7 @@ void Connection::on_read(ssize_t count, std::string_view fresh) {
 
 void Connection::on_end_of_input() {
   input_ended_ = true;
-  if (lingering_) {
-    closed_ = true;
-    return;
-  }
+  if (lingering_) return;
   // The socket is read only after all complete requests are answered. So what is left is an incomplete one.
   if (partial_ != nullptr && !last_)
     ++context_.counters[ErrorReason::body_truncated];
@@ -330,6 +330,7 @@ void Connection::answer(const RequestView& request, std::string_view rest) {
 }
 
 void Connection::respond(const Response::Framing& framing) {
+  leases_.add(context_.response.lease());
   if (queue_ != nullptr || context_.response.is_deferred()) [[unlikely]]
     return enqueue(framing);
   context_.response.append_to(output_, framing);
@@ -337,10 +338,12 @@ void Connection::respond(const Response::Framing& framing) {
 
 void Connection::enqueue(const Response::Framing& framing) {
   if (queue_ == nullptr)
-    queue_ = std::make_unique<ResponseQueue>(context_.response.order(), output_, [this] {
-      if (queue_->empty()) queue_.reset();
-      settle();
-    });
+    queue_ =
+        std::make_unique<ResponseQueue>(context_.response.order(), output_, [this](const GivenLease& lease) {
+          leases_.add(lease);
+          if (queue_->empty()) queue_.reset();
+          settle();
+        });
   queue_->add(context_.response, framing, requests_count_);
 }
 
@@ -369,10 +372,19 @@ void Connection::refuse(const HeadError& error) {
 void Connection::lose(ErrorReason reason) {
   ++context_.counters[reason];
   closed_ = true;
+  leases_.on_client_gone();
+}
+
+void Connection::look_for_client() {
+  if (!has_hung_up(client_stream()))
+    leases_.on_sent();
+  else if (time_since_input(client_stream()) >= given_up_after)
+    leases_.on_client_gone();
 }
 
 void Connection::flush() {
   if (closed_ || in_flight_bytes_ > 0 || output_.empty()) return;
+  if (leases_.has_unsent()) look_for_client();
   const std::size_t bytes = output_.size();
   in_flight_bytes_ = write(output_);
   if (closed_) return;
@@ -403,10 +415,13 @@ void Connection::begin_linger() {
 void Connection::settle() {
   if (http2_) return hand_over();
   charge();
-  if (last_ && !closed_ && !lingering_ && queued_bytes() == 0 && queue_ == nullptr) {
-    if (input_ended_)
+  // A client that has hung up may still read, as `nc -N` does. So its leases linger until a reset refutes
+  // that.
+  if (input_ended_ && leases_.has_unsent() && is_reset(client_stream())) leases_.on_client_gone();
+  if (last_ && !closed_ && queued_bytes() == 0 && queue_ == nullptr) {
+    if (input_ended_ && !leases_.has_unsent())
       closed_ = true;
-    else
+    else if (!lingering_)
       begin_linger();
   }
   if (!closed_) update_reading();

@@ -25,6 +25,7 @@
 
 #include "base/endpoint.hpp"
 #include "base/text_buffer.hpp"
+#include "frontend/given_leases.hpp"
 #include "http/body_reader.hpp"
 #include "http/counters.hpp"
 #include "http/handler.hpp"
@@ -158,6 +159,8 @@ class Connection : private StreamConnection<Connection, TextBuffer> {
   bool begins_http2(std::string_view input) const;
   void hand_over();
   void flush();
+  /// Call it before a write: afterwards a client that has its responses may close too.
+  void look_for_client();
   void begin_linger();
   void settle();
   void update_reading();
@@ -185,6 +188,7 @@ class Connection : private StreamConnection<Connection, TextBuffer> {
   TextBuffer output_;                     ///< responses that are not passed to a write yet
   std::unique_ptr<ResponseQueue> queue_;  ///< null while no response waits for its decision
   std::uint64_t requests_count_ = 0;      ///< complete ones
+  GivenLeases leases_;
   std::size_t in_flight_bytes_ = 0;
   /// Size of the buffer in flight. It includes bytes that are already sent, because a write keeps the whole
   /// buffer until it ends.

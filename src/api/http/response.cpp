@@ -115,6 +115,7 @@ Response& Response::close_after() {
 void Response::clear() {
   status_ = 200;
   closes_ = false;
+  lease_ = {};
   if (late_ != nullptr) late_.reset();
   headers_.clear(response_kept_bytes_max);
   body_.clear();

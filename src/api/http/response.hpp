@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "base/text_buffer.hpp"
+#include "frontend/given_leases.hpp"
 #include "frontend/header_sink.hpp"
 #include "frontend/late_answer.hpp"
 
@@ -44,6 +45,10 @@ class Response final : public HeaderSink {
   /// The format of all errors: `{"message":"..."}`.
   Response& set_message(int status, std::string_view message);
 
+  /// The server ends this call if the client has given up.
+  void set_lease(const GivenLease& lease) { lease_ = lease; }
+  const GivenLease& lease() const { return lease_; }
+
   /// Closes the connection after this response.
   Response& close_after();
   bool closes() const { return closes_; }
@@ -72,6 +77,7 @@ class Response final : public HeaderSink {
   bool closes_ = false;
   ResponseOrder order_ = ResponseOrder::of_requests;
   std::shared_ptr<LateResponse> late_;
+  GivenLease lease_;
   TextBuffer headers_;  ///< complete lines
   std::string body_;
 };

@@ -15,7 +15,7 @@ void ResponseQueue::add(Response& response, const Response::Framing& framing, st
     else
       hold(*place, late, framing);
     send_complete();
-    on_late();
+    on_late(late.lease());
   });
 }
 

@@ -24,9 +24,9 @@ class ResponseQueue {
   /// waiting requests hold up no others.
   static constexpr std::size_t responses_max = 1024;
 
-  /// Responses go to `output` when it is their turn. `on_late` is called after each late one, and may destroy
-  /// this.
-  ResponseQueue(ResponseOrder order, TextBuffer& output, std::function<void()> on_late)
+  /// Responses go to `output` when it is their turn. `on_late` is called after each late one, with its lease,
+  /// and may destroy this.
+  ResponseQueue(ResponseOrder order, TextBuffer& output, std::function<void(const GivenLease&)> on_late)
       : order_(order), output_(output), on_late_(std::move(on_late)) {}
   ResponseQueue(const ResponseQueue&) = delete;
   ResponseQueue& operator=(const ResponseQueue&) = delete;
@@ -56,7 +56,7 @@ class ResponseQueue {
 
   ResponseOrder order_;
   TextBuffer& output_;
-  std::function<void()> on_late_;
+  std::function<void(const GivenLease&)> on_late_;
   std::list<Place> places_;  ///< the first one waits
   std::size_t held_bytes_ = 0;
 };

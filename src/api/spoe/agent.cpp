@@ -28,7 +28,7 @@ Agent::Agent(CheckService& service, HeaderFamilies families, ClientPrefixes pref
 }
 
 std::string_view Agent::answer(FrameReader& messages, std::size_t bytes_max) {
-  domain_ = hits_ = {};
+  domain_ = hits_ = lease_ = {};
   entries_.clear();
   descriptors_.clear();
   addresses_.clear();
@@ -149,7 +149,8 @@ void Agent::write(const Decision& decision) {
   const RankedLimits ranked(decision);
   names_.assign(decision.limits);
   set_verdict(decision.allowed ? Verdict::allowed : Verdict::denied);
-  if (!decision.lease.empty()) set_variable("lease", decision.lease);
+  lease_ = decision.lease;
+  if (!lease_.empty()) set_variable("lease", lease_);
   if (!decision.allowed) {
     check::write_denial({.as_spinnaker = headers_.families().has(HeaderFamily::spinnaker),
                          .as_openai = headers_.families().has(HeaderFamily::openai)},

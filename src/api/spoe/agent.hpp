@@ -18,6 +18,7 @@
 
 #include "check/given_addresses.hpp"
 #include "frontend/check_service.hpp"
+#include "frontend/given_leases.hpp"
 #include "frontend/late_answer.hpp"
 #include "frontend/policy_names.hpp"
 #include "frontend/rate_limit_headers.hpp"
@@ -39,6 +40,8 @@ class Agent final : private HeaderSink {
   /// True if the last request has no actions yet. `later` has them.
   bool is_late() const { return waiting_ != 0; }
   std::unique_ptr<LateBytes> later();
+  /// Of the actions that were made last, late or not.
+  GivenLease lease() const { return {.lender = &service_, .text = lease_}; }
 
   bool ready() const { return service_.ready(); }
   void append_counts(std::vector<RequestCount>& out) const;
@@ -67,6 +70,7 @@ class Agent final : private HeaderSink {
   // Of the current request.
   std::string_view domain_;
   std::string_view hits_;
+  std::string_view lease_;
   std::vector<Entry> entries_;  ///< has its largest capacity, so that the views of descriptors stay valid
   std::vector<Descriptor> descriptors_;
   check::GivenAddresses addresses_;

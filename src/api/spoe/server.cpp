@@ -104,6 +104,8 @@ class Server::Connection : private StreamConnection<Connection, TextBuffer> {
 
   void flush() {
     if (is_writing_ || output_.empty()) return;
+    if (GivenLeases& leases = session_.leases(); leases.has_unsent())
+      has_hung_up(client_stream()) ? leases.on_client_gone() : leases.on_sent();
     is_writing_ = write(output_) > 0;
     output_.clear(kept_bytes_max);
     if (session_.has_ended() && !is_closed_ && !shut_down()) is_closed_ = true;
@@ -113,6 +115,7 @@ class Server::Connection : private StreamConnection<Connection, TextBuffer> {
     has_more_ = has_more_ && !session_.has_ended();
     if (!is_closed_) set_reading(!is_writing_ && !has_more_, server_.read_buffer_);
     if (is_closed_) {
+      session_.leases().on_client_gone();
       list_->erase(place_);
       return;
     }

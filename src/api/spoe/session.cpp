@@ -59,6 +59,7 @@ void Session::on_frame(FrameReader& frame, TextBuffer& output) {
   const std::string_view actions = agent_.answer(frame, frame_bytes_max_ - frame_head_bytes_max);
   if (frame.failed()) return;
   ++tally_.requests;
+  leases_.add(agent_.lease());
   const FrameHead ack{.stream_id = head.stream_id, .frame_id = head.frame_id};
   agent_.is_late() ? await_actions(ack) : append_frame(output, ack, actions);
 }
@@ -67,6 +68,7 @@ void Session::await_actions(const FrameHead& ack) {
   const auto place = waiting_.insert(waiting_.end(), agent_.later());
   (*place)->deliver_to([this, place, ack, on_late = on_late_](std::string_view actions) {
     waiting_.erase(place);
+    leases_.add(agent_.lease());
     TextBuffer frames;
     append_frame(frames, ack, actions);
     if (is_ending_) end(frames);

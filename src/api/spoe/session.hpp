@@ -14,6 +14,7 @@
 #include <utility>
 
 #include "base/text_buffer.hpp"
+#include "frontend/given_leases.hpp"
 #include "spoe/agent.hpp"
 #include "spoe/frame.hpp"
 
@@ -57,6 +58,7 @@ class Session {
 
   bool is_greeted() const { return is_greeted_; }
   bool has_ended() const { return has_ended_; }
+  GivenLeases& leases() { return leases_; }
 
  private:
   /// SPOE.txt, 3.5.
@@ -78,6 +80,7 @@ class Session {
   Agent& agent_;
   Tally& tally_;
   OnLate on_late_;
+  GivenLeases leases_;
   std::list<std::unique_ptr<LateBytes>> waiting_;  ///< the node bounds their number
   std::size_t frame_bytes_max_ = frame_bytes_max;
   bool is_greeted_ = false;

@@ -1,5 +1,8 @@
 #include "io/client_stream.hpp"
 
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <poll.h>
 #include <sys/ioctl.h>
 #include <sys/socket.h>
 
@@ -22,6 +25,23 @@ bool has_unread_input(const ClientStream& stream) {
   int unread_bytes = 0;
   return uv_fileno(reinterpret_cast<const uv_handle_t*>(&stream), &fd) == 0 &&
          ioctl(fd, FIONREAD, &unread_bytes) == 0 && unread_bytes > 0;
+}
+
+bool has_hung_up(const ClientStream& stream) {
+  pollfd polled{.fd = socket_of(stream), .events = POLLRDHUP, .revents = 0};
+  return poll(&polled, 1, 0) > 0;
+}
+
+bool is_reset(const ClientStream& stream) {
+  pollfd polled{.fd = socket_of(stream), .events = 0, .revents = 0};
+  return poll(&polled, 1, 0) > 0 && (polled.revents & POLLERR) != 0;
+}
+
+std::chrono::milliseconds time_since_input(const ClientStream& stream) {
+  tcp_info info{};
+  socklen_t bytes = sizeof info;
+  if (getsockopt(socket_of(stream), IPPROTO_TCP, TCP_INFO, &info, &bytes) != 0) return {};
+  return std::chrono::milliseconds(info.tcpi_last_data_recv);
 }
 
 int socket_of(const ClientStream& stream) {

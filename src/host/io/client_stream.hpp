@@ -4,6 +4,7 @@
 
 #include <uv.h>
 
+#include <chrono>
 #include <memory>
 #include <string>
 
@@ -34,6 +35,15 @@ Endpoint client_of(const ClientStream& stream);
 /// True if the kernel holds bytes that have not been read. Closing a TCP connection then resets it, and the
 /// client may lose the response.
 bool has_unread_input(const ClientStream& stream);
+
+/// True if the client has closed at least its sending side, even if its last bytes have not been read.
+bool has_hung_up(const ClientStream& stream);
+
+/// True if the client's system has refused the connection's bytes, and no read or write has reported that.
+bool is_reset(const ClientStream& stream);
+
+/// The time since the kernel received the client's last bytes; 0 for a Unix domain socket.
+std::chrono::milliseconds time_since_input(const ClientStream& stream);
 
 /// -1 if the stream is closed.
 int socket_of(const ClientStream& stream);

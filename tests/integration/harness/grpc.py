@@ -59,8 +59,8 @@ class GrpcClient:
                              self._frame(DATA, END_STREAM, self._last_id, body))
         return self._last_id
 
-    def cancel(self, stream):
-        self._socket.sendall(self._frame(RST_STREAM, 0, stream, struct.pack(">I", CANCEL)))
+    def cancel(self, stream, code=CANCEL):
+        self._socket.sendall(self._frame(RST_STREAM, 0, stream, struct.pack(">I", code)))
 
     def call(self, path, message):
         """The reply's message, or None if the call was refused."""
