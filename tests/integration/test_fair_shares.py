@@ -102,6 +102,11 @@ class FairShares(ClusterCase):
                                ("tenants --match tenant=gold --limit 6/1h", "the same rate as --limit AMOUNT/10h")):
             self.assertIn(warning, self.said(node, f"override set -o json --rule {words}"))
 
+    def test_the_advised_window_replaces_a_day_without_a_warning(self):
+        node, = self.cluster(1, config=self.rules(RULES))
+        self.assertIn("AMOUNT/10h", self.said(node, "override set -o json --rule tenants --limit 480/10d"))
+        self.assertNotIn("no longer counted", self.said(node, "override set -o json --rule tenants --limit 20/10h"))
+
     def test_the_advised_overrides_keep_the_sharing(self):
         node, = self.cluster(1, config=self.rules(RULES))
         for words in ("capacity --limit 2/1h", "tenants --limit 30/month --limit 20/10h"):

@@ -85,6 +85,9 @@ std::string dropped_by_setting(const RuntimeOverride& what, const OverrideView& 
   for (const auto* earlier : {&view.replaced, &view.lasting})
     for (const OverrideView& each : *earlier)
       before.insert(before.begin(), each.what.limits.begin(), each.what.limits.end());
+  // `odd_sharing` advises to replace such windows.
+  if (!rule->shrinks_with.empty() && !what.limits.empty())
+    std::erase_if(before, [](const Limit& each) { return period_of_window(each.window_s) == Period::none; });
   return dropped_budget(before, what.limits);
 }
 
