@@ -183,7 +183,8 @@ static_resources:
           hash_policy: [{header: {header_name: starling-caller}}]
       # A check that a circuit breaker stops counts as an error, and its request passes. The defaults are 1024 checks and 3 retries.
       circuit_breakers: {thresholds: [{max_requests: 1000000, max_pending_requests: 1000000, max_retries: 1000000}]}
-      common_lb_config: {healthy_panic_threshold: {value: 0}}   # do not wait for nodes that hang, even if all do
+      # If all nodes hang, Envoy still asks them, and each call waits for `timeout`. With 0 it would drop the reports of running calls.
+      common_lb_config: {healthy_panic_threshold: {value: 1}}
       health_checks:
         - grpc_health_check: {service_name: ratelimit}
           interval: 2s
