@@ -87,6 +87,13 @@ class Calls:
         """Other nodes may know the last call a moment later."""
         wait_until("the next call to be denied", lambda: self.call() == 429)
 
+    def wait_all_ended(self, at_least):
+        def calls(result):
+            return sum(node.metrics().value("starling_calls_total", result=result) for node in self.nodes)
+
+        wait_until("all calls to end before they expire", lambda: calls("ended") == calls("begun") >= at_least)
+        self.assertEqual(calls("expired"), 0)
+
     def test_so_many_calls_run_and_all_cost_what_they_say(self):
         statuses = []
         calls = [threading.Thread(target=lambda: statuses.append(self.call("/hold?tokens=300"))) for _ in range(at_once)]
@@ -135,12 +142,14 @@ class Calls:
         self.assertEqual(client.request("/?tokens=1", headers=alice).status, 200)  # unchecked, when the gateway gives up
         for node in self.nodes:
             node.resume()
+        self.wait_all_ended(at_least=2)
 
-        def calls(result):
-            return sum(node.metrics().value("starling_calls_total", result=result) for node in self.nodes)
-
-        wait_until("the late call to end before it expires", lambda: calls("ended") == calls("begun") > 1)
-        self.assertEqual(calls("expired"), 0)
+    def test_a_client_that_leaves_during_its_check_holds_no_place(self):
+        for number in range(6):
+            self.assertEqual(request(self.address, gateway_port, "/?tokens=1", headers={"X-Api-Key": f"a{number}"}).status, 200)
+            with socket.create_connection((self.address, gateway_port)) as client:
+                client.sendall(f"GET /?tokens=1 HTTP/1.1\r\nHost: a\r\nX-Api-Key: b{number}\r\n\r\n".encode(), socket.MSG_MORE)
+        self.wait_all_ended(at_least=6)
 
     def test_a_node_that_is_killed_frees_the_places_that_it_has_lent(self):
         for _ in range(at_once):
@@ -241,6 +250,17 @@ class Envoy(Calls, EnvoyCase):
         started = self.envoy(self.example("token-budget.yaml"), nodes)
         started.kill = started.close
         return started
+
+    def test_a_call_that_ends_while_no_node_is_healthy_is_reported(self):
+        self.hold()
+        for node in self.nodes:
+            node.pause()
+        wait_equal("healthy nodes", self.started.healthy_count, 0, deadline_s=60)
+        self.model.release()
+        wait_until("Envoy to give up on the report", lambda: self.started.stats("cluster.starling.").get("upstream_rq_timeout"))
+        for node in self.nodes:
+            node.resume()
+        self.wait_spent(300)
 
     def wait_spent(self, tokens):
         for node in self.nodes:

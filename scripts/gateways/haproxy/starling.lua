@@ -29,7 +29,7 @@ local second_try_pause_ms = 100
 local watch_interval_ms = 100
 local principal_bytes_max = 1024 -- a longer one may not fit into a request when escaped
 local emfile = 24
-local probe = "GET /healthcheck HTTP/1.1\r\nHost: starling\r\n\r\n"
+local probe = { text = "GET /healthcheck HTTP/1.1\r\nHost: starling\r\n\r\n" }
 
 local told = {
   "ratelimit-policy", "ratelimit", "x-ratelimit-limit", "x-ratelimit-remaining", "x-ratelimit-reset",
@@ -50,10 +50,12 @@ end
 
 -- What this thread knows of each address. `kept` has the time of the last use of each kept socket; `idle` lists the free ones.
 local nodes = {}
+-- The sockets of checks without an answer, by the number of the check. It is weak, because an aborted action leaves its entry behind.
+local unanswered, checks_count = setmetatable({}, { __mode = "v" }), 0
 
 local function node_at(address)
   nodes[address] = nodes[address]
-    or { address = address, kept = {}, kept_count = 0, idle = {}, answered_at = 0, slow_until = 0, hangs = false }
+    or { address = address, kept = {}, kept_count = 0, idle = {}, cut_short = {}, answered_at = 0, slow_until = 0, hangs = false }
   return nodes[address]
 end
 
@@ -70,8 +72,7 @@ local function connect(socket, address, wait_s)
 end
 
 -- Returns { status, headers, body }, or nil.
-local function exchange(socket, request)
-  socket:send(request)
+local function read_answer(socket)
   local status = (socket:receive("*l") or ""):match("^HTTP/1%.%d (%d%d%d)")
   local headers = {}
   while status do
@@ -85,6 +86,15 @@ local function exchange(socket, request)
     if not name then return nil end
     headers[name:lower()] = value
   end
+end
+
+local function exchange(socket, request)
+  socket:send(request.text)
+  if not request.number then return read_answer(socket) end
+  unanswered[request.number] = socket
+  local answer = read_answer(socket)
+  unanswered[request.number] = nil
+  return answer
 end
 
 local function ask_once(address, request, wait_s)
@@ -194,7 +204,22 @@ local function listen_for_late_answer(node)
   if (node.hangs or node.suspected or is_slow(node)) and ask_once(node.address, probe, slow_timeout_s) then note_answer(node, began) end
 end
 
-for _, look_at in ipairs({ watch, listen_for_late_answer }) do
+-- Nobody else knows the leases in these answers, so their calls would keep their places.
+local function end_calls_cut_short(node)
+  local sockets, leases = node.cut_short, {}
+  node.cut_short = {}
+  for _, socket in ipairs(sockets) do
+    local answer = read_answer(socket)
+    leases[#leases + 1] = answer and answer.headers["starling-lease"]
+    drop(node, socket)
+  end
+  for _, lease in ipairs(leases) do -- not earlier: HAProxy drops an answer that is unread for a timeout
+    local text = "POST /v1/report?starling-lease=" .. escaped(lease) .. "&tokens=0 HTTP/1.1\r\nHost: starling\r\n\r\n"
+    ask_once(node.address, { text = text }, timeout_s / 2)
+  end
+end
+
+for _, look_at in ipairs({ watch, listen_for_late_answer, end_calls_cut_short }) do
   core.register_task(function()
     while true do
       core.msleep(watch_interval_ms)
@@ -209,10 +234,13 @@ local function question(txn, principal)
   local secret = txn:get_var("txn.starling_secret")
     or principal == txn.f:req_fhdr("x-api-key") or principal == txn.f:req_fhdr("authorization")
   local wait_ms = tonumber(txn:get_var("txn.starling_wait_ms") or default_wait_ms)
-  return "GET /v1/check?principal=" .. escaped(principal) .. (wait_ms > 0 and "&starling-wait=" .. wait_ms .. "ms" or "")
+  local text = "GET /v1/check?principal=" .. escaped(principal) .. (wait_ms > 0 and "&starling-wait=" .. wait_ms .. "ms" or "")
     .. " HTTP/1.1\r\nHost: starling\r\n"
     .. (secret and "Starling-Secret: principal\r\n" or "")
     .. (principal == txn.f:src() and "Starling-Address: principal\r\n" or "") .. "\r\n" -- an IPv6 network is one client
+  checks_count = checks_count + 1
+  txn:set_var("txn.starling_check", checks_count)
+  return { text = text, number = checks_count }
 end
 
 local function verdict_of(status)
@@ -265,4 +293,10 @@ core.register_action("starling", { "http-req" }, function(txn)
     local value = answer.headers[name]
     if value then txn:set_var("txn.starling_" .. name:gsub("^starling%-", ""):gsub("-", "_"), value) end
   end
+end)
+
+-- HAProxy aborts `lua.starling` if the client leaves, and goes on with the next rule. That rule cannot wait either, so a task does.
+core.register_action("starling_cut_short", { "http-req" }, function(txn)
+  local socket, address = unanswered[txn:get_var("txn.starling_check")], txn:get_var("txn.starling_node")
+  if socket and address then table.insert(node_at(address).cut_short, socket) end
 end)
