@@ -252,14 +252,15 @@ class Envoy(Calls, EnvoyCase):
         return started
 
     def test_a_call_that_ends_while_no_node_is_healthy_is_reported(self):
+        node = self.nodes[0]
+        self.started.kill()
+        envoy = self.envoy(self.example("token-budget.yaml", patient=False), [node])
         self.hold()
-        for node in self.nodes:
-            node.pause()
-        wait_equal("healthy nodes", self.started.healthy_count, 0, deadline_s=60)
+        node.pause()
+        wait_equal("healthy nodes", envoy.healthy_count, 0)
         self.model.release()
-        wait_until("Envoy to give up on the report", lambda: self.started.stats("cluster.starling.").get("upstream_rq_timeout"))
-        for node in self.nodes:
-            node.resume()
+        wait_equal("checks and reports that are sent", lambda: envoy.stats("cluster.starling.")["upstream_rq_total"], 2)
+        node.resume()
         self.wait_spent(300)
 
     def wait_spent(self, tokens):
