@@ -49,7 +49,8 @@ void CallReports::on_datagram(std::span<const std::byte> bytes) {
 
 void CallReports::take(std::string_view line) {
   // HAProxy sends its own notices to the same log, such as "Proxy NAME stopped" at each reload.
-  const bool is_notice = line.starts_with("Proxy ") || line.starts_with("starling: ");
+  const bool is_notice =
+      line.starts_with("Proxy ") || line.starts_with("Lua function ") || line.starts_with("starling: ");
   if (is_notice && line.find(lease_name) == std::string_view::npos) return;
   const CallReport report = find_call_report(line);
   // Without a lease: a request that no node has permitted, or that needs none.

@@ -75,6 +75,7 @@ class Calls(ClusterCase):
         (node,) = self.start()
         with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as log:
             for line in ("Proxy gateway stopped (cumulated conns: FE: 1, BE: 0).", "starling: no node answers",
+                         "Lua function 'starling': aborting Lua processing on expired timeout.",
                          f"starling: starling-lease={self.begin(node)}&tokens=300"):
                 log.sendto(line.encode(), (node.address, REPORT_PORT))
         wait_equal("the costs", lambda: self.spent(node).get("calls"), 300)
