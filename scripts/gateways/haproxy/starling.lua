@@ -206,14 +206,15 @@ end
 
 -- Nobody else knows the leases in these answers, so their calls would keep their places.
 local function end_calls_cut_short(node)
-  local sockets, leases = node.cut_short, {}
+  local sockets, leases, deadline = node.cut_short, {}, now_s() + timeout_s
   node.cut_short = {}
   for _, socket in ipairs(sockets) do
+    socket:settimeout(math.max(deadline - now_s(), 0.002)) -- after that, the node sees the closed socket and ends the call
     local answer = read_answer(socket)
     leases[#leases + 1] = answer and answer.headers["starling-lease"]
     drop(node, socket)
   end
-  for _, lease in ipairs(leases) do -- not earlier: HAProxy drops an answer that is unread for a timeout
+  for _, lease in ipairs(leases) do
     local text = "POST /v1/report?starling-lease=" .. escaped(lease) .. "&tokens=0 HTTP/1.1\r\nHost: starling\r\n\r\n"
     ask_once(node.address, { text = text }, timeout_s / 2)
   end
@@ -298,5 +299,7 @@ end)
 -- HAProxy aborts `lua.starling` if the client leaves, and goes on with the next rule. That rule cannot wait either, so a task does.
 core.register_action("starling_cut_short", { "http-req" }, function(txn)
   local socket, address = unanswered[txn:get_var("txn.starling_check")], txn:get_var("txn.starling_node")
-  if socket and address then table.insert(node_at(address).cut_short, socket) end
+  if not socket or not address then return end
+  socket:settimeout(10 * timeout_s) -- at the timeout, HAProxy drops an answer that is not read yet
+  table.insert(node_at(address).cut_short, socket)
 end)
