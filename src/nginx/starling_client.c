@@ -6,6 +6,7 @@ enum {
   probe_interval_ms = 250,
   late_answer_ms_max = 60 * 1000,
   held_reports_max = 10000,
+  exit_delay_ms_max = 20 * 1000,        // for held reports; Kubernetes kills after 30 s
   queued_bytes_max = 96 * 1024 * 1024,  // of one link
   behind_count_min = 1000,              // open questions of one link
   patience_factor = 3,                  // after a late answer, a silence may last so many times as long
@@ -21,6 +22,7 @@ typedef struct {
   NodeState state;
   StarlingFailure failure;  ///< the last one
   ngx_msec_t patience_ms;   ///< how long the node still counts as slow; the prober counts it down
+  ngx_msec_t exiting_ms;    ///< how long the prober has run in an old worker
   StarlingLink* link;
   StarlingLink* retired;
   ngx_event_t prober;
@@ -64,6 +66,8 @@ static bool send_to(Node* node, StarlingQuestion* question) {
 
 static void probe_soon(Node* node) {
   node->prober.log = ngx_cycle->log;
+  // A timer that nginx cannot cancel keeps an old worker alive.
+  node->prober.cancelable = node->client->held_count == 0 || node->exiting_ms >= exit_delay_ms_max;
   if (!node->prober.timer_set) ngx_add_timer(&node->prober, probe_interval_ms);
 }
 
@@ -76,6 +80,7 @@ static void probe(Node* node) {
 
 static void on_prober(ngx_event_t* event) {
   Node* node = event->data;
+  if (ngx_exiting) node->exiting_ms += probe_interval_ms;
   node->patience_ms -= ngx_min(node->patience_ms, probe_interval_ms);
   if (is_slow(node)) probe_soon(node);
   // Without probes, a slow node that gets few checks would seem fast again. But they keep an old worker
@@ -315,7 +320,7 @@ StarlingClient* starling_client_create(ngx_pool_t* pool, const ngx_array_t* addr
     client->nodes[i] = (Node){.client = client,
                               .address = (ngx_addr_t*)addresses->elts + i,
                               .bit = (uint32_t)1 << i,
-                              .prober = {.data = &client->nodes[i], .handler = on_prober, .cancelable = 1}};
+                              .prober = {.data = &client->nodes[i], .handler = on_prober}};
   return client;
 }
 

@@ -6,8 +6,10 @@ them from nginx and HAProxy, Envoy brings the lease itself.
 """
 
 import select
+import signal
 import socket
 import threading
+import time
 import unittest
 from types import MappingProxyType
 
@@ -203,12 +205,30 @@ class HaProxy(Calls, ClusterCase):
 
 @unittest.skipUnless(nginx_module.can_build(), nginx_module.missing)
 class NginxModule(Calls, ClusterCase):
-    def start_gateway(self, nodes):
+    def test_a_worker_that_exits_waits_with_its_reports_for_a_frozen_node(self):
+        self.started.kill()
+        nginx = self.start_gateway(self.nodes, with_master=True)
+        self.addCleanup(nginx.quit)
+        client = self.hold()
+        self.nodes[0].pause()
+        self.assertEqual(self.call(), 200)  # the module now knows that the node is silent
+        self.model.release()
+        client.recv(4096)
+        client.close()
+        nginx.quit()
+        time.sleep(1)  # without reports, the worker would be gone by now
+        self.nodes[0].resume()
+        self.wait_spent(300)
+
+    def start_gateway(self, nodes, with_master=False):
         scratch = self.directory / f"nginx-{len(list(self.directory.glob('nginx-*')))}"
         copied("nginx-module/site.conf", scratch / "site.conf", {
             NODE: f"{nodes[0].address}:8080", GATEWAY: f"{self.address}:{gateway_port}", BACKEND: f"{self.subnet.host(101)}:{app_port}",
             "principal=$remote_addr": "principal=$http_x_api_key", "#starling_cost": "starling_cost"})
-        return Started(self, [program("nginx"), "-p", scratch, "-e", "stderr", "-c", nginx_conf(scratch, [nginx_module.built()])], scratch)
+        config = nginx_conf(scratch, [nginx_module.built()])
+        if with_master:
+            config.write_text(config.read_text().replace("master_process off;", ""))
+        return Started(self, [program("nginx"), "-p", scratch, "-e", "stderr", "-c", config], scratch)
 
 
 @unittest.skipUnless(program("haproxy"), "no HAProxy; scripts/interop --install brings one")
@@ -236,6 +256,9 @@ class Started:
             return True
 
         wait_until("the proxy to listen", answers)
+
+    def quit(self):
+        self._process.signal(signal.SIGQUIT)
 
     def kill(self):
         self._process.kill()
