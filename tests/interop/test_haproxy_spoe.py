@@ -31,7 +31,7 @@ class HaProxySpoe(Contract, GatewayCase):
         del substitutes[NODE]
         substitutes |= {"open": {},
                         "closed": {"#fail-closed ": ""},
-                        "aborting": {"#calls no option abortonclose": "option abortonclose\n http-reuse always"},
+                        "aborting": {"#calls option abortonclose": "option abortonclose\n http-reuse always"},
                         "unix": {AGENT: f"unix@{self.directory}/spoe.sock"},
                         "cramped": {"\nglobal\n": "\nglobal\n maxconn 50\n", "mode http": "mode http\n backlog 1024"},
                         "two": {"#fail-closed ": "", "#second-node ": "", "10.0.0.2": self.subnet.host(2)}}[variant]
