@@ -77,6 +77,10 @@ TEST_SUITE("sim.chaos") {
     CHECK(run_chaos({.seed = 110'281}).failure == "");
   }
 
+  TEST_CASE("a peer that answers is alive, although another one has said that it has left") {
+    CHECK(run_chaos({.seed = 140'714}).failure == "");
+  }
+
   TEST_CASE("a run is repeated bit for bit by its seed") {
     for (std::uint64_t seed = 41; seed < 41 + scenes_count; ++seed) {
       const ChaosReport once = run_chaos({.seed = seed});

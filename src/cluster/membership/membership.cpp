@@ -262,10 +262,12 @@ Membership::Heard Membership::on_answer(const Endpoint& from, Candidate& candida
   const bool is_news = peer.is_news(heartbeat, now);
   peer.on_heartbeat(heartbeat, std::min(written_at(heartbeat), now), now);
   if (heartbeat.state == wire::NodeState::left) {
+    peer.has_sent_leave = true;
     set_state(peer, PeerState::left, now, effects);
-  } else if (is_news && (peer.state != PeerState::left || now - peer.state_since > false_word_lasts)) {
+  } else if (is_news && (!peer.has_sent_leave || now - peer.state_since > false_word_lasts)) {
     // A late heartbeat does not undo a LEAVE message. But if heartbeats keep coming, the LEAVE message was
-    // forged.
+    // forged. If only others have said that it has left, one heartbeat refutes them.
+    peer.has_sent_leave = false;
     heard.became_alive = heard.became_alive || !peer.live();
     if (!peer.live()) take_over(candidate, from, peer.origin, now, heard, effects);
     set_state(peer, PeerState::alive, now, effects);

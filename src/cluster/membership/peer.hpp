@@ -104,6 +104,7 @@ struct Peer {
   Instant next_lists{};           ///< when a heartbeat to it has addresses and holdings again, at the latest
   Instant flushed_at{};           ///< when this node has last sent it new counts
   bool was_listed = false;        ///< by DNS, at any time
+  bool has_sent_leave = false;    ///< it is `left` by its own message
 
   /// Alive or suspect: it is sent packets and counted in N.
   bool live() const { return state == PeerState::alive || state == PeerState::suspect; }
