@@ -9,8 +9,9 @@
 
 namespace starling {
 
-CallReports::CallReports(Loop& loop, EngineDriver& node, const Settings& settings, Log log)
-    : loop_(loop), node_(node), settings_(settings), log_(std::move(log)) {}
+CallReports::CallReports(Loop& loop, EngineDriver& node, spoe::NamedCalls& named_calls,
+                         const Settings& settings, Log log)
+    : loop_(loop), node_(node), named_calls_(named_calls), settings_(settings), log_(std::move(log)) {}
 
 tl::expected<void, std::string> CallReports::start() {
   if (settings_.report_port) {
@@ -53,6 +54,7 @@ void CallReports::take(std::string_view line) {
       line.starts_with("Proxy ") || line.starts_with("Lua function ") || line.starts_with("starling: ");
   if (is_notice && line.find(lease_name) == std::string_view::npos) return;
   const CallReport report = find_call_report(line);
+  if (report.lease.starts_with(spoe::NamedCalls::prefix)) return named_calls_.on_logged(report.lease);
   // Without a lease: a request that no node has permitted, or that needs none.
   const ReportOutcome outcome =
       outcome_of(report, report.lease.empty() ? Decision{} : node_.report(report.request(), report.usage));

@@ -19,13 +19,15 @@
 #include "io/unix_datagrams.hpp"
 #include "log/log.hpp"
 #include "node/engine_driver.hpp"
+#include "spoe/named_calls.hpp"
 
 namespace starling {
 
 class CallReports final : private UdpSocket::Receiver, private UnixDatagrams::Receiver {
  public:
   /// All arguments must outlive this object.
-  CallReports(Loop& loop, EngineDriver& node, const Settings& settings, Log log);
+  CallReports(Loop& loop, EngineDriver& node, spoe::NamedCalls& named_calls, const Settings& settings,
+              Log log);
   CallReports(const CallReports&) = delete;
   CallReports& operator=(const CallReports&) = delete;
 
@@ -39,6 +41,7 @@ class CallReports final : private UdpSocket::Receiver, private UnixDatagrams::Re
 
   Loop& loop_;
   EngineDriver& node_;
+  spoe::NamedCalls& named_calls_;
   const Settings& settings_;
   Log log_;
   std::unique_ptr<UdpSocket> udp_;

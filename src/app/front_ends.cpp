@@ -49,7 +49,7 @@ FrontEnds::FrontEnds(Loop& loop, const LoopMeter& loop_meter, EngineDriver& node
       grpc_server_(loop, {.connections_max = bounds.gateways - tls_.handshakes_of("grpc", bounds.gateways),
                           .connection_age_max = settings.grpc_max_connection_age}),
       spoe_agent_(service_, settings.headers, settings.client_prefixes),
-      call_reports_(loop, node, settings_, log_) {
+      call_reports_(loop, node, spoe_agent_.named_calls(), settings_, log_) {
   for (grpc::RateLimitService* service : {&grpc_rate_limit_, &grpc_look_, &grpc_report_})
     grpc_server_.add(*service);
   grpc_server_.add(grpc_health_.check());

@@ -235,14 +235,11 @@ class NginxModule(Calls, ClusterCase):
 class HaProxySpoe(Calls, ClusterCase):
     node_settings = MappingProxyType({"spoe_port": "8082"})
 
-    def test_a_client_that_leaves_during_its_check_holds_no_place(self):
-        self.skipTest("a known fault: with `abortonclose`, HAProxy drops the answer and does not tell the node")
-
     def start_gateway(self, nodes):
         scratch = self.directory / f"haproxy-{len(list(self.directory.glob('haproxy-*')))}"
         copied("haproxy/starling-spoe.conf", scratch / "starling-spoe.conf", {"#calls ": ""})
         config = copied("haproxy/spoe.cfg", scratch / "haproxy.cfg", {
-            "127.0.0.1:8082": f"{nodes[0].address}:8082", REPORTS: f"{nodes[1].address}:4292", GATEWAY: f"{self.address}:{gateway_port}",
+            "127.0.0.1:8082": f"{nodes[0].address}:8082", REPORTS: f"{nodes[0].address}:4292", GATEWAY: f"{self.address}:{gateway_port}",
             BACKEND: f"{self.subnet.host(101)}:{app_port}", "/etc/haproxy": str(scratch), "#calls ": ""})
         return Started(self, [program("haproxy"), "-db", "-f", config], scratch)
 

@@ -13,22 +13,22 @@ void GivenLeases::on_sent() {
 }
 
 void GivenLeases::on_client_gone() {
-  for (const auto& [stream, lease] : std::exchange(unsent_, {})) end_call(lease);
+  for (const auto& [stream, lease] : std::exchange(unsent_, {})) end_abandoned_call(*lender_, lease);
 }
 
 void GivenLeases::on_cancelled(std::int32_t stream) {
-  if (const auto unsent = unsent_.extract(stream)) end_call(unsent.mapped());
+  if (const auto unsent = unsent_.extract(stream)) end_abandoned_call(*lender_, unsent.mapped());
   if (const auto sent = sent_.extract(stream)) {
     sent_bytes_ -= sent.mapped().size();
-    end_call(sent.mapped());
+    end_abandoned_call(*lender_, sent.mapped());
   }
 }
 
-void GivenLeases::end_call(std::string_view lease) {
+void end_abandoned_call(CheckService& lender, std::string_view lease) {
   try {
-    lender_->decide({.lease = lease, .is_report = true});
+    lender.decide({.lease = lease, .is_report = true});
   } catch (const std::exception& error) {  // it must not pass through the C code of libuv or nghttp2
-    lender_->on_failure(error.what());
+    lender.on_failure(error.what());
   }
 }
 

@@ -22,6 +22,9 @@ struct GivenLease {
   std::string_view text = {};  ///< empty: the answer has no lease
 };
 
+/// Does not throw. A call that has ended before stays as it is.
+void end_abandoned_call(CheckService& lender, std::string_view lease);
+
 class GivenLeases {
  public:
   /// About 1,000 usual leases. A cancellation follows its request within the gateway's timeout.
@@ -43,8 +46,6 @@ class GivenLeases {
   void on_cancelled(std::int32_t stream);
 
  private:
-  void end_call(std::string_view lease);
-
   CheckService* lender_ = nullptr;
   std::multimap<std::int32_t, std::string> unsent_;  ///< by stream
   std::multimap<std::int32_t, std::string> sent_;    ///< the latest of those that can be cancelled

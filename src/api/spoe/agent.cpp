@@ -8,6 +8,7 @@
 
 #include "base/shown_text.hpp"
 #include "check/denial_body.hpp"
+#include "frontend/call_report.hpp"
 #include "frontend/ranked_limits.hpp"
 #include "http/query.hpp"
 
@@ -23,12 +24,12 @@ constexpr std::size_t variable_overhead_bytes_max = 8;
 }  // namespace
 
 Agent::Agent(CheckService& service, HeaderFamilies families, ClientPrefixes prefixes)
-    : service_(service), headers_(families), addresses_(prefixes) {
+    : service_(service), headers_(families), named_calls_(service), addresses_(prefixes) {
   entries_.reserve(descriptors_per_request_max * http::query_entries_max);
 }
 
 std::string_view Agent::answer(FrameReader& messages, std::size_t bytes_max) {
-  domain_ = hits_ = lease_ = {};
+  domain_ = hits_ = call_name_ = lease_ = {};
   entries_.clear();
   descriptors_.clear();
   addresses_.clear();
@@ -55,11 +56,12 @@ std::string_view Agent::answer(FrameReader& messages, std::size_t bytes_max) {
 }
 
 std::unique_ptr<LateBytes> Agent::later() {
-  const auto write_late = [this, bytes_max = actions_bytes_max_](const Request&, const Decision& decision) {
+  const auto write_late = [this, bytes_max = actions_bytes_max_, call_name = std::string(call_name_)](
+                              const Request&, const Decision& decision) {
     refusal_.clear();
     actions_.clear();
     actions_bytes_max_ = bytes_max;
-    write(decision);
+    write(decision, call_name);
     return actions_.view();
   };
   return std::make_unique<LateBytes>(service_, waiting_, write_late);
@@ -93,7 +95,10 @@ void Agent::read_argument(std::string_view key, const Value& value, std::size_t 
     problem_ = "args: expected KEY=SAMPLE, such as principal=src, found a sample without a key";
     return;
   }
-  std::string_view* const setting = key == "domain" ? &domain_ : key == "hits" ? &hits_ : nullptr;
+  std::string_view* const setting = key == "domain"     ? &domain_
+                                    : key == "hits"     ? &hits_
+                                    : key == lease_name ? &call_name_
+                                                        : nullptr;
   const auto known = std::span(entries_).subspan(first_entry);
   const auto is_it = [&](const Entry& each) { return each.key == entry.key; };
   if (setting != nullptr ? !setting->empty() : std::any_of(known.begin(), known.end(), is_it)) return;
@@ -142,15 +147,15 @@ void Agent::decide() {
   service_.respell(entries_);
   const Decision decision =
       service_.decide_or_wait({.domain = domain_, .descriptors = descriptors_, .hits = *hits}, waiting_);
-  if (!is_late()) write(decision);
+  if (!is_late()) write(decision, call_name_);
 }
 
-void Agent::write(const Decision& decision) {
+void Agent::write(const Decision& decision, std::string_view call_name) {
   const RankedLimits ranked(decision);
   names_.assign(decision.limits);
   set_verdict(decision.allowed ? Verdict::allowed : Verdict::denied);
   lease_ = decision.lease;
-  if (!lease_.empty()) set_variable("lease", lease_);
+  if (!lease_.empty() || !call_name.empty()) set_variable("lease", lease_);
   if (!decision.allowed) {
     check::write_denial({.as_spinnaker = headers_.families().has(HeaderFamily::spinnaker),
                          .as_openai = headers_.families().has(HeaderFamily::openai)},
@@ -160,6 +165,7 @@ void Agent::write(const Decision& decision) {
   headers_.add(decision, ranked, names_, service_.decided_at(), *this);
   if (const LimitStatus* limit = objecting_limit(decision, ranked))
     headers_.add_objection(*limit, names_, *this);
+  if (!lease_.empty() && !call_name.empty() && !named_calls_.on_permitted(call_name, lease_)) lease_ = {};
 }
 
 void Agent::set_verdict(Verdict verdict) {

@@ -1,8 +1,9 @@
 /// Answers HAProxy's messages with variables: a verdict, the rate-limit headers, and the body of a denial.
 ///
 /// The messages of one frame are one request, and each of them is a descriptor. Its arguments are the
-/// entries, and `domain` and `hits`. Of arguments with one name, the first that has a value counts, because
-/// HAProxy has no other short way to say "the key, or else the address". `docs/haproxy.md` is the manual.
+/// entries, and `domain`, `hits` and `starling-lease`. Of arguments with one name, the first that has a value
+/// counts, because HAProxy has no other short way to say "the key, or else the address". `docs/haproxy.md` is
+/// the manual.
 ///
 /// A request that makes no sense gets a verdict too. HAProxy lets errors pass, and a client can cause this
 /// one.
@@ -25,6 +26,7 @@
 #include "frontend/request_count.hpp"
 #include "http/response.hpp"
 #include "spoe/frame.hpp"
+#include "spoe/named_calls.hpp"
 
 namespace starling::spoe {
 
@@ -42,6 +44,7 @@ class Agent final : private HeaderSink {
   std::unique_ptr<LateBytes> later();
   /// Of the actions that were made last, late or not.
   GivenLease lease() const { return {.lender = &service_, .text = lease_}; }
+  NamedCalls& named_calls() { return named_calls_; }
 
   bool ready() const { return service_.ready(); }
   void append_counts(std::vector<RequestCount>& out) const;
@@ -55,7 +58,7 @@ class Agent final : private HeaderSink {
   void read_argument(std::string_view key, const Value& value, std::size_t first_entry);
   void set_value(Entry& entry, const Value& value);
   void decide();
-  void write(const Decision& decision);
+  void write(const Decision& decision, std::string_view call_name);
   void set_verdict(Verdict verdict);
   void set_variable(std::string_view name, std::string_view value);
   TextBuffer& begin_header(const HeaderName& name) override;
@@ -65,11 +68,13 @@ class Agent final : private HeaderSink {
   CheckService& service_;
   RateLimitHeaders headers_;
   PolicyNames names_;
+  NamedCalls named_calls_;
   std::array<std::uint64_t, verdict_names.size()> verdict_counts_{};
 
   // Of the current request.
   std::string_view domain_;
   std::string_view hits_;
+  std::string_view call_name_;
   std::string_view lease_;
   std::vector<Entry> entries_;  ///< has its largest capacity, so that the views of descriptors stay valid
   std::vector<Descriptor> descriptors_;

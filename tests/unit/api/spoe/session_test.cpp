@@ -22,6 +22,10 @@ struct Talk {
     return frames.back();
   }
   auto variables(const std::string& messages) { return after(hello() + notify(messages)).items; }
+  auto named_call(const std::string& name, std::string_view lease) {
+    service.lease = lease;
+    return variables(message({{"user", typed("a")}, {"starling-lease", typed(std::string_view(name))}}));
+  }
 };
 
 }  // namespace
@@ -54,6 +58,43 @@ TEST_SUITE("spoe.session") {
     CHECK(answer.items["verdict"] == "denied");
     CHECK(answer.items["retry_after"] == "7");
     CHECK(answer.items["body"] == R"({"message":"rate limit exceeded: 5 per 60 s; retry in 7 s"})");
+  }
+
+  TEST_CASE_FIXTURE(Talk, "the name of a call is no key, and the answer overwrites it") {
+    CHECK(named_call("pending:1", "A").at("lease") == "A");
+    CHECK(service.asked == "x1; user=a");
+    CHECK(named_call("pending:2", "").at("lease") == "");
+  }
+
+  TEST_CASE_FIXTURE(Talk, "a logged name ends its call, after the check or before it") {
+    named_call("pending:1", "A");
+    named_call("pending:2", "B");
+    agent.named_calls().on_logged("pending:1");
+    agent.named_calls().on_logged("pending:3");
+    CHECK(service.ended == "A");
+    named_call("pending:3", "C");
+    CHECK(service.ended == "AC");
+  }
+
+  TEST_CASE_FIXTURE(Talk, "a logged name ends a call that has waited for its decision") {
+    service.next_waiting = 1;
+    const std::string messages = message({{"starling-lease", typed("pending:1")}});
+    FrameReader reader(messages);
+    agent.answer(reader, frame_bytes_max);
+    const auto late = agent.later();
+    late->deliver_to([](std::string_view) {});
+    named_call("pending:2", "B");
+    agent.named_calls().on_logged("pending:1");
+    service.awaited.at(1)({}, {.allowed = true, .limits = {}, .lease = "A"});
+    CHECK(service.ended == "A");
+  }
+
+  TEST_CASE_FIXTURE(Talk, "the oldest names are forgotten") {
+    NamedCalls& calls = agent.named_calls();
+    for (int i = 0; i < 30'000; ++i) calls.on_permitted(std::to_string(i), std::to_string(i));
+    calls.on_logged("0");
+    calls.on_logged("20000");
+    CHECK(service.ended == "20000");
   }
 
   TEST_CASE_FIXTURE(Talk, "a request that waits is answered after later ones, and before the goodbye") {

@@ -79,12 +79,14 @@ struct NotingService final : CheckService {
   std::string asked;
   LimitStatus limit{.rule = "each", .limit = 5, .window_s = 60, .remaining = 4, .reset_ms = 7000};
   std::string_view lease;
+  std::string ended;  ///< leases
   bool is_ready = true;
   std::uint64_t next_waiting = 0;
   std::map<std::uint64_t, OnDecided> awaited;
 
   Decision decide(const Request& request) override {
     if (request.domain == "throw") throw std::runtime_error("a bug");
+    ended += request.lease;
     asked = fmt::format("{}x{}", request.domain, request.hits);
     for (const Descriptor& descriptor : request.descriptors) {
       asked += ";";
