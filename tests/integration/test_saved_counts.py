@@ -84,7 +84,8 @@ class SavedCounts(SavedCase):
             node.start().wait_ready()
             self.assertEqual(node.total(principal="alice"), 10 * day)
         self.assertLessEqual(len(node.components(principal="alice")), 2)
-        self.assertEqual(len(list(self.state_dir(1).iterdir())), 1)
+        # The old file is deleted only when the new one is written.
+        wait_equal("the number of saved files", lambda: len(list(self.state_dir(1).iterdir())), 1)
 
     def test_two_nodes_with_one_volume_count_nothing_twice(self):
         config = self.month()
