@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include <atomic>
+#include <fstream>
 #include <functional>
 #include <thread>
 
@@ -106,6 +107,15 @@ void replace(const fs::path& path, std::string_view text) {
   fs::rename(beside, path);
 }
 
+/// Writes in place, over a text of the same length. `write` empties the file first, and a look that is under
+/// way would rightly report the empty file as a problem.
+void overwrite(const fs::path& path, std::string_view text) {
+  REQUIRE(fs::file_size(path) == text.size());
+  std::fstream file(path, std::ios::binary | std::ios::in | std::ios::out);
+  file << text << std::flush;
+  REQUIRE(file.good());
+}
+
 /// What the kubelet does with a ConfigMap: a directory for each version, and a symlink that is renamed over.
 class MountedConfigMap {
  public:
@@ -145,7 +155,7 @@ TEST_SUITE("config.config_watcher") {
     World world;
     world.start(file);
     for (int round = 2; round < 10; ++round) {
-      round % 2 == 0 ? write(file, rules(round)) : replace(file, rules(round));
+      round % 2 == 0 ? overwrite(file, rules(round)) : replace(file, rules(round));
       REQUIRE(world.await_limit(round));
     }
     CHECK(world.problems.empty());
@@ -202,12 +212,12 @@ TEST_SUITE("config.config_watcher") {
     write(file, rules(1));
     World world;
     world.start(file);
-    write(file, "rulez: []\n");
+    replace(file, "rulez: []\n");
     REQUIRE(world.await_problem("rulez"));
     replace(file, "rulez: []\n");
     world.watcher->look_now();
     world.settle();
-    write(file, "ruler: []\n");
+    overwrite(file, "ruler: []\n");
     REQUIRE(world.await_problem("ruler"));
     CHECK(world.problems.size() == 2);
     CHECK(world.configs.empty());
@@ -298,7 +308,7 @@ TEST_SUITE("config.config_watcher") {
     world.start(file, options);
     CHECK(world.run_until([&] { return world.losses.size() == 1; }));
     CHECK(world.losses.front().find("closed: permission denied") != std::string::npos);
-    write(file, rules(3));
+    overwrite(file, rules(3));
     REQUIRE(world.await_limit(3));
     CHECK(world.losses.size() == 1);
     CHECK(world.problems.empty());
