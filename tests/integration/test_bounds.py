@@ -351,13 +351,15 @@ class RollingRestart(ClusterCase):
         settings = {"config": self.one_rule(5), "max_counters": count, "neighborhood_host": self.neighborhood(3)}
         if scale == 1:
             settings["egress_limit"] = 1  # so that this table too takes longer than the join timeout
-        nodes = [self.node(number, **settings) for number in (1, 2, 3)]
-        self.wait_together(nodes)
+        nodes = [self.node(1, **settings).wait_ready()]
         flood = Flood(nodes[0])
         self.addCleanup(flood.close)
         self.assertEqual(flood.ask(range(count))[0], count)
+        # The peers come now and need the whole table at once. On a slow machine the flood itself stays below the egress limit.
+        nodes += [self.node(number, **settings) for number in (2, 3)]
         for node in nodes:
             wait_equal("the counters", lambda node=node: node.metrics().value("starling_counters"), count, 60)
+        self.wait_together(nodes)
         if scale == 1:
             self.assertGreater(nodes[0].metrics().value("starling_gossip_egress_limited_seconds_total"), 1)
             nodes[0].wait_log("more to send than --egress-limit allows")
