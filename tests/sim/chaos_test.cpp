@@ -81,6 +81,10 @@ TEST_SUITE("sim.chaos") {
     CHECK(run_chaos({.seed = 140'714}).failure == "");
   }
 
+  TEST_CASE("the last late count is in time although an earlier flush was postponed") {
+    CHECK(run_chaos({.seed = 160'891}).failure == "");
+  }
+
   TEST_CASE("a run is repeated bit for bit by its seed") {
     for (std::uint64_t seed = 41; seed < 41 + scenes_count; ++seed) {
       const ChaosReport once = run_chaos({.seed = seed});

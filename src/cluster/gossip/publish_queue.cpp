@@ -12,12 +12,13 @@ PublishQueue::PublishQueue(Options options, Random& random)
 }
 
 void PublishQueue::next_beat(Instant now) {
-  if (!has_beat_) {
-    has_beat_ = true;
-    beat_at_ = now + Duration(static_cast<std::int64_t>(
-                         random_.below(static_cast<std::uint64_t>(options_.sync_interval.count()))));
+  const Duration interval = options_.sync_interval;
+  if (first_beat_at_ == never) {
+    const std::uint64_t phase_ns = random_.below(static_cast<std::uint64_t>(interval.count()));
+    beat_at_ = first_beat_at_ = now + Duration(static_cast<std::int64_t>(phase_ns));
   }
-  if (beat_at_ <= now) beat_at_ += options_.sync_interval * ((now - beat_at_) / options_.sync_interval + 1);
+  // A postponed flush must not move the following ones, or the delays would add up for late counters.
+  if (beat_at_ <= now) beat_at_ = now + interval - (now - first_beat_at_) % interval;
 }
 
 void PublishQueue::enqueue(Item& item, Queued which, Instant now) {

@@ -138,7 +138,7 @@ class PublishQueue {
   Instant beat_at_{};
   Instant beat_began_at_{};
   Instant overdue_since_ = never;
-  bool has_beat_ = false;
+  Instant first_beat_at_ = never;
 };
 
 }  // namespace starling

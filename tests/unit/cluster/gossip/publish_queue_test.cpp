@@ -78,6 +78,16 @@ TEST_SUITE("gossip.rough_hits") {
 }
 
 TEST_SUITE("gossip.publish_queue") {
+  TEST_CASE_FIXTURE(QueueFixture, "a postponed flush does not delay the following ones") {
+    queue.add(CounterRow{0}, 100, false, now);
+    const Instant planned = queue.lazy_at();
+    now = planned + milliseconds(50);
+    queue.postpone_lazy(now);
+    CHECK(taken(now) == 1);
+    queue.add(CounterRow{0}, 100, false, now);
+    CHECK(queue.lazy_at() == planned + milliseconds(500));
+  }
+
   TEST_CASE("the first urgent one goes at once, the next ones share a flush half a millisecond later") {
     QueueFixture f;
     f.queue.add(CounterRow{1}, 100, true, f.now);
