@@ -116,7 +116,7 @@ TEST_SUITE("sim.liveness") {
       }
       simulation.run_until(simulation.now() + seconds(8));
     }
-    // A goodbye that was lost twice leaves a silence; among those that stayed there is none.
+    // A goodbye that was lost leaves a silence; among those that stayed there is none.
     std::size_t wrong = 0;
     for (NodeIndex node = 0; node < 49; ++node) {
       CHECK(simulation.engine(node).counts().nodes_count == 52);

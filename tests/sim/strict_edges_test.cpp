@@ -29,6 +29,18 @@ TEST_SUITE("sim.strict") {
     CHECK(cluster.burst({0}, 9, "b") == 5);
   }
 
+  TEST_CASE("a node that leaves over a lossy network makes no peer deny") {
+    for (std::uint64_t seed = 1; seed <= 200; ++seed) {
+      CAPTURE(seed);
+      const SimulationOptions options = edge_options(seed, 8, 7, WhenIsolated::deny);
+      EdgeCluster cluster(options);
+      settle(cluster);
+      cluster.network().set_options({.delay = options.link.delay, .loss = 0.05});
+      cluster.stop(7);
+      CHECK(cluster.burst({0, 1, 2, 3, 4, 5, 6}, 1, "a") == 7);
+    }
+  }
+
   TEST_CASE("three zones that are cut before the first request pass nothing under `deny`") {
     EdgeCluster cluster(edge_options(1, 6, 100, WhenIsolated::deny));
     settle(cluster);

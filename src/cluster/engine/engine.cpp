@@ -17,8 +17,9 @@ constexpr Duration expiry_check_interval = milliseconds(250);
 constexpr Duration table_full_notice_interval = seconds(10);
 /// Maximum size of an answer to an address that may be forged, as a multiple of the packet that it answers.
 constexpr std::size_t answer_factor_max = 3;
-/// LEAVE messages to each peer. They may be lost, and are not acknowledged.
-constexpr int goodbyes_count = 2;
+/// LEAVE messages to each peer. They are not acknowledged, and a peer that misses all takes this node for
+/// killed. At 5 % loss, that happens to one peer in three million.
+constexpr int goodbyes_count = 5;
 /// Between heartbeats to a peer that has answered no claim. Only the last few clocks prove an answer, so one
 /// heartbeat for each claim would make this node ignore the peer, even its LEAVE message.
 constexpr Duration greeting_interval_min = milliseconds(25);
