@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <array>
+#include <utility>
 
 #include "base/check.hpp"
 #include "wire/field.hpp"
@@ -230,7 +231,7 @@ void Gossip::on_heartbeat(const Membership::Heard& heard, const wire::Heartbeat&
   if (index) {
     Origin& origin = origins_[*index];
     doubt_watermark(origin, heartbeat.version);
-    stream.lag.on_heartbeat(peer.version, origin.watermark, now);
+    stream.lag.on_heartbeat(peer.version, peer.overdue, origin.watermark, now);
     if (peer.version <= origin.watermark) {
       origin.behind_since = never;
     } else if (origin.behind_since == never) {
@@ -238,7 +239,10 @@ void Gossip::on_heartbeat(const Membership::Heard& heard, const wire::Heartbeat&
     }
   }
   stream.heirship = heartbeat.heirship;
-  stream.counts_as = heartbeat.counts_as;
+  if (std::exchange(stream.counts_as, heartbeat.counts_as) != heartbeat.counts_as) stream.continued_lag = {};
+  const auto continued = std::ranges::find(heartbeat.holdings, stream.counts_as, &wire::Holding::origin);
+  if (continued != heartbeat.holdings.end())
+    stream.continued_lag.on_heartbeat(continued->watermark, peer.overdue, held_of(stream.counts_as), now);
   // A peer that still wants an origin only claims it, and gives way.
   if (continued_ != own_origin && heartbeat.counts_as == counts_as() &&
       heartbeat.heirship != wire::Heirship::wants)
@@ -384,7 +388,10 @@ Gossip::Lag Gossip::lag(const Peer& peer, Instant now) const {
   const auto stream = streams_.find(peer.origin);
   if (stream == streams_.end()) return lag;
   lag.unacked_versions = saturating_sub(origins_[own_origin].watermark.value, stream->second.acked.value);
-  if (peer.live()) lag.behind = std::max({lag.behind, stream->second.lag.behind(held, now), peer.overdue});
+  if (!peer.live()) return lag;
+  lag.behind = std::max({lag.behind, stream->second.lag.behind(held, now), peer.overdue});
+  if (const Origin* continued = origins_.find(stream->second.counts_as))
+    lag.behind = std::max(lag.behind, stream->second.continued_lag.behind(continued->watermark, now));
   return lag;
 }
 

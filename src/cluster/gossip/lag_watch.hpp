@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstddef>
+#include <utility>
 #include <vector>
 
 #include "base/ids.hpp"
@@ -14,12 +15,15 @@ namespace starling {
 
 class LagWatch {
  public:
-  void on_heartbeat(Version published, Version held, Instant now) {
+  /// `overdue`: for how long the peer's egress limit has held back counts that are not published yet.
+  void on_heartbeat(Version published, Duration overdue, Version held, Instant now) {
+    // Counts do not become younger by being published.
+    const Duration waited = std::exchange(overdue_, overdue);
     // A version above the latest one was false.
     std::erase_if(told_, [&](const Told& told) { return told.version <= held || told.version > published; });
     if (published <= held || told_.size() == told_max) return;
     if (told_.empty() || (published > told_.back().version && now - told_.back().at >= step))
-      told_.push_back({.version = published, .at = now});
+      told_.push_back({.version = published, .at = now - waited});
   }
 
   Duration behind(Version held, Instant now) const {
@@ -37,6 +41,7 @@ class LagWatch {
   };
 
   std::vector<Told> told_;  // the oldest first
+  Duration overdue_{};      // in the last heartbeat
 };
 
 }  // namespace starling

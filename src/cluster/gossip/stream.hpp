@@ -41,6 +41,7 @@ struct Stream {
     ack_at = never;
   }
   LagWatch lag;
+  LagWatch continued_lag;  ///< of the origin `counts_as`
 
   Instant watched = never;  ///< when this stream is checked next; at or before each deadline above
 

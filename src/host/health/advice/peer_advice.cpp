@@ -90,7 +90,10 @@ void advise_on_links(const NodeStatus& status, AlivePeers peers, AdviceList& out
   else if (!lagging.empty() && is_one_held_back)
     out.add("peer_lag", "Counts {}. Raise --egress-limit there.", lagging.text());
   else if (!lagging.empty())
-    out.add("peer_lag", "Counts {}. UDP {} from there may be blocked or lose packets.", lagging.text(), port);
+    out.add(
+        "peer_lag",
+        "Counts {}. UDP {} from there may be blocked or lose packets, or --egress-limit there is too low.",
+        lagging.text(), port);
 }
 
 void advise_on_versions(const NodeStatus& status, AlivePeers peers, AdviceList& out) {
