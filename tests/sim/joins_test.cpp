@@ -64,6 +64,22 @@ TEST_SUITE("sim.joins") {
     CHECK(cluster.burst(cluster.all(), 5, "new") == 5);
   }
 
+  TEST_CASE("a starting node warns of a listed node that was killed, but not of one that has left") {
+    for (const bool is_killed : {false, true}) {
+      EdgeCluster cluster(slow_transfer(4));
+      settle(cluster);
+      is_killed ? cluster.kill(3) : cluster.stop(3);
+      cluster.stop(0);
+      bool has_warned = false;
+      cluster.observe([&](NodeIndex, const Notice& notice) {
+        has_warned = has_warned || notice.kind == Notice::Kind::join_timed_out;
+      });
+      cluster.start(0);
+      REQUIRE(cluster.reaches(0, EngineState::ready));
+      CHECK(has_warned == is_killed);
+    }
+  }
+
   TEST_CASE("a node gives up when the counts stop") {
     struct SyncPortClosed : Simulation::Tap {
       bool on_sent(const Simulation::Datagram& datagram) override { return datagram.port == Port::sync; }

@@ -17,6 +17,11 @@ bool lacks_voter(const Membership& membership, const RuleSet& rules) {
          });
 }
 
+/// A node that has left gave its counts to the peers, so they are not missing.
+bool misses_only_leavers(const Membership& membership) {
+  return membership.nodes_count() > 1 && membership.known_count() == membership.nodes_count();
+}
+
 }  // namespace
 
 Lifecycle::Lifecycle(Options options, Parts parts, Instant now) : options_(options), parts_(parts) {
@@ -39,15 +44,16 @@ void Lifecycle::follow_join(Instant now, WallTime wall, Effects& effects) {
   const bool has_counts = catch_up.is_complete();
   const bool has_roster = has_counts && parts_.roster_exchange.joined();
   follow_counts(!has_roster, catch_up.steps_count() + parts_.roster_exchange.steps_count(), now);
-  const bool complete = has_roster && parts_.membership.everybody_listed_is_here() &&
-                        parts_.overrides.overrides().sync.joined();
+  const bool has_all = has_roster && parts_.overrides.overrides().sync.joined();
+  const bool complete = has_all && parts_.membership.everybody_listed_is_here();
   const bool may_begin = complete && !lacks_voter(parts_.membership, parts_.limiter.rules());
   if (!may_begin && now < deadline()) return;
   become_ready();
   parts_.gossip.finish_join();
   // Overrides that came during the join apply to the first request.
   parts_.overrides.apply_if_changed(now, wall);
-  effects.notify(Notice{.kind = complete ? Notice::Kind::became_ready : Notice::Kind::join_timed_out});
+  const bool lacks_none = complete || (has_all && misses_only_leavers(parts_.membership));
+  effects.notify(Notice{.kind = lacks_none ? Notice::Kind::became_ready : Notice::Kind::join_timed_out});
 }
 
 void Lifecycle::follow_counts(bool are_missing, std::uint64_t steps_count, Instant now) {
