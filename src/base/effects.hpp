@@ -27,6 +27,7 @@ struct Notice {
     became_ready,          ///< the counts of every live peer have arrived
     join_timed_out,        ///< became ready before all counts had arrived
     left_during_join,      ///< has left before a peer without another source had all counts
+    left_unacknowledged,   ///< has left before all peers had acknowledged its counts
     counter_table_full,    ///< a counter was refused; reported at most every 10 s
     peer_table_full,       ///< a peer or candidate was refused
     clock_skew,            ///< a peer's clock differs by more than a tenth of the smallest window

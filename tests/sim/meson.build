@@ -2,6 +2,7 @@
 sim_tests_options = whole_folder + ['optimization=2']
 
 sim_tests = executable('sim_tests',
+  'backlog_test.cpp',
   'bucket_test.cpp',
   'chaos_test.cpp',
   'clients_test.cpp',

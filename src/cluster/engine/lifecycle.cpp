@@ -72,6 +72,7 @@ void Lifecycle::become_ready() {
 void Lifecycle::begin_leave(Instant now, Effects& effects) {
   if (state_ == EngineState::leaving || state_ == EngineState::left) return;
   state_ = EngineState::leaving;
+  leave_began_at_ = now;
   parts_.gossip.begin_leave(now, effects);
 }
 
@@ -84,9 +85,13 @@ void Lifecycle::follow_leave(Instant now, Effects& effects) {
                     parts_.clue_exchange.has_pushed_all() &&
                     parts_.overrides.overrides().sync.everything_told() &&
                     parts_.overrides.corrections().sync.everything_told();
+  // A short burst does less harm than the loss of counts.
+  if (!told && now - leave_began_at_ >= deadline() - now) parts_.gossip.outbox().raise_to_default();
   if ((is_needed || !told) && now < deadline()) return;
   if (is_needed || (!has_acks && parts_.membership.has_only_joiners()))
     effects.notify(Notice{.kind = Notice::Kind::left_during_join});
+  else if (!has_acks)
+    effects.notify(Notice{.kind = Notice::Kind::left_unacknowledged});
   parts_.clue_exchange.push(now, effects);
   parts_.roster_exchange.push(now, effects);
   state_ = EngineState::left;

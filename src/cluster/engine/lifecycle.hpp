@@ -75,6 +75,7 @@ class Lifecycle {
   Instant join_deadline_{};
   Instant counts_deadline_{};
   std::uint64_t steps_count_ = 0;
+  Instant leave_began_at_{};
   Instant leave_deadline_ = never;
 };
 

@@ -14,6 +14,8 @@ class ByteBucket {
   ByteBucket(std::int64_t bytes_per_s, std::int64_t depth_bytes)
       : bytes_per_s_(bytes_per_s), depth_bytes_(depth_bytes), balance_bytes_(depth_bytes) {}
 
+  std::int64_t bytes_per_s() const { return bytes_per_s_; }
+
   void fill(Instant now) {
     if (now <= filled_at_) return;
     const Wide bytes = Wide{bytes_per_s_} * (now - filled_at_).count() / ns_per_s;

@@ -49,6 +49,11 @@ Egress::Egress(std::uint64_t bytes_per_s)
   STARLING_CHECK(bytes_per_s > 0);
 }
 
+void Egress::raise_to_default() {
+  if (std::cmp_less(all_.bytes_per_s(), egress_bytes_per_s_default))
+    all_ = bucket_for(egress_bytes_per_s_default);
+}
+
 const ByteBucket& Egress::bucket_of(Purpose purpose) const {
   return is_of_claims(purpose) ? claims_ : all_;
 }

@@ -76,6 +76,8 @@ class Egress {
   static constexpr std::size_t datagram_overhead_bytes = 62;
 
   explicit Egress(std::uint64_t bytes_per_s);
+  /// Does nothing if the limit is at least as high as the default.
+  void raise_to_default();
 
   /// True if `purpose` may send now; what it then sends may overdraw the bucket. If false, the attempt is
   /// counted as deferred and can be repeated at `next`.

@@ -14,7 +14,7 @@ class Outbox : private Egress {
       : Egress(bytes_per_s), encoder_(cluster_tag, sealer) {}
 
   using Egress::may_send, Egress::next, Egress::datagrams_max, Egress::limited_for, Egress::limited_lately,
-      Egress::traffic, Egress::traffic_by_kind;
+      Egress::raise_to_default, Egress::traffic, Egress::traffic_by_kind;
 
   template <class Message>
   void send(const Message& message, const Endpoint& to, Purpose purpose, Effects& effects,

@@ -48,6 +48,8 @@ std::string_view name_of(Notice::Kind kind) {
       return "join_timed_out";
     case Notice::Kind::left_during_join:
       return "left_during_join";
+    case Notice::Kind::left_unacknowledged:
+      return "left_unacknowledged";
     case Notice::Kind::counter_table_full:
       return "counter_table_full";
     case Notice::Kind::peer_table_full:

@@ -370,6 +370,10 @@ void Monitor::notify(const Notice& notice) {
       return log_->warn(
           "stopping after --drain-timeout, while a peer still joins and has no other source: the counts that "
           "it lacks are lost. Stop a node only when its peers are ready");
+    case Notice::Kind::left_unacknowledged:
+      return log_->warn(
+          "stopping after --drain-timeout, before all peers have confirmed this node's counts: those that "
+          "reached no peer and no saved file are lost. Check the network, or raise --drain-timeout");
     case Notice::Kind::counter_table_full: {
       const EngineCounts counts = engine_->counts();
       const std::uint64_t published_before =
