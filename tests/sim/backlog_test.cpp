@@ -70,6 +70,15 @@ TEST_SUITE("sim.backlog") {
     CHECK(cluster.warnings_count == 1);
   }
 
+  TEST_CASE("a node that stops behind a partition warns, but not the last of nodes that stop in turn") {
+    for (const bool is_cut_off : {false, true}) {
+      Backlog cluster(false);
+      for (const NodeIndex peer : {1, 2}) is_cut_off ? cluster.cut_both(0, peer) : cluster.stop(peer);
+      cluster.stop(0);
+      CHECK(cluster.warnings_count == (is_cut_off ? 1 : 0));
+    }
+  }
+
   TEST_CASE("peers still see the lag when a reload has published all counts") {
     for (const bool is_restarted : {false, true}) {
       CAPTURE(is_restarted);

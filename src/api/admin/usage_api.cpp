@@ -36,8 +36,8 @@ constexpr std::array<GapText, 10> gap_texts{{
     {"table_full", "this node's table has no room for all counts; raise --max-counters"},
     {"unknown_rule",
      "some counts have no rule and no name, and may belong to another rule or period; if an older version "
-     "has counted them, a caller's next counted request names its row; else the names are on the way: "
-     "ask again"},
+     "has counted them, or a node that has stopped, a caller's next counted request names its row; else the "
+     "names are on the way: ask again"},
     {"not_in_sync",
      "this node may lack counts of other nodes; see `starling status`, and ask again or ask another node"},
     {"no_amount",

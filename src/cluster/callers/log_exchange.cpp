@@ -127,7 +127,8 @@ Result<void> LogExchange<Pages>::on_page(const wire::Names& message, const Page&
 template <class Pages>
 void LogExchange<Pages>::push(Instant now, Effects& effects) {
   if (readings_.empty()) pushed_ = pages_.log().own_end();
-  for (std::size_t sent = 0; sent < datagrams_per_push_max && !has_pushed_all(); sent += readings_.size()) {
+  const std::size_t sent_max = datagrams_per_push_max * (is_hurried_ ? readings_.size() : 1);
+  for (std::size_t sent = 0; sent < sent_max && !has_pushed_all(); sent += readings_.size()) {
     next_push_ = now + push_interval;
     if (!outbox_.may_send(Purpose::lazy, now)) return;
     const Page page = pages_.own_from(pushed_);

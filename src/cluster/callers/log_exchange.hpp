@@ -61,6 +61,8 @@ class LogExchange {
   void on_tick(Instant now, Effects& effects);
   /// Sends what is new, without waiting for `push_interval`.
   void push(Instant now, Effects& effects);
+  /// From now on `datagrams_per_push_max` applies to each peer. For a node that is about to stop.
+  void hurry() { is_hurried_ = true; }
   bool has_pushed_all() const { return pushed_ >= pages_.log().own_end(); }
   Instant next_deadline() const { return std::min(has_pushed_all() ? never : next_push_, next_answer_); }
 
@@ -105,6 +107,7 @@ class LogExchange {
   Instant next_answer_ = never;
   Position pushed_ = 0;
   Instant next_push_{};
+  bool is_hurried_ = false;
   Position saved_ = 0;
 };
 

@@ -22,6 +22,13 @@ bool misses_only_leavers(const Membership& membership) {
   return membership.nodes_count() > 1 && membership.known_count() == membership.nodes_count();
 }
 
+/// Other nodes may run, but none hears this one. So nobody's acks are awaited, and nobody gets its counts.
+bool is_cut_off(const Membership& membership) {
+  return membership.sharing_count() + membership.lost_count() > 1 &&
+         std::ranges::none_of(membership.peers(),
+                              [](const auto& item) { return item.second.live() && item.second.hears_us; });
+}
+
 }  // namespace
 
 Lifecycle::Lifecycle(Options options, Parts parts, Instant now) : options_(options), parts_(parts) {
@@ -86,11 +93,14 @@ void Lifecycle::follow_leave(Instant now, Effects& effects) {
                     parts_.overrides.overrides().sync.everything_told() &&
                     parts_.overrides.corrections().sync.everything_told();
   // A short burst does less harm than the loss of counts.
-  if (!told && now - leave_began_at_ >= deadline() - now) parts_.gossip.outbox().raise_to_default();
+  if (!told && now - leave_began_at_ >= deadline() - now) {
+    parts_.gossip.outbox().raise_to_default();
+    parts_.roster_exchange.hurry();
+  }
   if ((is_needed || !told) && now < deadline()) return;
   if (is_needed || (!has_acks && parts_.membership.has_only_joiners()))
     effects.notify(Notice{.kind = Notice::Kind::left_during_join});
-  else if (!has_acks)
+  else if (!has_acks || !parts_.roster_exchange.has_pushed_all() || is_cut_off(parts_.membership))
     effects.notify(Notice{.kind = Notice::Kind::left_unacknowledged});
   parts_.clue_exchange.push(now, effects);
   parts_.roster_exchange.push(now, effects);

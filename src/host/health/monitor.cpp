@@ -372,8 +372,8 @@ void Monitor::notify(const Notice& notice) {
           "it lacks are lost. Stop a node only when its peers are ready");
     case Notice::Kind::left_unacknowledged:
       return log_->warn(
-          "stopping after --drain-timeout, before all peers have confirmed this node's counts: those that "
-          "reached no peer and no saved file are lost. Check the network, or raise --drain-timeout");
+          "stopping, although peers may lack counts or callers' names of this node: those that reached no "
+          "peer and no saved file are lost. Check the network, or raise --drain-timeout");
     case Notice::Kind::counter_table_full: {
       const EngineCounts counts = engine_->counts();
       const std::uint64_t published_before =

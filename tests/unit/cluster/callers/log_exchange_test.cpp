@@ -115,6 +115,20 @@ TEST_SUITE("callers.log_exchange") {
     CHECK(net.rows(2) == net.rows(0));
   }
 
+  TEST_CASE("a leaving node pushes faster when its time runs out, so that many peers get all names") {
+    LogNet<RosterPages> net(10, 1U << 20U);
+    net.on_page = [](const wire::RosterPage& page, std::size_t, std::size_t) {
+      return page.role == wire::RosterPage::Role::push;
+    };
+    net.add_callers(0, 8000);
+    Engine& leaver = *net.sides[0].engine;
+    leaver.begin_leave(net.now, net.sides[0]);
+    leaver.finish_leave(net.now + std::chrono::milliseconds(400));
+    net.pass(std::chrono::milliseconds(500));
+    CHECK(leaver.state() == EngineState::left);
+    CHECK(net.rows(9).size() == 8000);
+  }
+
   TEST_CASE("a joining node reads the roster once, as fast as the egress limit allows") {
     LogNet<RosterPages> net(3, 200'000);
     net.add_callers(0, 5000);
