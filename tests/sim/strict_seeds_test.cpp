@@ -166,7 +166,7 @@ TEST_SUITE("sim.strict") {
   }
 
   TEST_CASE("a handshake whose packets cross or are lost denies nothing") {
-    for (const std::uint64_t seed : {920'263, 920'605, 924'889}) CHECK(StrictRun(seed).run() == "");
+    for (const std::uint64_t seed : {180'286, 920'263, 920'605, 924'889}) CHECK(StrictRun(seed).run() == "");
   }
 
   TEST_CASE("nodes meet although DNS changes many times within one round trip") {

@@ -392,8 +392,11 @@ void Membership::greet(Instant now, Duration interval, Due& due) {
   for (std::size_t looked = 0; looked < all.size(); ++looked) {
     if (next == all.end()) next = all.begin();
     auto& [endpoint, candidate] = *next++;
-    if ((candidate.next_heartbeat > now && !is_hurried(candidate, now)) || !candidate.worth_asking())
-      continue;
+    // Each answer of DNS causes a tick. Many at once would use up all tries before the first is answered.
+    const bool is_due =
+        candidate.next_heartbeat <= now ||
+        (is_hurried(candidate, now) && now - candidate.last_heartbeat >= hurried_interval / 2);
+    if (!is_due || !candidate.worth_asking()) continue;
     if (const Peer* peer = find(candidate.origin);
         is_quiet(peer, now) && has_delta_instead(*peer, candidate.last_heartbeat, interval, now))
       continue;
@@ -410,8 +413,7 @@ void Membership::greet(Instant now, Duration interval, Due& due) {
 bool Membership::is_hurried(const Candidate& candidate, Instant now) const {
   if (candidate.unanswered_count >= hurried_tries_max) return false;
   if (candidate.is_asked_again) return now - candidate.last_heartbeat >= reply_interval_min;
-  // Each answer of DNS causes a tick. Many at once would use up all tries before the first is answered.
-  if (now >= hurried_until_ || now - candidate.last_heartbeat < hurried_interval / 2) return false;
+  if (now >= hurried_until_) return false;
   const Peer* peer = find(candidate.origin);
   return candidate.in_dns && !candidate.is_own() && (peer == nullptr || !peer->live()) &&
          !is_vacant(candidate) && !candidate.absence.refuses();
