@@ -373,7 +373,7 @@ void Monitor::notify(const Notice& notice) {
     case Notice::Kind::left_unacknowledged:
       return log_->warn(
           "stopping, although peers may lack counts or callers' names of this node: those that reached no "
-          "peer and no saved file are lost. Check the network, or raise --drain-timeout");
+          "peer and no saved file are lost. Check the network; if it works, raise --drain-timeout");
     case Notice::Kind::counter_table_full: {
       const EngineCounts counts = engine_->counts();
       const std::uint64_t published_before =
