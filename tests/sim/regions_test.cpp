@@ -48,6 +48,26 @@ TEST_SUITE("sim.regions") {
     CHECK(world.urgent_from(0) - before == 4);
   }
 
+  TEST_CASE("a relay serves near peers of which only the sender has heard that they are a region") {
+    struct NoNearHeartbeats : Simulation::Tap {
+      explicit NoNearHeartbeats(const Endpoint& of_far) : far(of_far) {}
+      bool on_sent(const Simulation::Datagram& datagram) override {
+        return datagram.port == Port::heartbeat && datagram.to != 3 && datagram.from != far;
+      }
+      Endpoint far;
+    };
+    Simulation world(World::options_with(WhenIsolated::local));
+    world.network().set_regions({.nodes_each = 3});
+    for (const NodeIndex node : {0, 1, 2}) world.start(node);
+    world.run_until(world.now() + seconds(3));
+    world.add_tap(std::make_shared<NoNearHeartbeats>(world.heartbeat_endpoint(3)));
+    world.start(3);
+    world.run_until(world.now() + seconds(4));
+    CHECK(world.request(3, "alice", 90) == true);
+    world.run_until(world.now() + milliseconds(42));
+    for (const NodeIndex node : {0, 1, 2}) CHECK(viewed(world, node, "alice") == 90);
+  }
+
   TEST_CASE("whichever node of a region dies, the others get the counts") {
     for (NodeIndex dead = 3; dead < 6; ++dead) {
       CAPTURE(dead);

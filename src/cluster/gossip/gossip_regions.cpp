@@ -72,9 +72,10 @@ void Gossip::pass_on(const wire::Delta& delta, Instant now, Effects& effects) {
     return;
   wire::Delta passed = delta;
   passed.relay = wire::Relay::done;
+  // The sender may have heard of a near peer's region before this node, and then counts on the relay.
   for (const auto& [origin, peer] : membership_.peers())
-    if (peer.live() && peer.region != 0 && origin != delta.origin &&
-        (peer.is_near() || peer.region == membership_.region()))
+    if (peer.live() && peer.can(wire::Feature::regions) && origin != delta.origin &&
+        (peer.is_near() || (peer.region != 0 && peer.region == membership_.region())))
       send_delta(passed, peer, purpose, effects);
 }
 
