@@ -201,7 +201,7 @@ class AdvisedRules(ClusterCase):
         self.advises(bucket + rule(BUCKET, SHRINKS), "write `algorithm: sliding_window` instead")
         self.advises(bucket + shrinking(OWN, QUOTA), "remove `quota_mode`")
         self.then(bucket + shrinking(OWN), FAIR)
-        self.advises(bucket + rule(MONTHLY, SHRINKS), "write a rule for each of the two")
+        self.advises(bucket + rule(MONTHLY, SHRINKS), "move the calendar limit to a rule of its own")
         self.then(bucket + shrinking(OWN) + second(limits("requests: 15, per: month")), FAIR + "; user=a&hits=2: limit")
         self.advises(bucket + shrinking(OWN, ALL), "move `count_denied` to a rule of its own, with a higher limit and `ban`")
         self.then(bucket + shrinking(OWN) + second(limits("requests: 21, per: 1h"), ALL, BAN),
@@ -245,6 +245,19 @@ class AdvisedRules(ClusterCase):
         for faulty in (shared(bucket, cost) + shrinking(own), shared(bucket) + shrinking(own, cost)):
             self.advises(faulty, "give both the same `expected_cost`")
         self.then(shared(bucket, cost) + shrinking(own, cost), f"user=a: {'ok ' * 13}crowded; user=b: ok")
+
+    def test_a_limit_that_shrinks_too_late(self):
+        huge, advice = limits("requests: 1M, per: 2h"), "write the bucket's rate, 20 per 2h, or a few times that as a weight"
+        self.advises(shared(SHARED) + shrinking(huge), advice)
+        self.advises(shared(SHARED) + shrinking(OWN.replace("20", "81")), advice)
+        self.advises(shared(SHARED) + shrinking(OWN, override("user: c", huge)), "in overrides[0], a limit of 1000000 per 2h")
+        self.then(shared(SHARED) + shrinking(OWN, override("user: c", OWN.replace("20", "80"))), FAIR)
+        self.then(shared(SHARED) + shrinking(limits("requests: 20, per: 2h", "requests: 1M, per: 3h")), FAIR)
+        large = limits("requests: 100, per: 1h, burst: 200")
+        self.then(shared(large) + shrinking(limits("requests: 20k, per: 2h")), "user=a&hits=192: ok; user=a: crowded; user=b: ok")
+        tokens = large.replace("requests", "tokens")
+        self.advises(shared(tokens, "expected_cost: 10") + shrinking(limits("tokens: 20k, per: 2h"), "expected_cost: 10"), "200 per 2h")
+        self.then(shared(tokens) + shrinking(huge), "user=a: ok")  # Amounts in two units cannot be compared.
 
     def test_an_override_that_splits_a_shared_bucket(self):
         lower = limits("requests: 1, per: 1h, burst: 1")

@@ -50,7 +50,7 @@ auto clashes_of(const Rule& rule) {
       {shrinks, delay,
        "replace `delay` and `burst` with `algorithm: sliding_window`, and let clients wait by Retry-After"},
       {shrinks, burst, "write `algorithm: sliding_window` instead, and keep `burst` in the shared rule"},
-      {shrinks, calendar, two_rules},
+      {shrinks, calendar, "move the calendar limit to a rule of its own, with the same `match`"},
       {shrinks, counts_denied, "move `count_denied` to a rule of its own, with a higher limit and `ban`"},
       {shrinks, quota_mode, "remove `quota_mode`, because callers can already use what others leave"},
       {shrinks,

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cmath>
 
 #include "base/amount_text.hpp"
 #include "base/shown_text.hpp"
@@ -17,6 +18,10 @@ namespace {
 constexpr Hits shared_calls_min = 20;
 /// How many times longer or shorter than the fill time of the bucket a window may be.
 constexpr std::uint64_t window_factor_max = 4;
+/// A heavy caller should leave so many calls in the bucket for quiet ones.
+constexpr double spare_calls_min = 5;
+/// Without `expected_cost`, a bucket of tokens seems to hold far more calls than it does.
+constexpr double weight_max = 1000;
 
 bool has_burst(const Limit& limit) {
   return limit.burst > 0;
@@ -40,7 +45,41 @@ std::uint64_t fill_s_of(const Limit& bucket) {
   return divided_up(bucket.span_ms(), 1000);
 }
 
+double rate_of(const Limit& limit) {
+  return static_cast<double>(limit.requests) / limit.window_s;
+}
+
+bool can_shrink(const Limit& limit) {
+  return period_of_window(limit.window_s) == Period::none;
+}
+
+/// A caller whose limit is `weight` times the rate of the bucket drains it to burst / (2 x sqrt(weight)).
+double harmless_weight(const Limit& bucket, const Rule& shared) {
+  const Hits calls = std::max(bucket.burst / std::max<Hits>(shared.expected_cost, 1), shared_calls_min);
+  const double root = static_cast<double>(calls) / (2 * spare_calls_min);
+  return std::min(root * root, weight_max);
+}
+
 }  // namespace
+
+std::string odd_amount(const std::vector<Limit>& limits, LimitUnit unit, const Rule& shared) {
+  const auto slowest = [](const std::vector<Limit>& all, const auto& counts) {
+    const Limit* found = nullptr;
+    for (const Limit& each : all)
+      if (counts(each) && (found == nullptr || rate_of(each) < rate_of(*found))) found = &each;
+    return found;
+  };
+  const Limit* own = slowest(limits, can_shrink);
+  const Limit* bucket = slowest(shared.limits, has_burst);
+  if (own == nullptr || bucket == nullptr || unit != shared.unit) return {};
+  const double supply = static_cast<double>(bucket->requests) * own->window_s / bucket->window_s;
+  if (static_cast<double>(own->requests) <= harmless_weight(*bucket, shared) * std::ceil(supply)) return {};
+  return fmt::format(
+      "a limit of {0} per {1} lets a heavy caller empty the bucket of {2}, so quiet ones will be denied; "
+      "write the bucket's rate, {3} per {1}, or a few times that as a weight",
+      format_amount(own->requests, unit), format_limit_window(own->window_s), in_quotes(shared.name),
+      format_amount(static_cast<Hits>(std::ceil(supply)), unit));
+}
 
 std::optional<OddWindow> odd_window(const std::vector<Limit>& limits, const Rule& shared) {
   const auto first_bucket = std::ranges::find_if(shared.limits, has_burst);
@@ -51,11 +90,11 @@ std::optional<OddWindow> odd_window(const std::vector<Limit>& limits, const Rule
       return has_burst(bucket) && own.window_s <= window_factor_max * fill_s_of(bucket) &&
              fill_s_of(bucket) <= window_factor_max * own.window_s;
     };
-    const bool shrinks = own.requests > 0 && period_of_window(own.window_s) == Period::none;
+    const bool shrinks = own.requests > 0 && can_shrink(own);
     if (!shrinks || std::ranges::any_of(shared.limits, suits)) continue;
     const std::string fill = format_duration(std::chrono::seconds(fill_s));
     const std::string_view harm =
-        own.window_s > fill_s ? "makes the shares unequal for that long" : "makes the shares too small";
+        own.window_s > fill_s ? "makes the shares unequal for that long" : "holds too few calls for a share";
     return OddWindow{
         .problem = fmt::format("a window of {} {}, because the bucket of {} fills in {}",
                                format_limit_window(own.window_s), harm, in_quotes(shared.name), fill),
@@ -136,6 +175,12 @@ std::vector<std::string> sharing_warnings(const Rule& rule, const Rule& shared) 
     warnings.push_back(fmt::format(
         "{}; write the same rate with `per: {}`, and move other windows to a new rule with the same `match`",
         odd->problem, odd->better));
+  std::string amount = odd_amount(rule.limits, rule.unit, shared);
+  for (std::size_t i = 0; amount.empty() && i < rule.overrides.size(); ++i) {
+    amount = odd_amount(rule.overrides[i].limits, rule.unit, shared);
+    if (!amount.empty()) amount = fmt::format("in overrides[{}], {}", i, amount);
+  }
+  if (!amount.empty()) warnings.push_back(std::move(amount));
   return warnings;
 }
 

@@ -12,6 +12,9 @@ namespace starling {
 /// Why the two cannot work together, and what to write; empty if they can. Both are rules of one domain.
 std::string sharing_refusal(const Rule& rule, const Rule& shared);
 
+/// A warning if these limits are so high that they shrink only when the shared bucket is nearly empty.
+std::string odd_amount(const std::vector<Limit>& limits, LimitUnit unit, const Rule& shared);
+
 struct OddWindow {
   std::string problem;
   std::string better;  ///< a duration
