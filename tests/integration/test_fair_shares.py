@@ -102,6 +102,17 @@ class FairShares(ClusterCase):
                                ("tenants --match tenant=gold --limit 6/1h", "the same rate as --limit AMOUNT/10h")):
             self.assertIn(warning, self.said(node, f"override set -o json --rule {words}"))
 
+    def test_an_override_that_lets_a_caller_empty_the_bucket_advises_a_weight(self):
+        node, = self.cluster(1, config=self.rules(RULES))
+        caller = "-o json --rule tenants --match tenant=gold"
+        for command in (f"override set {caller} --unlimited", f"ignore add {caller}"):
+            self.assertIn("can leave nothing for others", self.said(node, command))
+        self.assertIn("20 per 10h, or a few times that", self.said(node, f"override set {caller} --limit 1M/10h"))
+        self.said(node, f"ignore remove {caller}")
+        self.assertNotIn("bucket", self.said(node, f"override set {caller} --limit 60/10h"))
+        node.hit(15, tenant="gold")  # With 5 left, its share is a quarter of 60.
+        self.assertEqual([verdict(node, tenant) for tenant in ("gold", "quiet")], [(429, "crowded"), (200, None)])
+
     def test_the_advised_window_replaces_a_day_without_a_warning(self):
         node, = self.cluster(1, config=self.rules(RULES))
         self.assertIn("AMOUNT/10h", self.said(node, "override set -o json --rule tenants --limit 480/10d"))

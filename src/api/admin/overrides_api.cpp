@@ -121,7 +121,13 @@ std::string dropped_bucket(const RuntimeOverride& what, const RuleSet& set) {
 std::string odd_sharing(const RuntimeOverride& what, const RuleSet& set) {
   const auto rule =
       std::ranges::find_if(set.rules, [&](const Rule& each) { return each.is_named(what.rule); });
-  if (rule == set.rules.end() || what.limits.empty() || what.limits.front().requests == 0) return {};
+  if (rule == set.rules.end()) return {};
+  if (!rule->shrinks_with.empty() && (what.unlimited || what.kind == RuntimeOverride::Kind::ignoring))
+    return fmt::format(
+        "these callers now take from the bucket of {} first, and can leave nothing for others; for a larger "
+        "share instead, undo this and set an override with a few times the rule's limit",
+        in_quotes(rule->shrinks_with));
+  if (what.limits.empty() || what.limits.front().requests == 0) return {};
   const auto is_calendar = [](const Limit& limit) {
     return period_of_window(limit.window_s) != Period::none;
   };
@@ -129,11 +135,13 @@ std::string odd_sharing(const RuntimeOverride& what, const RuleSet& set) {
     return "a calendar limit does not shrink, so these callers can empty the shared bucket; add a --limit "
            "with the `per` of the rule";
   if (const auto shared = std::ranges::find(set.rules, rule->shrinks_with, &Rule::name);
-      shared != set.rules.end())
+      shared != set.rules.end()) {
     if (const auto odd = odd_window(what.limits, *shared))
       return fmt::format(
           "{}; set the same rate as --limit AMOUNT/{}, and other windows on a new rule with the same `match`",
           odd->problem, odd->better);
+    return odd_amount(what.limits, rule->unit, *shared);
+  }
   const auto sharing = std::ranges::find(set.rules, rule->name, &Rule::shrinks_with);
   if (sharing == set.rules.end()) return {};
   if (!dropped_bucket(what, set).empty())
