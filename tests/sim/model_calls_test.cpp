@@ -29,6 +29,7 @@ struct TeamGroup {
   double call_s = 0;  // 0: from 1 to 60
   double begins_s = 0;
   bool are_workers = false;  // they never give up, and begin the next call when one ends
+  Hits max_tokens = 0;       // the estimate of output, of which a call uses nothing
 };
 
 class ModelTeams {
@@ -101,16 +102,18 @@ class ModelTeams {
     team.asked += group.are_workers ? vendor_rate * judged_s : tokens;
     quiet_calls_ += group.name == "quiet" ? 1 : 0;
     const double estimate = tokens * (bias_ > 0 ? bias_ : std::exp2(2 * draw() - 1));
-    ask({.team = &team, .tokens = tokens, .estimate = estimate}, 0.1 * draw());
+    // Large maxima do most harm if no node knows of the other calls yet.
+    ask({.team = &team, .tokens = tokens, .estimate = estimate}, group.max_tokens > 0 ? 0 : 0.1 * draw());
   }
 
   void ask(const ModelCall& call, double pause_s) {
     cluster_.at(after(pause_s), [this, call] {
-      cluster_.send(any_node(), {{.key = "team", .value = call.team->name}},
-                    {.estimate = {.input = static_cast<Hits>(call.estimate)}},
-                    [this, call](const CountedDecision& decision) {
-                      decision.allowed ? run(call, decision.lease) : retry(call, decision.tightest->reset_ms);
-                    });
+      cluster_.send(
+          any_node(), {{.key = "team", .value = call.team->name}},
+          {.estimate = {.input = static_cast<Hits>(call.estimate), .output = call.team->group->max_tokens}},
+          [this, call](const CountedDecision& decision) {
+            decision.allowed ? run(call, decision.lease) : retry(call, decision.tightest->reset_ms);
+          });
     });
   }
 
@@ -185,6 +188,24 @@ TEST_SUITE("sim.fair") {
             INFO(fmt::format("{}, bias {}, seed {}, {} nodes", load.first, bias, seed, nodes));
             ModelTeams(load.second, bias, seed, nodes).run_and_judge();
           }
+  }
+
+  TEST_CASE("a max_tokens above the burst leaves room for quiet calls") {
+    const TeamGroup quiet{"quiet", 6, 0.01, 200, 2000};
+    const TeamGroup careless{
+        .name = "quiet", .count = 2, .load = 0.002, .tokens_max = 2000, .max_tokens = 1'000'000};
+    const TeamGroup huge{.name = "huge",
+                         .count = 2,
+                         .load = 0.1,
+                         .tokens_max = 20'000,
+                         .together = 4,
+                         .max_tokens = 1'000'000};
+    const auto [first, last] = seeds_from("FAIR_SEEDS", "1:1");
+    for (std::uint64_t seed = first; seed <= last; ++seed)
+      for (const auto& load : {std::vector{huge, quiet}, std::vector{huge, careless}}) {
+        INFO(fmt::format("seed {}", seed));
+        ModelTeams(load, 0, seed, 5).run_and_judge();
+      }
   }
 }
 

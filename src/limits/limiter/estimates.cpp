@@ -12,6 +12,19 @@ Hits estimate_in(LimitUnit unit, const TokenEstimate& estimate) {
   return std::clamp<Hits>(saturating_add(input, output), 1, hits_per_request_max);
 }
 
+/// Under fair shares, a few calls with a huge `max_tokens` must not empty the bucket for all other callers.
+Hits output_max(const AppliedLimit& limit, const AppliedLimits& applied) {
+  constexpr Hits calls_per_burst_min = 16;
+  for (const AppliedLimit& other : applied.all) {
+    const AppliedLimit& bucket = limit.meter.is_bucket() ? limit : other;
+    const AppliedLimit& share = limit.meter.is_bucket() ? other : limit;
+    if (bucket.meter.is_bucket() && share.rule->shrinks_with == bucket.rule->name &&
+        other.status.unit == limit.status.unit)
+      return bucket.status.limit / calls_per_burst_min;
+  }
+  return hits_per_request_max;
+}
+
 Hits reservation_max(const AppliedLimit& limit, Hits left) {
   constexpr std::uint32_t rate_window_s_max = 60;
   const bool is_rate =
@@ -35,7 +48,9 @@ void reserve_estimate(const TokenEstimate& estimate, AppliedLimits& applied, con
         status.kind() != LimitKind::fixed)
       continue;
     const Hits left = saturating_sub(status.limit, usage.balance(limit.account(), cluster, counters).used());
-    status.hits = std::min(estimate_in(status.unit, estimate), reservation_max(limit, left));
+    const TokenEstimate likely{.input = estimate.input,
+                               .output = std::min(estimate.output, output_max(limit, applied))};
+    status.hits = std::min(estimate_in(status.unit, likely), reservation_max(limit, left));
     limit.is_estimated = true;
   }
 }
