@@ -154,7 +154,7 @@ class Answers(ClusterCase):
     def test_open_requests_are_told_from_failures_and_each_reason_is_logged_once(self):
         self.start(log_denials="on")
         leases = [self.one.check(account="a").headers["Starling-Lease"] for _ in range(2)]
-        for lease, words in zip(leases, ("running calls hold.*1 with a counted status, 1 still open",
+        for lease, words in zip(leases, ("calls in progress have reserved.*1 with a counted status, 1 still open",
                                          "is used up.*2 with a counted status, 0 still open")):
             self.report(f"starling-lease={lease}&status=401")
             self.assertRegex(self.said("counters show account=a"), words)

@@ -87,7 +87,7 @@ class Suggest(ClusterCase):
         node, = self.cluster(1, config=self.rules(RULES), log_format="json", log_denials="on")
         ask(node, "/v1/report?team=a&usd=25", "POST")
         ask(node, "team=a")
-        wait_until("the advice", lambda: '1 under rule "money"' in self.command(node, "status"))
+        wait_until("the advice", lambda: '1 caller under rule "money"' in self.command(node, "status"))
         self.command(node, "learning", "on", "--as", "ops")
         self.command(node, "counters", "set", "--rule", "money", "--used", "1.5", "--as", "ops", "team=a")
         lines = [json.loads(line) for line in node.wait_log("count set by hand").splitlines()]

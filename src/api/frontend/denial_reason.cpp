@@ -30,9 +30,9 @@ std::string what_is_exceeded(const LimitStatus& limit) {
 std::string_view passing_reason(Denial denial) {
   switch (denial) {
     case Denial::in_flight:
-      return "running calls hold the rest of the limit";
+      return "calls in progress have reserved the remaining limit";
     case Denial::held_back:
-      return "the rest of the limit is held back for a moment";
+      return "the remaining limit is held back for a moment";
     case Denial::unproved:
       return "the rate limiter could not confirm in time that the limit has room";
     case Denial::share:

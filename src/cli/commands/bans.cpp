@@ -32,9 +32,10 @@ std::string render_bans(const Json& document, const Paint& paint) {
   if (!flag_of(document, "complete"))
     out += "the node has not read its whole table yet: run this again, or use --watch\n";
   if (flag_of(document, "cut"))
-    out +=
-        fmt::format("these are the {} bans that end last; `starling check --hits 0` tells about any caller\n",
-                    rows.size());
+    out += fmt::format(
+        "these are the {} bans that end last; `starling check --hits 0` shows whether any other caller is "
+        "banned\n",
+        rows.size());
   if (const std::int64_t unnamed = number_of(document, "unnamed"); unnamed > 0)
     out += fmt::format("{} without a name: nodes learn it again from the caller's next request\n", unnamed);
   return out.empty() ? "nobody is banned\n" : out;

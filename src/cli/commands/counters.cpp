@@ -59,7 +59,7 @@ int set_used(const CountersCall& call) {
 void add_change(CLI::App* parent, int& exit_code, bool is_reset) {
   const auto call = std::make_shared<CountersCall>();
   CLI::App* command = parent->add_subcommand(
-      is_reset ? "reset" : "set", is_reset ? "Let a caller begin anew in the current windows of a rule"
+      is_reset ? "reset" : "set", is_reset ? "Reset a caller's counts in the current windows of a rule"
                                            : "Set what a caller has used in the current windows of a rule");
   add_change_options(*command, call->asking);
   command->add_option("--rule", call->rule, "Name of the rule")->type_name("NAME")->required();

@@ -121,7 +121,7 @@ void Doctor::check_peers() {
   const auto of_peers = [&](std::size_t count) {
     return count == peers_.size()
                ? fmt::format("{} peer(s)", count)
-               : fmt::format("{} of {} peers (the others do not tell)", count, peers_.size());
+               : fmt::format("{} of {} peers (the others do not report it)", count, peers_.size());
   };
   const Json& node = member_of(status_, "node");
   const std::string same = "the same on " + of_peers(peers_.size());

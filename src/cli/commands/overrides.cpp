@@ -331,7 +331,7 @@ void add_learning(CLI::App& app, int& exit_code) {
     const std::string& rule = clearing->flags.rule;
     exit_code = clear(
         *clearing, subject_body("learning", clearing->flags),
-        rule.empty() ? "the file decides again which rules learn, except rules with an override of their own"
+        rule.empty() ? "learning mode follows the rules file again, except for rules with their own override"
                      : fmt::format("rule {} has no override of its own; the setting for all rules or the "
                                    "file decides if it learns",
                                    printable(rule)));

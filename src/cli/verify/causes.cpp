@@ -59,7 +59,8 @@ std::string Causes::of_uncounted() const {
     }
   }
   std::string text = fmt::format(
-      "The gateway did not ask, or it sent other keys, values or another domain. Other traffic hides which. "
+      "The gateway did not ask, or it sent other keys, values or another domain. Because of other traffic, "
+      "the cause is not known. "
       "{}",
       unasked_remedy);
   for (const Json& node : asked) {

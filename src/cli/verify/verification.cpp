@@ -98,7 +98,7 @@ Verification::Verification(const Asking& asking, Options options)
 tl::expected<Json, std::string> Verification::run() {
   const Step counted = check_counted();
   const bool may_go_on = counted.code.empty() || counted.code == "asked_twice";
-  const Step skipped{"skipped", "", "an earlier step has not passed"};
+  const Step skipped{"skipped", "", "an earlier step did not pass"};
   const Step reported = may_go_on ? check_reported() : skipped;
   const Step denied = may_go_on && goes_on() ? check_denied() : skipped;
   const Step holds = options_.flood_count == 0
@@ -139,12 +139,12 @@ Verification::Step Verification::check_caller() {
   if (is_busy)
     return {"unknown", "caller_busy",
             "Other requests count for this caller too. Name a caller that nobody else uses, under a rule "
-            "that counts each caller apart."};
+            "that counts each caller separately."};
   for (const Json& limit : member_of(watch_.document(), "limits"))
     if (flag_of(limit, "enforced") && text_of(limit, "denial") != "none")
       return {"unknown", "caller_denied",
               fmt::format("Rule {} denies this caller already ({}). Wait, or use another caller. `starling "
-                          "counters show` tells more.",
+                          "counters show` has the details.",
                           text_of(limit, "rule"), text_of(limit, "denial"))};
   return {"ok", "", ""};
 }
@@ -167,7 +167,8 @@ Verification::Step Verification::check_counted() {
   const WatchedLimits limits = watch_.limits();
   if (allowed_status_ == 429)
     return {"unknown", "denied_at_once",
-            "The request got 429 although this caller had room. Look for a second check under `at_once`, a "
+            "The request got 429 although this caller was below its limit. Look for a second check under "
+            "`at_once`, a "
             "rule with other keys, or a limit of the service itself."};
   if (!limits.empty() && std::ranges::none_of(limits, is_visible))
     return {"skipped", "", "its rules count only failures"};
@@ -229,11 +230,12 @@ Verification::Step Verification::check_reported() {
       return {"unknown", "no_cost",
               fmt::format("The request got {}, which costs nothing. Send one that the service accepts.",
                           allowed_status_)};
-    return {"failed", "no_cost",
-            fmt::format("The call cost nothing under {}. Check that the rule has `expected_cost` or `lease`, "
-                        "that this request's answer tells a cost, and that the gateway reports it in the "
-                        "rule's unit. Money also needs `prices`.",
-                        rules)};
+    return {
+        "failed", "no_cost",
+        fmt::format("The call cost nothing under {}. Check that the rule has `expected_cost` or `lease`, "
+                    "that this request's response contains a cost, and that the gateway reports it in the "
+                    "rule's unit. Money also needs `prices`.",
+                    rules)};
   }
   std::set<std::string> costs;
   for (const WatchedLimit& limit : limits)
@@ -241,9 +243,8 @@ Verification::Step Verification::check_reported() {
       costs.insert(amount_of(
           {{"cost", static_cast<std::uint64_t>(*limit.cost)}, {"unit", member_of(limit.shown, "unit")}},
           "cost", true));
-  return {
-      "ok", "",
-      fmt::format("the call has ended{}{}", costs.empty() ? "" : ", and cost ", fmt::join(costs, " and "))};
+  return {"ok", "",
+          fmt::format("the call ended{}{}", costs.empty() ? "" : " and cost ", fmt::join(costs, " and "))};
 }
 
 Verification::Step Verification::check_failure_reported() {
@@ -268,7 +269,7 @@ Verification::Step Verification::check_failure_reported() {
           fmt::format(
               "not tested under rule {}, which all callers share; `starling doctor` notices missing reports",
               text_of(limit, "rule"))};
-  return {"skipped", "", "no limit waits for the end of a call"};
+  return {"skipped", "", "no rule needs a report"};
 }
 
 Verification::Step Verification::check_denied() {

@@ -62,7 +62,7 @@ std::string render_call_simulation(const Json& document) {
                   said("nodes"), said("limit"), text_of(parameters, "at_once", "any number"),
                   said("call_cost"), said("call_time"), said("load"), said("spread"));
   out += fmt::format("until its cost is known, a call counts as {}; {} window(s), {}seed {}\n\n",
-                     said("charge") == "hold"    ? "what calls cost in the mean"
+                     said("charge") == "hold"    ? "the average cost of a call"
                      : said("charge") == "later" ? "nothing"
                                                  : "the highest possible cost",
                      said("windows"), flag_of(parameters, "faults") ? "with faults, " : "", said("seed"));

@@ -93,10 +93,11 @@ std::string denial_in_words(const Json& limit) {
         "its counts",
         render_age(number_of(limit, "banned_for_ms")));
   if (number_of(limit, "limit", 1) == 0) return "it is blocked by a limit of 0";
-  if (denial == "in_flight") return "running calls hold the rest of " + terms_in_words(limit);
+  if (denial == "in_flight")
+    return "calls in progress have reserved what remains of " + terms_in_words(limit);
   if (denial == "crowded") return "it has used its present share";
   if (denial == "limit") return fmt::format("the limit of {} is used up", terms_in_words(limit));
-  return fmt::format("the reason is `{}`; `starling doctor` tells more", denial);
+  return fmt::format("the reason is `{}`; `starling doctor` has the details", denial);
 }
 
 /// What the table does not tell. Each sentence lacks its subject, the rule.

@@ -58,7 +58,7 @@ std::string render_nodes(const Json& document, bool wide, const Paint& paint) {
     if (header[column] == "STATE") return hue_of_state(cell);
     return header[column] == "TO-DO" && cell != "nothing" && cell != "-" ? Hue::warning : Hue::plain;
   });
-  out += fmt::format("{} of {} ready, as seen by {} (*); together {} decisions/s, {}/s denied\n", ready,
+  out += fmt::format("{} of {} ready, as seen by {} (*); in total {} decisions/s, {}/s denied\n", ready,
                      rows.size(), text_of(document, "node"), decided, denied);
   if (untold > 0)
     out += fmt::format(

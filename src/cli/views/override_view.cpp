@@ -104,7 +104,8 @@ std::string what_holds(const Json& entry, std::string_view expires) {
     line = fmt::format("{} allows {} {}", rules, who == "-" ? "each caller" : who, limits_of(entry));
   } else if (kind == "learning") {
     const bool learning = flag_of(entry, "learning");
-    line = learning ? fmt::format("{} {} and {} no requests", rules, plural ? "learn" : "learns",
+    line = learning ? fmt::format("{} {} and {} no requests", rules,
+                                  plural ? "are in learning mode" : "is in learning mode",
                                   plural ? "deny" : "denies")
            : plural ? "all rules enforce, except those with their own learning: true"
                     : fmt::format("{} enforces", rules);
@@ -126,7 +127,7 @@ std::string what_was_before(const Json& entry) {
     lines += fmt::format("it replaces: {}\n", in_short(replaced));
   if (entry.contains("lasting"))
     lines +=
-        fmt::format("then the lasting override applies again: {}\n", in_short(member_of(entry, "lasting")));
+        fmt::format("then the permanent override applies again: {}\n", in_short(member_of(entry, "lasting")));
   return lines;
 }
 
@@ -140,7 +141,7 @@ std::string what_is_deleted(const Json& answer, const std::string& done) {
           : done;
   if (!was.contains("lasting")) return fmt::format("{}\nit was: {}\n", first, in_short(was));
   return fmt::format(
-      "the temporary override is deleted: {}\nthe lasting one applies again: {}; repeat this command to "
+      "the temporary override is deleted: {}\nthe permanent one applies again: {}; repeat this command to "
       "delete it too\n",
       in_short(was), in_short(member_of(was, "lasting")));
 }

@@ -114,8 +114,8 @@ std::string SuggestionText::whole() const {
         "one.\n{}",
         head, age("next_in_s"), caveats());
   return fmt::format(
-      "{}{} has watched {} caller(s) of the cluster for {}.\nOne caller in one window: median {}, p99 {}, "
-      "p99.9 {}, most {}.\n\n{}\n{}\n{}{}",
+      "{}{} has watched {} caller(s) of the cluster for {}.\nUsage per caller and window: median {}, p99 {}, "
+      "p99.9 {}, maximum {}.\n\n{}\n{}\n{}{}",
       head, text_of(document_, "node"), text_of(limit_, "callers"), age("watched_s"),
       amount(limit_, "median"), amount(limit_, "p99"), amount(limit_, "p999"), amount(limit_, "most"),
       histogram(), candidates(), largest(), caveats());

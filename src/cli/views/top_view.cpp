@@ -126,17 +126,17 @@ std::string render_top(const Json& document, bool wide, const Paint& paint) {
     return column == usage_column ? hue_of_usage(cell) : Hue::plain;
   };
   std::string out = render_table(header, rows, paint, hue_of);
-  out += fmt::format("top {} of {} counters by {} in the current windows, as seen by {}", rows.size(),
-                     text_of(document, "scanned"), by, node);
+  out += fmt::format("showing {} of {} counters in the current windows, sorted by {}, as seen by {}",
+                     rows.size(), text_of(document, "scanned"), by == "denied" ? "denials" : by, node);
   if (document.contains("decisions_per_s"))
-    out += fmt::format("; it decides {}/s now, {}/s denied", text_of(document, "decisions_per_s"),
+    out += fmt::format("; that node makes {} decisions/s, {}/s denied", text_of(document, "decisions_per_s"),
                        text_of(document, "denied_per_s"));
   out += '\n';
   const std::int64_t unnamed = number_of(document, "unnamed");
   if (!flag_of(document, "complete"))
     out += "the node has not read its whole table yet: run this again, or use --watch\n";
   if (const Json& all = member_of(document, "rows"); std::any_of(all.begin(), all.end(), lacks_limit))
-    out += "?: this node knows no present limit for the caller; `starling counters show` tells more\n";
+    out += "?: this node does not know the caller's current limit; see `starling counters show`\n";
   if (const Json& all = member_of(document, "rows"); std::any_of(all.begin(), all.end(), has_last_seen_limit))
     out +=
         "~: the limit depends on the request; this is the last one that this node has seen for the caller\n";

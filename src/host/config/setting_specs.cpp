@@ -330,7 +330,7 @@ constexpr std::array specs{
     SettingSpec{"xds-node-id", "", "STARLING_XDS_NODE_ID", "NAME", "default",
                 "The name by which the xDS server knows this service", read_text<&Settings::xds_node_id>},
     SettingSpec{"xds-node-metadata", "", "STARLING_XDS_NODE_METADATA", "KEY=VALUE,...", "",
-                "What else the xDS server is told about it", read_text<&Settings::xds_node_metadata>},
+                "Metadata that this node sends to the xDS server", read_text<&Settings::xds_node_metadata>},
     SettingSpec{
         "xds-ca-file", "", "STARLING_XDS_CA_FILE", "FILE", "",
         "Authorities that may have signed the certificate of the xDS server. If not set, those of the system",

@@ -246,7 +246,7 @@ std::optional<Imported> import_kong(std::span<const YamlDocument> documents, Imp
       "The gateway must send one descriptor per request with client_ip and, if known, service, route,",
       "consumer, consumer_group, credential, path and header.<name>. Kong runs only the plugin that is",
       "attached most narrowly; `replaces` does the same here. Windows are aligned to the epoch in both.",
-      "Names of routes and services are those that Kong tells, such as kong.router.get_route().name.",
+      "Names of routes and services are those that Kong reports, such as kong.router.get_route().name.",
       "Only rate limiting plugins were imported.",
   };
   return imported;

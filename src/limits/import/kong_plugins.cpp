@@ -148,10 +148,11 @@ std::string PluginFinder::name_of(const YamlNode& entity, std::string_view what)
   if (const auto known = name_by_id_.find(name); known != name_by_id_.end())
     name = known->second;
   else if (!name.empty() && (name == text_at(entity, "id") || is_uuid(name)))
-    report_.not_carried(entity.place(),
-                        fmt::format("{} {}: the file does not tell its name, so the rule applies only if the "
-                                    "gateway sends this id",
-                                    what, in_quotes(name)));
+    report_.not_carried(
+        entity.place(),
+        fmt::format("{} {}: the file does not contain its name, so the rule applies only if the "
+                    "gateway sends this id",
+                    what, in_quotes(name)));
   if (const std::string_view advice = variable_advice(name); !advice.empty())
     report_.error(entity.place(),
                   fmt::format("{}: expected a name, found {}{}", what, in_quotes(name), advice));

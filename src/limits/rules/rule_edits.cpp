@@ -123,32 +123,32 @@ std::string edit_text(const RuleCounting& was, const RuleCounting& is, WallTime 
   constexpr std::string_view undo = "If that is not meant, undo the edit, which brings the counts back.";
   if (was.name != is.name)
     return fmt::format(
-        "counts begin anew, and runtime overrides no longer apply, because they are kept under the name {}. "
+        "counts are reset, and runtime overrides no longer apply, because they are kept under the name {}. "
         "To keep both, write `renamed_from: {}` in the rule.",
         in_quotes(was.name), shown(was.name));
   if (was.domain != is.domain)
-    return fmt::format("counts begin anew, because its domain {} has become {}. {}", in_quotes(was.domain),
+    return fmt::format("counts are reset, because its domain {} has become {}. {}", in_quotes(was.domain),
                        in_quotes(is.domain), undo);
   std::vector<std::string> parts;
   if (was.keys != is.keys || was.has_by != is.has_by) {
     // Without `by`, only the values are hashed.
     const bool may_stay = !was.has_by && !is.has_by && was.keys.size() == is.keys.size();
-    parts.push_back(fmt::format("counts begin anew{}, because callers are distinguished by {} instead of {}",
+    parts.push_back(fmt::format("counts are reset{}, because callers are distinguished by {} instead of {}",
                                 may_stay ? " unless the values are the same" : "", keys_text(is),
                                 keys_text(was)));
     if (!may_stay) return fmt::format("{}. {}", parts.front(), undo);
   }
   if (was.keys == is.keys && was.folded_keys != is.folded_keys)
-    parts.emplace_back(
-        "counts of callers with capital letters begin anew, because `ignore_case` has changed");
+    parts.emplace_back("counts of callers with capital letters are reset, because `ignore_case` has changed");
   if (const std::string why = window_edit_text(was, is, wall); !why.empty())
-    parts.push_back("counts of a limit begin anew, because " + why);
+    parts.push_back("counts of a limit are reset, because " + why);
   if (was.unit == is.unit) return parts.empty() ? "" : fmt::format("{}. {}", fmt::join(parts, "; "), undo);
   parts.push_back(
       fmt::format("its unit has changed, so 1 {} in its counts and runtime overrides is now {} {}",
                   name(was.unit), format_amount(hits_per(was.unit), is.unit), name(is.unit)));
-  return fmt::format("{}. Undo the edit, or give the rule another name without `renamed_from` to begin anew.",
-                     fmt::join(parts, "; "));
+  return fmt::format(
+      "{}. Undo the edit, or give the rule another name without `renamed_from` to reset its counts.",
+      fmt::join(parts, "; "));
 }
 
 }  // namespace

@@ -163,7 +163,8 @@ void advise_on_admission(const NodeStatus& status, AdviceList& out) {
   const auto& guarded = status.admission.smallest_guarded;
   if (guarded && nodes_count > 1 && guarded->limit / nodes_count < guarded_share_min)
     out.note("guarded_off",
-             "`admission: guarded` is off for limits below {} on {} nodes, such as the {} of rule {}: they "
+             "`admission: guarded` is off for limits below {} on {} nodes, such as the limit of {} in rule "
+             "{}: they "
              "work like `optimistic`. Use `admission: strict` for small limits.",
              guarded_share_min * nodes_count, nodes_count, guarded->limit, in_quotes(guarded->rule));
 }

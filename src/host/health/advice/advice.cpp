@@ -244,11 +244,11 @@ void Adviser::on_overrides() {
              "those callers as the rules file says. Upgrade that node.",
              overrides.detailed, *status_.peer_without_details);
   else if (overrides.covered != 0 && status_.peer_without_outcomes)
-    out_.add(
-        "overrides_need_upgrade",
-        "{} lasting override(s) lie under a temporary one. Node {} is too old to apply them again when that "
-        "expires. Finish the upgrade, or set them again then.",
-        overrides.covered, *status_.peer_without_outcomes);
+    out_.add("overrides_need_upgrade",
+             "{} permanent override(s) are replaced by a temporary one. Node {} is too old to apply them "
+             "again when that "
+             "expires. Finish the upgrade, or set them again then.",
+             overrides.covered, *status_.peer_without_outcomes);
   if (const auto count = recent(Incident::overrides_clock); count != 0)
     out_.add(
         "overrides_clock",

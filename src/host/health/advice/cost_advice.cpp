@@ -29,7 +29,10 @@ std::string remedy_for_costs_in(LimitUnit unit) {
 void advise_on_costs(const NodeStatus& status, AdviceList& out) {
   SomeOf tight;
   for (const NodeStatus::TightBudget& each : status.tight_budgets)
-    tight.add([&] { return fmt::format("{} under rule {}", each.callers, in_quotes(each.rule)); });
+    tight.add([&] {
+      return fmt::format("{} caller{} under rule {}", each.callers, each.callers == 1 ? "" : "s",
+                         in_quotes(each.rule));
+    });
   if (!tight.empty())
     out.note("budgets_near_end",
              "Callers have used 80 % or more of their budget: {}. `starling usage --above 80% --rule NAME` "

@@ -57,7 +57,7 @@ TEST_SUITE("cli.override_view") {
           "rule each allows area=eu-*,principal=alice 9 per 1s, 99 per 1h, for 1h (until "
           "2026-01-01T01:00:00Z)");
     CHECK(what_holds(overrides_document["overrides"][1], "") ==
-          "all rules learn and deny no requests, until this override is deleted");
+          "all rules are in learning mode and deny no requests, until this override is deleted");
     CHECK(what_holds(overrides_document["overrides"][2], "") ==
           "rule gone enforces its limits for carol, even in learning mode, until this override is deleted");
     Json unlimited = entry("limits", "each");

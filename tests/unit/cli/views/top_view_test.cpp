@@ -33,7 +33,7 @@ TEST_SUITE("cli.top_view") {
     CHECK(lines[1] == "user=alice         login      50/10s  25    50%    3 (7 without learning)");
     CHECK(lines[2] == "#00000000000000ff  -          -/1h    7     -      0");
     CHECK(lines[3] == "(all)              (request)  0/1m    6     -      0");
-    CHECK(lines[4] == "top 3 of 12 counters by hits in the current windows, as seen by n1");
+    CHECK(lines[4] == "showing 3 of 12 counters in the current windows, sorted by hits, as seen by n1");
     CHECK(contains(lines[5], "1 without a name"));
   }
 

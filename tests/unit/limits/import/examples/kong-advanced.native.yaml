@@ -2,7 +2,7 @@
 # The gateway must send one descriptor per request with client_ip and, if known, service, route,
 # consumer, consumer_group, credential, path and header.<name>. Kong runs only the plugin that is
 # attached most narrowly; `replaces` does the same here. Windows are aligned to the epoch in both.
-# Names of routes and services are those that Kong tells, such as kong.router.get_route().name.
+# Names of routes and services are those that Kong reports, such as kong.router.get_route().name.
 # Only rate limiting plugins were imported.
 #
 # kong-advanced.yaml:5:5: not carried over: the limit of a consumer group: the plugin `starling` does not send `consumer_group`, so the rule applies only if your own code does

@@ -2,7 +2,7 @@
 # The gateway must send one descriptor per request with client_ip and, if known, service, route,
 # consumer, consumer_group, credential, path and header.<name>. Kong runs only the plugin that is
 # attached most narrowly; `replaces` does the same here. Windows are aligned to the epoch in both.
-# Names of routes and services are those that Kong tells, such as kong.router.get_route().name.
+# Names of routes and services are those that Kong reports, such as kong.router.get_route().name.
 # Only rate limiting plugins were imported.
 #
 # kong-nested.yaml:7:13: note: policy: not needed, because the nodes share their counts by themselves
