@@ -15,7 +15,7 @@ fuzz_targets = {
   'import': import_dep,
   'xds': xds_dep,
   'dns': node_dep,
-  'overrides': admin_dep,
+  'overrides': cli_dep,
   'usage_query': admin_dep,
   'rls_json': check_dep,
   'rls_message': grpc_dep,

@@ -1,12 +1,13 @@
 // PUT, DELETE and GET of /v1/overrides and /v1/bans, with an engine behind them. The first byte says who
 // asks how; the rest is the body, or the query of a GET. What is set can be read back, sent again and taken
-// away; what is refused changes nothing.
+// away; what is refused changes nothing. The rest can also be a file of `override load`.
 #include <memory>
 #include <nlohmann/json.hpp>
 #include <string>
 
 #include "admin/admin_api.hpp"
 #include "admin/override_json.hpp"
+#include "cli/client/override_file.hpp"
 #include "engine/engine.hpp"
 #include "engine_service.hpp"
 #include "health/logs/override_texts.hpp"
@@ -136,6 +137,7 @@ std::string asked_again(const json& entry) {
   for (const char* member :
        {"kind", "rule", "match", "principal", "limits", "unlimited", "learning", "set_by"})
     change[member] = entry.at(member);
+  if (entry.contains("at_once")) change["at_once"] = entry["at_once"];
   return change.dump();
 }
 
@@ -162,6 +164,19 @@ void try_set(Api& api, std::string_view body) {
   api.ask("DELETE", again);
   REQUIRE_THAT(api.response.status() == 404);
   api.ask("PUT", body);
+}
+
+void try_file(Api& api, const std::string& text) {
+  const std::uint64_t before = api.admin.digest();
+  const auto entries = cli::read_override_file(text, WallTime{});
+  REQUIRE_THAT(entries || (!entries.error().empty() && entries.error().find('\n') == std::string::npos));
+  if (!entries) return;
+  cli::Json batch = {{"dry_run", true}, {"overrides", cli::Json::array()}};
+  for (const cli::FileOverride& entry : *entries) batch["overrides"].push_back(entry.body);
+  api.ask("PUT", batch.dump(-1, ' ', false, cli::Json::error_handler_t::replace), "", false,
+          "/v1/overrides/batch");
+  REQUIRE_THAT(api.response.status() == 200 || api.response.status() == 400);
+  REQUIRE_THAT(api.admin.digest() == before);
 }
 
 }  // namespace
@@ -191,6 +206,9 @@ int try_input(const std::uint8_t* data, std::size_t bytes_count) {
       REQUIRE_THAT(api.response.status() == 403 && api.admin.digest() == before);
       return 0;
     }
+    case 6:
+      try_file(api, text);
+      return 0;
     case 7:
       api.ask("GET", "", text, false, "/v1/bans");
       REQUIRE_THAT(api.response.status() == 200 || api.response.status() == 400);

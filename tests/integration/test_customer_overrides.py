@@ -162,7 +162,9 @@ class Load(CustomerCase):
             ([*good, 5], "entry 121: expected an object"),
             ([plan(number) for number in range(201)], "room for 201 more overrides, found room for 200"),
             (json.dumps(good)[:-9], "expected JSON or YAML"),
-            ("&a [*a]", "nest too deep"),
+            ("&a [*a]", "an alias inside the value that it refers to"),
+            (f"[&a {'x' * 1000}{', *a' * 100}]", "aliases that repeat at most"),
+            (json.dumps(good)[1:-1], "is there a stray `,` or bracket?"),
             ("", "found 0 documents"),
             ("customer,limit\nc1,5\n", "expected a list of overrides"),
         ):

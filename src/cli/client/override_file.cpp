@@ -1,42 +1,35 @@
 #include "cli/client/override_file.hpp"
 
 #include <fmt/format.h>
-#include <yaml-cpp/yaml.h>
 
+#include <algorithm>
 #include <string_view>
 #include <utility>
 
 #include "cli/client/asking.hpp"
 #include "rules/duration_text.hpp"
+#include "yaml/yaml_tree.hpp"
 
 namespace starling::cli {
 namespace {
 
-/// `bytes_left` and `depth_left` end the expansion of aliases.
-Json json_of_yaml(const YAML::Node& node, std::size_t& bytes_left, int depth_left) {
-  const std::size_t bytes = 1 + (node.IsScalar() ? node.Scalar().size() : 0);
-  if (bytes > bytes_left || depth_left == 0)
-    throw YAML::ParserException(node.Mark(), "the values nest too deep, or aliases repeat too many of them");
-  bytes_left -= bytes;
-  if (node.IsNull()) return nullptr;
-  if (node.IsScalar()) {
-    const std::string& text = node.Scalar();
+/// Aliases can repeat a long text, so the result is cut when `bytes_left` reaches 0.
+Json json_of_yaml(const YamlNode& node, std::size_t& bytes_left) {
+  const std::string_view text = node.text();
+  bytes_left -= std::min(bytes_left, text.size());
+  if (bytes_left == 0 || node.is_nothing()) return nullptr;
+  if (node.is_text()) {
     const bool is_number =
         text.size() < 19 && text.find_first_not_of("0123456789") == std::string::npos && Json::accept(text);
-    return node.Tag() == "?" && (is_number || text == "true" || text == "false") ? Json::parse(text)
+    return !node.is_quoted() && (is_number || text == "true" || text == "false") ? Json::parse(text)
                                                                                  : Json(text);
   }
-  Json value = node.IsMap() ? Json::object() : Json::array();
-  constexpr std::size_t keys_max = 100;
-  for (const auto& item : node) {
-    if (node.IsSequence()) {
-      value.push_back(json_of_yaml(item, bytes_left, depth_left - 1));
-      continue;
-    }
-    const std::string& key = item.first.Scalar();
-    if (value.contains(key) || value.size() == keys_max)
-      throw YAML::ParserException(item.first.Mark(), "a key is repeated, or one too many");
-    value[key] = json_of_yaml(item.second, bytes_left, depth_left - 1);
+  Json value = node.is_map() ? Json::object() : Json::array();
+  for (const YamlNode& item : node.items()) value.push_back(json_of_yaml(item, bytes_left));
+  for (const YamlEntry& entry : node.entries()) {
+    bytes_left -= std::min(bytes_left, entry.name().size());
+    // The keys are unique, so this skips the linear search of `operator[]`.
+    value.get_ref<Json::object_t&>().emplace_back(entry.name(), json_of_yaml(entry.value, bytes_left));
   }
   return value;
 }
@@ -44,18 +37,26 @@ Json json_of_yaml(const YAML::Node& node, std::size_t& bytes_left, int depth_lef
 /// JSON is YAML too, but its own parser is many times faster.
 tl::expected<Json, std::string> parse_override_file(const std::string& text) {
   if (Json document = parse_shallow_json(text); !document.is_discarded()) return document;
-  constexpr int depth_max = 10;
   std::size_t bytes_left = 16 * text.size() + 1;
-  try {
-    const std::vector<YAML::Node> documents = YAML::LoadAll(text);
-    if (documents.size() != 1)
-      return tl::unexpected(
-          fmt::format("expected one list of overrides, found {} documents", documents.size()));
-    return json_of_yaml(documents.front(), bytes_left, depth_max);
-  } catch (const YAML::Exception& wrong) {
-    return tl::unexpected(fmt::format("line {}, column {}: expected JSON or YAML, but {}",
-                                      wrong.mark.line + 1, wrong.mark.column + 1, printable(wrong.msg)));
+  YamlTree tree;
+  const auto documents = tree.read(
+      text, {.bytes_max = override_file_bytes_max, .values_max = 2 * text.size() + 100, .depth_max = 10});
+  if (!documents || !tree.faults().empty()) {
+    YamlError error = documents ? tree.faults().front() : documents.error();
+    if (error.message.starts_with(yaml_syntax_error))
+      error.message.replace(0, yaml_syntax_error.size(), "expected JSON or YAML, found an error in it: ");
+    return tl::unexpected(
+        fmt::format("line {}, column {}: {}", error.place.line, error.place.column, error.message));
   }
+  if (documents->size() != 1)
+    return tl::unexpected(
+        fmt::format("expected one list of overrides, found {} documents", documents->size()));
+  Json document = json_of_yaml(documents->front(), bytes_left);
+  if (bytes_left == 0)
+    return tl::unexpected<std::string>(
+        "expected aliases that repeat at most 16 times the size of the file, found more; write the values "
+        "out");
+  return document;
 }
 
 void add_file_override(Json entry, std::size_t number, WallTime now, std::vector<FileOverride>& all) {
