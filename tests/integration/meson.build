@@ -46,6 +46,8 @@ foreach theme : [
   'first_start',
   'surroundings',
   'manual',
+  'operator_guides',
+  'limit_guides',
   'reload',
   'teams',
   'edits',

@@ -4,11 +4,14 @@
 test_settings.py does this for the flags of a node, test_metrics.py for the metrics, and tests/purity/links.py for the links.
 """
 
+import ast
+import json
 import pathlib
 import re
 import subprocess
 
 from harness import ClusterCase, long_window, main, wait_equal
+from harness.transcript import steps
 
 tree = pathlib.Path(__file__).resolve().parents[2]
 pages = {path.stem: path.read_text(encoding="utf-8") for path in [tree / "README.md", *sorted(tree.glob("docs/*.md"))]}
@@ -19,7 +22,21 @@ def sources(*patterns):
 
 
 def words(*names):
-    return sum(len(pages[name].split()) for name in names)
+    """Of prose: code blocks, fenced or indented, and the bars of tables do not count."""
+    code = r"(?s:```.*?```)|\n\n(?:    .*\n)+|\|(?:-+\|)*"
+    return sum(len(re.sub(code, "\n", pages[name]).split()) for name in names)
+
+
+def tested_sections():
+    """(page, heading) of each `with Transcript(...)` in the tests. The heading None stands for the whole page."""
+    found = set()
+    for path in tree.glob("tests/*/test_*.py"):
+        source = path.read_text(encoding="utf-8")
+        for item in ast.walk(ast.parse(source if "Transcript(" in source else "")):
+            if isinstance(item, ast.withitem) and ast.unparse(item).startswith("Transcript("):
+                page, *headings = map(ast.literal_eval, item.context_expr.args[1:])
+                found |= {(page, heading) for heading in headings or [None]}
+    return found
 
 
 def linked(text):
@@ -49,7 +66,24 @@ class Names(ClusterCase):
 
     def test_every_route_is_documented(self):
         routes = re.findall(r'path [=!]?= "(/[\w/]*)"', sources("api/admin/*pp", "api/check/*_api.*pp"))
-        self.assert_documented(routes, "asking", "operating")
+        self.assert_documented(routes, "asking", "admin-api")
+
+    def test_every_route_shows_a_response(self):
+        shown = set()
+        for step in steps(pages["asking"] + pages["admin-api"]):
+            if step.output.strip():
+                port, path = re.search(r"127\.0\.0\.1:(\d+)(/[\w/.]*)", step.command).groups()
+                methods = re.findall(r"-X (\w+)", step.command) or ["POST" if " -d " in step.command else "GET"]
+                shown.add((port, methods[0].lower(), re.sub(r"(?<=^/v1/check/).+", "{path}", path)))
+        paths = json.loads((tree / "protocol/openapi.json").read_text(encoding="utf-8"))["paths"]
+        routes = {
+            ({"check": "8080", "admin": "9090"}[operation["tags"][0]], method, path)
+            for path, item in paths.items()
+            for method, operation in item.items()
+            if isinstance(operation, dict) and "responses" in operation
+        }
+        self.assertGreater(len(routes), 20)
+        self.assertEqual(sorted(routes - shown), [])
 
     def test_the_advice_codes_are_those_of_the_product(self):
         advice, doctor = sources("host/health/*/*advice*.cpp"), sources("cli/commands/doctor.cpp")
@@ -80,7 +114,7 @@ class Examples(ClusterCase):
     def test_the_examples_of_runtime_changes_keep_the_bill(self):
         rules = 'rules: [{name: api, match: {user: "*"}, limits: [{requests: 99, per: 1m}, {requests: 999, per: month}]}]'
         node = self.node(1, config=self.rules(rules)).wait_ready()
-        commands = re.findall(r"(?m)^    starling (.*--rule api[^#\n]*)", pages["overrides"])
+        commands = re.findall(r"(?m)^\$ starling (.*--rule api[^#\n]*)", pages["overrides"])
         self.assertGreater(len(commands), 3)
         for command in commands:
             node.hit(1, user="alice")
@@ -88,6 +122,16 @@ class Examples(ClusterCase):
             self.assertEqual(done.returncode, 0, done.stderr)
             self.assertNotIn("bill", done.stderr, command)
         wait_equal("the bill", lambda: [row["used"] for row in node.get("/v1/usage").json()["rows"]], [len(commands)])
+
+    def test_every_console_block_has_a_test(self):
+        tested = tested_sections()
+        untested = [
+            (page, step.command)
+            for page in [str(path.relative_to(tree)) for each in ("", "docs", "k8s") for path in (tree / each).glob("*.md")]
+            for step in steps((tree / page).read_text(encoding="utf-8"))
+            if not tested & {(page, None), (page, step.heading)}
+        ]
+        self.assertEqual(untested, [])
 
     def test_every_rules_file_is_valid_without_a_warning(self):
         for name in pages:
@@ -107,7 +151,8 @@ class Shape(ClusterCase):
             self.assertLessEqual(words(guide), 1_100, guide)
 
     def test_only_the_page_on_upgrades_names_versions(self):
-        self.assertEqual({name for name, text in pages.items() if re.search(r"(?<![\w.:])0\.\d\.\d\b", text)}, {"upgrading", "upgrading-older"})
+        texts = {name: re.sub(r"(?s)```console.*?```", "", text) for name, text in pages.items()}
+        self.assertEqual({name for name, text in texts.items() if re.search(r"(?<![\w.:])0\.\d\.\d\b", text)}, {"upgrading", "upgrading-older"})
 
 
 if __name__ == "__main__":

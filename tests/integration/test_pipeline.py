@@ -2,11 +2,9 @@
 """Rules are tested without a node: `config diff`, `check --config` and `config validate --strict`."""
 
 import json
-import pathlib
-import re
-import subprocess
 
-from harness import ClusterCase, binary, main
+from harness import ClusterCase, main
+from harness.transcript import Transcript
 
 month = [{"requests": 100, "per": "month"}]
 
@@ -29,22 +27,10 @@ class Pipeline(ClusterCase):
         return self.answer("config", "diff", self.file(old, "old.yaml"), self.file(new, **top), code=code)
 
     def test_the_guide_runs_as_printed(self):
-        page = (pathlib.Path(__file__).resolve().parents[2] / "docs/testing-rules.md").read_text(encoding="utf-8")
-        self.rules(re.search(r"(?s)```yaml\n(.*?)```", page)[1])
-        codes = []
-        for block in re.findall(r"(?s)```console\n(.*?)```", page):
-            script = "\n".join(re.findall(r"(?m)^\$ (.*)", block)).replace("starling", '"$0"')
-            done = subprocess.run(
-                ["bash", "-c", script, pathlib.Path(binary()).resolve()],
-                cwd=self.directory,
-                capture_output=True,
-                text=True,
-                timeout=60,
-                check=False,
-            )
-            self.assertEqual(done.stdout + done.stderr, re.sub(r"(?m)^\$ .*\n", "", block))
-            codes.append(done.returncode)
-        self.assertEqual(codes, [0, 0, 3, 3])
+        with Transcript(self, "docs/testing-rules.md") as guide:
+            self.rules(guide.block("yaml"))
+            for words in ("validate", "check", "jq", "sed", "diff", "sed", "diff"):
+                guide.run(words, code=3 if words == "diff" else 0)
 
     def test_strict_fails_on_warnings_but_not_on_notes_or_free_errors(self):
         for statuses in (["2xx"], ["2xx", "4xx", "5xx"], [200, 404]):

@@ -85,13 +85,13 @@ def masked(text, varies=(), columns=()):
         return match.string[match.start() : start] + "*" + match.string[end : match.end()]
 
     lines, header = [], []
-    for line in text.strip().splitlines():
-        cells = re.split(r"  +", line.strip())
+    for line in text.rstrip().lstrip("\n").splitlines():
+        cells = re.split(r"  +", line.rstrip())
         if set(cells) & set(columns) or not line:
             header = cells
         elif len(cells) > 1:
             cells = ["*" if set(header[at : at + 1]) & set(columns) else cell for at, cell in enumerate(cells)]
-        lines.append(" ".join(cells) + "\n")
+        lines.append(" ".join(cells).strip() + "\n")
     text = "".join(lines)
     for pattern in [*varies, *always_varies]:
         text = re.sub(pattern, mask, text)
