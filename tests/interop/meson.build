@@ -58,8 +58,8 @@ foreach theme : [
     is_parallel: true)
 endforeach
 
-foreach theme : ['contract', 'verify']
-  test(theme, python, args: files('test_@0@.py'.format(theme)), env: integration_env, depends: starling_exe,
+foreach theme : ['contract', 'gateway_guides', 'verify']
+  test(theme.replace('_', ' '), python, args: files('test_@0@.py'.format(theme)), env: integration_env, depends: starling_exe,
     suite: ['interop', 'long'], priority: 1, timeout: 600)
 endforeach
 

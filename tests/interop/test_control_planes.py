@@ -19,6 +19,7 @@ from envoy_proxy import (
     tree,
 )
 from harness import main, skip, wait_until
+from harness.transcript import Transcript
 
 try:
     import yaml
@@ -65,6 +66,10 @@ class Holds:
         self.limit, self.upstream = self.translated([node.address for node in self.nodes])
 
     def start(self):
+        self.start_envoy()
+        self.assert_denies()
+
+    def start_envoy(self):
         actions = [{"request_headers": {"header_name": "x-api-key", "descriptor_key": "principal"}}]
         route = {"match": {"prefix": "/"}, "route": {"cluster": "app", "rate_limits": [{"actions": actions}]}}
         router = {"@type": extensions + "filters.http.router.v3.Router"}
@@ -91,7 +96,6 @@ class Holds:
         }
         self.gateway = Envoy(address, json.dumps(config), self.directory)
         self.addCleanup(self.gateway.close)
-        self.assert_denies()
 
     def ask(self, _=None):
         return self.gateway.get("/", {"X-Api-Key": "alice"}).status
@@ -140,13 +144,27 @@ class Istio(Holds, EnvoyCase):
         values = {patch["applyTo"]: patch["patch"]["value"] for patch in patches}
         limit = values["HTTP_FILTER"]["typed_config"]
         name = limit["rate_limit_service"]["grpc_service"]["envoy_grpc"]["cluster_name"]
-        cluster = grpc_cluster_of(name, hosts) | {"circuit_breakers": {"thresholds": [{"max_retries": 2**32 - 1}]}}
+        unlimited = dict.fromkeys(("max_pending_requests", "max_requests", "max_retries"), 2**32 - 1)
+        cluster = grpc_cluster_of(name, hosts) | {"circuit_breakers": {"thresholds": [unlimited]}}
         for rule in documents(istio, "DestinationRule"):
             policy = rule["spec"]["trafficPolicy"]
             cluster["connect_timeout"] = policy["connectionPool"]["tcp"]["connectTimeout"]
             outliers = cluster["outlier_detection"] = policy["outlierDetection"]
             outliers["consecutive_5xx"] = outliers.pop("consecutive5xxErrors")
         return limit, cluster | values.get("CLUSTER", {})
+
+    def test_the_guide_has_the_real_output(self):
+        settings = re.findall(r"env\.(\w+)=(\w+)", (tree / "docs/istio.md").read_text(encoding="utf-8"))
+        node = self.node(4, dict(settings), config=tree / "scripts/gateways/envoy/rules.yaml").wait_ready()
+        self.limit, self.upstream = self.translated([node.address])
+        # No short timeout and no pings, so that a stalled machine lets no request pass.
+        self.limit["timeout"] = "30s"
+        self.upstream |= grpc_cluster_of(self.upstream["name"], [node.address])
+        self.start_envoy()
+        places = {"GATEWAY": f"{self.gateway.address}:{gateway_port}", "STARLING_SERVER": node.address}
+        pod = {"starling-7c9d6b5f4-4xk2p": node.name}
+        with Transcript(self, "docs/istio.md", stand_ins=pod, environment=places) as guide:
+            guide.run("verify")
 
 
 class EnvoyGateway(Holds, EnvoyCase):

@@ -341,7 +341,7 @@ class Guide(unittest.TestCase):
 
     def test_its_commands_name_their_namespace(self):
         text = "".join(page.read_text(encoding="utf-8") for page in sorted(tree.glob("k8s/*.md")))
-        commands = re.findall(r"(?:kubectl|helm) [^|&#\n]*", "\n".join(re.findall(r"(?m)^    .*", text)))
+        commands = re.findall(r"(?:kubectl|helm) [^|&#\n]*", "\n".join(re.findall(r"(?m)^(?:    |\$ ).*", text)))
         self.assertGreater(len(commands), 20)
         self.assertEqual([each for each in commands if not re.search(r" -n |create namespace|apply -k (\.|k8s/example-gateway)", each)], [])
 

@@ -14,7 +14,6 @@ import functools
 import http.server
 import json
 import re
-import shlex
 import socket
 import subprocess
 import threading
@@ -36,6 +35,7 @@ from gateways.process import program, tree
 from gateways.sites import handshake
 from harness import patience
 from harness.burst import together
+from harness.transcript import Transcript, duration
 
 try:
     import grpc
@@ -169,10 +169,10 @@ class RecipeCase(GatewayCase):
         self.expect(*rows)
         return rows
 
-    def run_printed_command(self):
-        name, *arguments = shlex.split(self.local(self.take("sh")))
-        done = self.starling(*arguments, "--server", self.nodes[0].address)
-        self.assertEqual((name, done.returncode), ("starling", 0), done.stderr)
+    def run_printed_command(self, guide):
+        address = re.search(r"principal=(\S+)", self.take("console"))[1]
+        guide.stand_ins |= {address: self.local(address), "node-1": self.nodes[0].name}
+        guide.run(varies=[rf"for another ({duration})"])
 
     def sender(self, circumstances):
         """(address, headers)"""
@@ -264,7 +264,8 @@ class WithNginx(RecipeCase):
         self.expect_printed()
         self.expect("GET /, from 203.0.113.1  429")
         self.assertGreater(int(self.last_answer.headers["Retry-After"]), window_s)
-        self.run_printed_command()
+        with Transcript(self, "docs/recipes.md", "Throttle, and ban who keeps flooding") as guide:
+            self.run_printed_command(guide)
         self.expect("GET /, from 203.0.113.1  429")  # its bucket is still empty
         self.assertLessEqual(int(self.last_answer.headers["Retry-After"]), window_s / 10)
         self.starling("counters", "reset", "--rule", "throttle", self.local("principal=203.0.113.1"), "--server", self.nodes[0].address)
@@ -328,7 +329,8 @@ class WithNginx(RecipeCase):
     def test_allow_and_block_lists(self):
         self.start()
         node, = self.nodes
-        self.run_printed_command()
+        with Transcript(self, "docs/recipes.md", "Allow and block lists") as guide:
+            self.run_printed_command(guide)
         self.expect_printed()
         self.expect("GET /, from 198.51.100.7, X-Forwarded-For: 10.0.0.1  429")
         self.lines += self.quoted("starling_fail")

@@ -39,6 +39,11 @@ def guide(site: Installation, tally: Tally) -> None:
             tally.faults.append(f"expected {count} lines like {pattern}")
 
 
+def _indented_commands(console: re.Match[str]) -> str:
+    """Drops the prompts and the output of a console block."""
+    return "".join(f"    {line}\n" for line in re.findall(r"(?m)^[$>] (.*)", console[0]))
+
+
 def _script(site: Installation) -> str:
     """A block that begins with the name of a file is saved, and any other is run."""
     text = (site.cluster.current.manifests / "README.md").read_text(encoding="utf-8")
@@ -48,7 +53,8 @@ def _script(site: Installation) -> str:
     sections = dict(re.findall(r"(?ms)^#+ (.*?)\n(.*?)(?=^#)", text.replace("registry.example/starling", repository)))
     script = "trap 'kill $(jobs -p) 2>/dev/null || true' EXIT\n"
     for title in ("Install", "With Helm" if site.workload.folder == "chart" else "With kustomize", *later_sections):
-        for block in map(textwrap.dedent, re.findall(r"(?m)(?:^    .*\n)+", sections[title])):
+        section = re.sub(r"(?s)```console\n.*?```", _indented_commands, sections[title])
+        for block in map(textwrap.dedent, re.findall(r"(?m)(?:^    .*\n)+", section)):
             file = re.match(r"# (\S+\.yaml)\n", block)
             script += f"cat >{file[1]} <<'END'\n{block}END\n" if file else block
     return script
