@@ -101,7 +101,7 @@ class FairShares(ByNginx, EnvoyCase):
         self.start(rules)
         self.flood("ads")
         counters, top = guide("See the shares", "sh").splitlines()
-        self.assertRegex(self.run_command(counters), r"present share is 3\d{5} of 1200000")
+        self.assertRegex(self.run_command(counters), r"current share is 3\d{5} of 1200000")
         wait_until("top to show the share", lambda: re.search(r"team=ads .*\(now 3\d{5}\)", self.run_command(top)))
         wait_until("the metric", lambda: 0.24 < self.nodes[0].metrics().sum("starling_rule_share_ratio", rule="teams") < 0.3)
 

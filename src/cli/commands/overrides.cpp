@@ -333,7 +333,7 @@ void add_learning(CLI::App& app, int& exit_code) {
         *clearing, subject_body("learning", clearing->flags),
         rule.empty() ? "learning mode follows the rules file again, except for rules with their own override"
                      : fmt::format("rule {} has no override of its own; the setting for all rules or the "
-                                   "file decides if it learns",
+                                   "file decides whether it is in learning mode",
                                    printable(rule)));
   });
   const auto showing = std::make_shared<OverrideCall>();

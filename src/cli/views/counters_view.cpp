@@ -95,7 +95,7 @@ std::string denial_in_words(const Json& limit) {
   if (number_of(limit, "limit", 1) == 0) return "it is blocked by a limit of 0";
   if (denial == "in_flight")
     return "calls in progress have reserved what remains of " + terms_in_words(limit);
-  if (denial == "crowded") return "it has used its present share";
+  if (denial == "crowded") return "it has used its current share";
   if (denial == "limit") return fmt::format("the limit of {} is used up", terms_in_words(limit));
   return fmt::format("the reason is `{}`; `starling doctor` has the details", denial);
 }
@@ -121,7 +121,7 @@ std::vector<std::string> remarks_on_limit(const Json& limit) {
   if (source == "request" && member_of(limit, "limit").is_null())
     remarks.emplace_back("gets its limit from requests, and this node does not know that of this caller");
   if (limit.contains("shrinks_with"))
-    remarks.push_back(fmt::format("shrinks with rule {}: the present share is {} of {}",
+    remarks.push_back(fmt::format("shrinks with rule {}: the current share is {} of {}",
                                   text_of(limit, "shrinks_with"), amount_of(limit, "shrunk_to"),
                                   terms_in_words(limit)));
   if (limit.contains("open"))

@@ -107,8 +107,8 @@ std::string what_holds(const Json& entry, std::string_view expires) {
     line = learning ? fmt::format("{} {} and {} no requests", rules,
                                   plural ? "are in learning mode" : "is in learning mode",
                                   plural ? "deny" : "denies")
-           : plural ? "all rules enforce, except those with their own learning: true"
-                    : fmt::format("{} enforces", rules);
+           : plural ? "all rules are enforced, except those with their own learning: true"
+                    : fmt::format("{} is enforced", rules);
   } else if (kind == "enforcing") {
     line = fmt::format("{} {} {}, even in learning mode", rules,
                        plural ? "enforce their limits for" : "enforces its limits for", who);

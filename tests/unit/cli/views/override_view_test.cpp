@@ -64,9 +64,11 @@ TEST_SUITE("cli.override_view") {
     unlimited["unlimited"] = true;
     CHECK(what_holds(unlimited, "") ==
           "rule each allows each caller unlimited, until this override is deleted");
-    CHECK(what_holds(entry("learning", "each"), "") == "rule each enforces, until this override is deleted");
-    CHECK(what_holds(entry("learning", ""), "") ==
-          "all rules enforce, except those with their own learning: true, until this override is deleted");
+    CHECK(what_holds(entry("learning", "each"), "") ==
+          "rule each is enforced, until this override is deleted");
+    CHECK(
+        what_holds(entry("learning", ""), "") ==
+        "all rules are enforced, except those with their own learning: true, until this override is deleted");
     Json ignoring = entry("ignoring", "");
     ignoring["match"] = {{"tier", "free"}};
     CHECK(what_holds(ignoring, "") == "no rule denies tier=free, until this override is deleted");
