@@ -5,6 +5,7 @@ import contextlib
 import json
 import os
 import pathlib
+import re
 import socket
 import subprocess
 import sys
@@ -85,6 +86,11 @@ class TakenPorts(Case):
         self.assertEqual(result.returncode, 0, result.stdout + result.stderr)
         self.assertIn("three nodes have held one limit of 200 per 1s", result.stdout)
         self.assertEqual(os.listdir(self.directory / "a b"), [])
+        readme = (tree / "README.md").read_text(encoding="utf-8").partition("## What the demo shows")[2].split("```")[1]
+        shown, printed = (
+            {re.sub(r"[-\d. ]+", "#", line) for line in text.splitlines()} for text in (readme, result.stdout + result.stderr)
+        )
+        self.assertEqual(shown - printed, set(), "README shows these lines, apart from their numbers")
 
     def test_the_tests_get_a_namespace_and_keep_their_user(self):
         if run("unshare", "--net", *["--map-current-user"][:os.geteuid()], "true").returncode != 0:
