@@ -18,6 +18,7 @@ tree = pathlib.Path(__file__).resolve().parents[2]
 
 
 def commands(text, start, end):
+    text = re.sub(r"(?s)```.*?```", "", text)
     return re.findall(r"^    (\S.*)$", text[text.index(start):text.index(end)], re.MULTILINE)
 
 
