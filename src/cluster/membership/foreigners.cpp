@@ -7,20 +7,20 @@
 namespace starling {
 
 bool Foreigners::lets_in(Candidate& from, const wire::Heartbeat& heartbeat, bool is_proven, Instant now,
-                         bool& census_stale) const {
+                         Census& census) const {
   Foreigner& foreigner = from.foreigner;
   const bool is_foreign =
       own_.is_foreign(heartbeat.installation) && membership_.find(heartbeat.sender) == nullptr;
   if (const std::uint64_t installation = is_foreign ? heartbeat.installation : 0;
       installation != foreigner.installation) {
-    census_stale = census_stale || foreigner.has_answered;
+    census.invalidate_if(foreigner.has_answered);
     foreigner = {.installation = installation, .since = now};
   }
   if (!is_foreign) return true;
   foreigner.welcome = is_proven ? heartbeat.welcome : wire::Welcome::none;
   if (accepts(from, now)) return true;
   if (is_proven) {
-    census_stale = census_stale || !foreigner.has_answered;
+    census.invalidate_if(!foreigner.has_answered);
     foreigner.has_answered = true;
     from.proven = from.suggested = false;  // it is greeted only while DNS or a peer names it
   }

@@ -3,6 +3,7 @@
 
 #include "base/time.hpp"
 #include "membership/address_book.hpp"
+#include "membership/census.hpp"
 #include "membership/installation.hpp"
 #include "wire/messages.hpp"
 
@@ -14,10 +15,10 @@ class Foreigners {
  public:
   Foreigners(Installation own, const Membership& membership) : own_(own), membership_(membership) {}
 
-  /// Notes whether the sender is a foreigner. True if it may become a peer. Sets `census_stale` if the
+  /// Notes whether the sender is a foreigner. True if it may become a peer. Invalidates `census` if the
   /// address begins or ceases to count as a node.
   bool lets_in(Candidate& from, const wire::Heartbeat& heartbeat, bool is_proven, Instant now,
-               bool& census_stale) const;
+               Census& census) const;
   /// True if the foreigner at this address was turned away and is accepted now. It is then greeted at once.
   bool relents(Candidate& at, Instant now) const;
   /// What a heartbeat to this address says about its node.

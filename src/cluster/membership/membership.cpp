@@ -33,8 +33,6 @@ constexpr std::size_t greetings_per_tick_max = 128;
 constexpr std::int64_t silent_greetings_per_s_max = 100;
 constexpr Duration hurried_interval = milliseconds(26);  // every second one may be answered
 constexpr std::uint32_t hurried_tries_max = 12;
-/// CoreDNS keeps an answer for 30 s.
-constexpr Duration cache_lasts = seconds(45);
 
 Notice notice_of(Notice::Kind kind, const Peer& peer) {
   return Notice{.kind = kind, .peer = peer.origin, .endpoint = peer.heartbeat, .name = peer.name};
@@ -44,11 +42,11 @@ bool may_reply(const Candidate& to, const wire::Heartbeat& heard, Instant now) {
   return heard.state != wire::NodeState::left && now - to.last_heartbeat >= reply_interval_min;
 }
 
-Candidate* learn_alive(AddressBook& book, const Endpoint& endpoint, Instant now, bool& census_stale) {
+Candidate* learn_alive(AddressBook& book, const Endpoint& endpoint, Instant now, Census& census) {
   const bool full = book.all().size() >= candidates_max && book.find(endpoint) == nullptr;
   Candidate* candidate = book.learn_alive(endpoint, now);
   // The replaced address may be one that DNS lists.
-  census_stale = census_stale || (full && candidate != nullptr);
+  census.invalidate_if(full && candidate != nullptr);
   return candidate;
 }
 
@@ -71,35 +69,26 @@ bool Membership::is_quiet(const Peer* peer, Instant now) const {
 }
 
 Patience Membership::patience(const Peer& peer) const {
-  return patience_at(peer.interval != Duration::zero() ? peer.interval : heartbeat_interval());
+  return peer.patience(heartbeat_interval());
 }
 
 void Membership::on_resolved(std::span<const Endpoint> listed, Instant now, Effects& effects,
                              std::span<const Endpoint> own) {
   const std::size_t refused = addresses_.on_resolved(listed, now);
-  set_own(own);
-  if (options_.asks_dns && cached_until_ == Instant{} && !listed.empty()) cached_until_ = now + cache_lasts;
+  own_addresses_.set_own(own);
+  if (options_.asks_dns && !listed.empty()) census_.on_dns_answer(now);
   if (refused != 0)
     effects.notify(
         Notice{.kind = Notice::Kind::peer_table_full, .detail = static_cast<std::int64_t>(refused)});
-  census_stale_ = true;
+  census_.invalidate();
   next_tick_ = std::min(next_tick_, now);
 }
 
 void Membership::on_refused(const Endpoint& to, Instant now) {
   Candidate* candidate = addresses_.find(to);
   if (candidate == nullptr) return;
-  census_stale_ = census_stale_ || !candidate->absence.refuses();
+  census_.invalidate_if(!candidate->absence.refuses());
   candidate->absence.on_refused(now);
-}
-
-Peer* Membership::find(OriginId origin) {
-  const auto found = peers_.find(origin);
-  return found == peers_.end() ? nullptr : &found->second;
-}
-
-const Peer* Membership::find(OriginId origin) const {
-  return const_cast<Membership*>(this)->find(origin);
 }
 
 const Peer* Membership::next_to_ask(OriginId last) const {
@@ -118,7 +107,7 @@ void Membership::set_state(Peer& peer, PeerState state, Instant now, Effects& ef
   if (!was_live && peer.live()) ++live_count_;
   if (was_live != peer.live()) ++live_changes_;
   nodes_most_ = std::max(nodes_most_, nodes_count());
-  census_stale_ = true;
+  census_.invalidate();
   constexpr std::array kinds{Notice::Kind::peer_alive, Notice::Kind::peer_suspect, Notice::Kind::peer_dead,
                              Notice::Kind::peer_left};
   effects.notify(notice_of(kinds[static_cast<std::size_t>(state)], peer));
@@ -126,7 +115,7 @@ void Membership::set_state(Peer& peer, PeerState state, Instant now, Effects& ef
 
 /// LEAVE messages can be lost. While this node still hears a peer, that counts more than what others say.
 void Membership::take_vacancies(const wire::Heartbeat& heartbeat, Instant now, Effects& effects) {
-  census_stale_ = Vacancies::take(heartbeat, addresses_, now) || census_stale_;
+  census_.invalidate_if(Vacancies::take(heartbeat, addresses_, now));
   for (const wire::Vacancy& vacancy : heartbeat.vacancies) {
     const Candidate* at = vacancy.refuses ? nullptr : addresses_.find(vacancy.at);
     Peer* peer = at == nullptr ? nullptr : find(at->origin);
@@ -135,14 +124,11 @@ void Membership::take_vacancies(const wire::Heartbeat& heartbeat, Instant now, E
   }
 }
 
-void Membership::set_origin(Candidate& candidate, OriginId origin) {
-  census_stale_ = census_stale_ || candidate.origin != origin;
-  candidate.origin = origin;
-}
-
-void Membership::set_self(Candidate& candidate, bool is_self) {
-  census_stale_ = census_stale_ || candidate.is_self != is_self;
-  candidate.is_self = is_self;
+void Membership::on_own_heartbeat(const Endpoint& from, const wire::Heartbeat& heartbeat, Instant now) {
+  const Endpoint* went_to = own_addresses_.destination_of(from, heartbeat);
+  Candidate* candidate = went_to == nullptr ? nullptr : addresses_.find(*went_to);
+  // If a live peer is at that address, an attacker may have redirected the heartbeat back to us.
+  if (candidate != nullptr && !is_occupied(*candidate, *went_to, now)) census_.set_self(*candidate, true);
 }
 
 bool Membership::is_occupied(const Candidate& candidate, const Endpoint& at, Instant now) const {
@@ -172,7 +158,7 @@ Result<Membership::Heard> Membership::on_heartbeat(const Endpoint& from, const w
   }
   Peer* known = find(heartbeat.sender);
   if (known == nullptr && peers_.size() >= peers_max) return fail(ErrorCode::table_full);
-  Candidate* candidate = learn_alive(addresses_, from, now, census_stale_);
+  Candidate* candidate = learn_alive(addresses_, from, now, census_);
   if (candidate == nullptr) return fail(ErrorCode::table_full);
 
   // When another origin answers at an address, late heartbeats of the former one are ignored. But if the
@@ -181,7 +167,7 @@ Result<Membership::Heard> Membership::on_heartbeat(const Endpoint& from, const w
   if (known != nullptr && !known->live() && tenant != nullptr && tenant->live() && tenant != known &&
       tenant->heartbeat == from && now - tenant->last_heard < false_word_lasts)
     return Heard{};
-  set_self(*candidate, false);
+  census_.set_self(*candidate, false);
   // A sealed heartbeat for another recipient may have been redirected here. So a live peer at this address is
   // left as it is. The sender is answered all the same: it may be a restarted node that does not know us yet.
   if (form == wire::Form::sealed && heartbeat.recipient != options_.self &&
@@ -197,15 +183,15 @@ Result<Membership::Heard> Membership::on_heartbeat(const Endpoint& from, const w
   const bool is_for_us = heartbeat.recipient == options_.self;
   const bool is_answer = is_for_us && is_timely(heartbeat, now);
   const bool is_direct = is_answer && candidate->has_sent(heartbeat.echo_ns);
-  const bool is_indirect = is_answer && !is_direct && on_indirect_answer(heartbeat);
+  const bool is_indirect = is_answer && !is_direct && own_addresses_.on_indirect_answer(heartbeat);
   // The last clock that a peer received from us may have gone to its other address.
   const bool proven =
       is_direct || (is_indirect && known != nullptr && known->live() && known->heartbeat == from);
 
-  set_origin(*candidate, heartbeat.sender);
-  census_stale_ = candidate->absence.on_heard(now) || census_stale_;
+  census_.set_origin(*candidate, heartbeat.sender);
+  census_.invalidate_if(candidate->absence.on_heard(now));
   // A foreigner is answered, so that it can decide about this node.
-  if (!foreigners_.lets_in(*candidate, heartbeat, is_direct, now, census_stale_))
+  if (!foreigners_.lets_in(*candidate, heartbeat, is_direct, now, census_))
     return Heard{.reply_wanted = !is_for_us && may_reply(*candidate, heartbeat, now)};
   if (known != nullptr && is_for_us && speaks_from(heartbeat.sender, from.address))
     known->loss.on_heartbeat(heartbeat.number);
@@ -237,16 +223,16 @@ Membership::Heard Membership::on_answer(const Endpoint& from, Candidate& candida
   candidate.proven = true;
   candidate.unanswered_count = 0;
   for (const Endpoint& endpoint : heartbeat.peers)
-    if (Candidate* suggested = learn_alive(addresses_, endpoint, now, census_stale_)) {
+    if (Candidate* suggested = learn_alive(addresses_, endpoint, now, census_)) {
       suggested->suggested = true;
       if (wire::has(wire::features_of(heartbeat), wire::Feature::installations))
         suggested->suggested_at = now;
-      census_stale_ = suggested->absence.on_heard(now) || census_stale_;
+      census_.invalidate_if(suggested->absence.on_heard(now));
     }
   take_vacancies(heartbeat, now, effects);
   candidate.foreigner = {};
   candidate.holder = heartbeat.installation != 0 ? heartbeat.installation : options_.installation.id;
-  on_own_addresses_of(from, heartbeat);
+  own_addresses_.on_own_addresses_of(from, heartbeat);
   Peer* known = find(heartbeat.sender);
   Peer& peer = known != nullptr ? *known : admit(from, heartbeat, now, heard, effects);
   // A peer may answer at several addresses (IPv4 and IPv6): keep the one in use while it works.
@@ -309,7 +295,7 @@ Peer& Membership::admit(const Endpoint& from, const wire::Heartbeat& heartbeat, 
   ++live_count_;
   ++live_changes_;
   nodes_most_ = std::max(nodes_most_, nodes_count());
-  census_stale_ = true;
+  census_.invalidate();
   heard.became_alive = true;
   effects.notify(notice_of(Notice::Kind::peer_alive, peer));
   return peer;
@@ -370,11 +356,11 @@ void Membership::on_tick(Instant now, Effects& effects, Due& due) {
   age_peers(now, effects);
   age_candidates(now);
   update_peer_delay(now);
-  find_region();
-  ask_about_the_silent(now, due);
+  region_.update(peers_, addresses_, census_, nodes_count());
+  inquiries_.ask_about_the_silent(now, heartbeat_interval(), due.inquiries);
   const Duration interval = is_joining_slow_cluster() ? interval_fast : heartbeat_interval();
   greet(now, interval, due);
-  census_stale_ = census_stale_ || (last_tick_ < cached_until_ && cached_until_ <= now);
+  census_.on_tick(now);
   last_tick_ = now;
   // Fewer heartbeats must not make the questions about a silent peer rarer, or its death later.
   const bool is_inquiring = interval == interval_medium && std::ranges::any_of(peers_, [](const auto& item) {
@@ -463,7 +449,7 @@ void Membership::age_peers(Instant now, Effects& effects) {
     // DNS may list the peer by another of its addresses.
     if (std::any_of(addresses_.all().begin(), addresses_.all().end(), listed_as)) return false;
     effects.notify(notice_of(Notice::Kind::peer_forgotten, peer));
-    census_stale_ = true;
+    census_.invalidate();
     return true;
   });
 }
@@ -477,10 +463,10 @@ void Membership::age_candidates(Instant now) {
   });
   vacancies_.clear();
   for (auto& [endpoint, candidate] : addresses_.all()) {
-    census_stale_ = candidate.absence.tend(now) || census_stale_;
-    census_stale_ = foreigners_.relents(candidate, now) || census_stale_;
+    census_.invalidate_if(candidate.absence.tend(now));
+    census_.invalidate_if(foreigners_.relents(candidate, now));
     Peer* peer = find(candidate.origin);
-    if (peer != nullptr && candidate.in_dns && !std::exchange(peer->was_listed, true)) census_stale_ = true;
+    if (peer != nullptr && candidate.in_dns && !std::exchange(peer->was_listed, true)) census_.invalidate();
     vacancies_.consider(endpoint, candidate, peer);
   }
 }
@@ -535,7 +521,7 @@ void Membership::compose(const Endpoint& to, wire::NodeState state, Instant now,
     }
   }
   candidate->sent.remember(out.sent_ns);
-  if (!candidate->was_heard()) greetings_.remember(out.sent_ns, to);
+  if (!candidate->was_heard()) own_addresses_.on_greeted(out.sent_ns, to);
   candidate->last_heartbeat = now;
   if (candidate->unanswered_count < 1000) ++candidate->unanswered_count;
   Peer* recipient = find(candidate->origin);
@@ -545,8 +531,8 @@ void Membership::compose(const Endpoint& to, wire::NodeState state, Instant now,
                          : is_hurried(*candidate, now);
   out.welcome = foreigners_.welcome_for(*candidate, now);
   if (!candidate->proven) return;  // an answer must not be larger than three times its question
-  list_own_addresses(to, out);
-  out.region = region_;
+  own_addresses_.list_own_addresses(to, out);
+  out.region = region();
   if (recipient != nullptr && recipient->heartbeat == to)
     out.number = recipient->number_sent = HeartbeatLoss::after(recipient->number_sent);
   vacancies_.compose(out);
@@ -585,6 +571,16 @@ bool Membership::everybody_listed_is_here() const {
     return false;
   }
   return somebody_is_listed;
+}
+
+bool Membership::has_only_joiners(Instant since) const {
+  bool has_joiner = false;
+  for (const auto& [origin, peer] : peers_) {
+    if (!peer.live()) continue;
+    if (peer.node_state == wire::NodeState::ready && peer.last_word >= since) return false;
+    has_joiner = has_joiner || (peer.node_state == wire::NodeState::joining && peer.hears_us);
+  }
+  return has_joiner;
 }
 
 }  // namespace starling

@@ -13,16 +13,15 @@
 /// one immediate answer. The periodic heartbeats do the rest.
 ///
 /// A silent peer may be dead, or only its packets to us may be lost. So before it is declared dead it is
-/// asked for an answer, and three other peers are asked whether its packets arrive there (`inquiries.cpp`).
+/// asked for an answer, and three other peers are asked whether its packets arrive there (`inquiries.hpp`).
 ///
 /// A node recognises itself by its origin (the random id of one run of the process), not by its address. If
-/// one of our own heartbeats comes back, the address that it was sent to is ours (`own_addresses.cpp`).
+/// one of our own heartbeats comes back, the address that it was sent to is ours (`own_addresses.hpp`).
 ///
 /// The *neighborhood* is all nodes that the setting `neighborhood.host` names.
 #pragma once
 
 #include <cstdint>
-#include <map>
 #include <optional>
 #include <span>
 #include <string>
@@ -33,8 +32,11 @@
 #include "base/random.hpp"
 #include "base/result.hpp"
 #include "membership/address_book.hpp"
+#include "membership/census.hpp"
 #include "membership/foreigners.hpp"
-#include "membership/greetings.hpp"
+#include "membership/inquiries.hpp"
+#include "membership/own_addresses.hpp"
+#include "membership/own_region.hpp"
 #include "membership/peer.hpp"
 #include "membership/vacancies.hpp"
 #include "wire/header.hpp"
@@ -70,6 +72,10 @@ class Membership {
   Membership(Options options, Random& random)
       : options_(std::move(options)),
         random_(random),
+        census_(options_.self, peers_, addresses_),
+        own_addresses_(addresses_, census_),
+        inquiries_(options_.self, peers_, addresses_, random),
+        region_(options_.self),
         foreigners_(options_.installation, *this),
         vacancies_(options_.installation.id) {}
   Membership(const Membership&) = delete;  // `foreigners_` refers to it
@@ -106,10 +112,14 @@ class Membership {
   /// Returns nullopt if none arrive here either, or if this node does not know that origin.
   /// Errors (state unchanged): unknown_sender, also for a live peer's origin from another address.
   Result<std::optional<wire::Witness>> on_inquiry(const Endpoint& from, const wire::Inquiry& inquiry,
-                                                  Instant now) const;
+                                                  Instant now) const {
+    return inquiries_.on_inquiry(from, inquiry, now, heartbeat_interval());
+  }
   /// Takes over such an answer of a peer. One that matches none of our recent inquiries changes nothing.
   /// Errors (state unchanged): as above.
-  Result<void> on_witness(const Endpoint& from, const wire::Witness& witness);
+  Result<void> on_witness(const Endpoint& from, const wire::Witness& witness) {
+    return inquiries_.on_witness(from, witness);
+  }
 
   /// True if a packet of `origin` may come from `from`. For a peer, these are the addresses that it has
   /// proven (two, if it is dual stack). For any other node, it is the address from which its heartbeats come.
@@ -122,10 +132,7 @@ class Membership {
 
   /// The packets that are due now.
   struct Due {
-    struct Question {
-      Endpoint to;
-      wire::Inquiry inquiry;
-    };
+    using Question = Inquiries::Question;
     std::vector<Endpoint> heartbeats;
     std::vector<Question> inquiries;
   };
@@ -151,8 +158,8 @@ class Membership {
   void compose_aside(const Endpoint& to, const Heard& heard, wire::NodeState state, Instant now,
                      WallTime wall, wire::Heartbeat& out);
 
-  Peer* find(OriginId origin);
-  const Peer* find(OriginId origin) const;
+  Peer* find(OriginId origin) { return find_peer(peers_, origin); }
+  const Peer* find(OriginId origin) const { return find_peer(peers_, origin); }
   /// A live peer whose version lacks the feature; null if there is none.
   const Peer* peer_without(wire::Feature feature) const {
     for (const auto& [origin, peer] : peers_)
@@ -161,7 +168,7 @@ class Membership {
   }
   /// The peer after `last`, in a circle, that `can_answer`; null if there is none.
   const Peer* next_to_ask(OriginId last) const;
-  const std::map<OriginId, Peer>& peers() const { return peers_; }
+  const PeerMap& peers() const { return peers_; }
   const AddressBook& addresses() const { return addresses_; }
 
   /// Number of times that a peer became live or ceased to be.
@@ -173,32 +180,33 @@ class Membership {
   std::uint32_t large_nodes_min() const { return options_.large_nodes_min; }
   /// Live nodes, and in addition those that DNS lists but that neither answer nor are vacant.
   /// Addresses that are known to belong to one node count once; any other address counts as a node.
-  std::uint32_t known_count() const { return census().known_count; }
+  std::uint32_t known_count() const { return census_.counts().known_count; }
   /// Of the known nodes, those that may admit hits: not those whose port is closed, nor those that DNS has
   /// listed a moment ago.
-  std::uint32_t sharing_count() const { return census().sharing_count; }
+  std::uint32_t sharing_count() const { return census_.counts().sharing_count; }
   /// Of the known nodes, those without a share that have never been a peer.
-  std::uint32_t unstarted_count() const { return census().unstarted_count; }
+  std::uint32_t unstarted_count() const { return census_.counts().unstarted_count; }
   /// Dead peers that DNS has never listed, until they are forgotten. They may run behind a partition, and
   /// nothing else tells when they are gone.
-  std::uint32_t lost_count() const { return census().lost_count; }
+  std::uint32_t lost_count() const { return census_.counts().lost_count; }
   /// The highest `nodes_count` so far.
   std::uint32_t nodes_most() const { return nodes_most_; }
   /// True if a live peer joins, and none has said after `since` that it is ready. This node may be the only
   /// source of counts. An older word may be from a peer that stops too, and relies on this node.
   bool has_only_joiners(Instant since) const;
   /// True if an address that DNS lists is this node's.
-  bool lists_self() const { return census().lists_self; }
+  bool lists_self() const { return census_.counts().lists_self; }
   /// True if the node at this address has left, or belongs to another installation.
-  bool is_vacant(const Candidate& candidate) const;
+  bool is_vacant(const Candidate& candidate) const { return census_.is_vacant(candidate); }
   /// The position of this node among the live nodes in the order of their origins, from 0.
-  std::uint32_t rank() const { return census().rank; }
+  std::uint32_t rank() const { return census_.counts().rank; }
   /// True if no peer is live but there should be one: DNS lists other nodes, or it lists no address at all
   /// (yet), not even this node's. Also if this region reaches no other one, and has at most half of the
   /// nodes.
   bool isolated() const {
-    if (live_count_ != 0) return is_region_cut_off_;
-    return census().known_count > 1 || (options_.has_neighborhood && !census().somebody_is_listed);
+    if (live_count_ != 0) return region_.is_cut_off();
+    return census_.counts().known_count > 1 ||
+           (options_.has_neighborhood && !census_.counts().somebody_is_listed);
   }
   /// True if DNS lists addresses, and each is our own or a live peer's.
   bool everybody_listed_is_here() const;
@@ -210,7 +218,7 @@ class Membership {
   Duration peer_delay() const { return peer_delay_; }
 
   /// 0: no live peer is far.
-  std::uint32_t region() const { return region_; }
+  std::uint32_t region() const { return region_.number(); }
 
   void set_span_ms_smallest(std::uint64_t span_ms) { options_.span_ms_smallest = span_ms; }
   std::uint64_t span_ms_smallest() const { return options_.span_ms_smallest; }
@@ -223,17 +231,8 @@ class Membership {
                   WallTime wall, Effects& effects);
   void set_state(Peer& peer, PeerState state, Instant now, Effects& effects);
   void take_vacancies(const wire::Heartbeat& heartbeat, Instant now, Effects& effects);
-  void set_origin(Candidate& candidate, OriginId origin);
-  void set_self(Candidate& candidate, bool is_self);
   void introduce_self(wire::NodeState state, Instant now, WallTime wall, wire::Heartbeat& out);
-  // Which listed addresses belong to the same node (own_addresses.cpp).
-  void set_own(std::span<const Endpoint> own);
   void on_own_heartbeat(const Endpoint& from, const wire::Heartbeat& heartbeat, Instant now);
-  /// True if the heartbeat echoes a clock that was sent to another address than the one it comes from. Then
-  /// that address belongs to its sender too.
-  bool on_indirect_answer(const wire::Heartbeat& heartbeat);
-  void list_own_addresses(const Endpoint& to, wire::Heartbeat& out) const;
-  void on_own_addresses_of(const Endpoint& from, const wire::Heartbeat& heartbeat);
   /// True if a live peer uses this address and its packets arrived lately.
   bool is_occupied(const Candidate& candidate, const Endpoint& at, Instant now) const;
   static Instant written_at(const wire::Heartbeat& heartbeat);
@@ -244,16 +243,12 @@ class Membership {
   bool is_quiet(const Peer* peer, Instant now) const;
   Patience patience(const Peer& peer) const;
   void update_peer_delay(Instant now);
-  void find_region();
   /// Fills in the addresses that are due for a heartbeat.
   void greet(Instant now, Duration interval, Due& due);
   bool is_hurried(const Candidate& candidate, Instant now) const;
   Duration pause_after(const Endpoint& at, const Candidate& candidate, Duration interval) const;
   void forgive_own_pause(Instant now);
   void age_peers(Instant now, Effects& effects);
-  void ask_about_the_silent(Instant now, Due& due);
-  void ask_others(const Peer& missed, Instant now, Due& due);
-  const Peer* live_peer_at(const Endpoint& from, OriginId origin) const;
   void age_candidates(Instant now);
   void take_over(Candidate& address, const Endpoint& at, OriginId by, Instant now, Heard& heard,
                  Effects& effects);
@@ -264,44 +259,27 @@ class Membership {
   Options options_;
   Random& random_;
   AddressBook addresses_;
+  PeerMap peers_;
+  Census census_;
+  OwnAddresses own_addresses_;
+  Inquiries inquiries_;
+  OwnRegion region_;
   Foreigners foreigners_;
-  Vacancies vacancies_;  // as of the last tick
-  Greetings greetings_;
-  std::vector<Endpoint> own_listed_;  // listed addresses of this machine that are reported to peers
+  Vacancies vacancies_;               // as of the last tick
   std::uint64_t last_clock_ns_ = 0;   // the newest clock that was sent
   mutable Endpoint missed_;           // where `everybody_listed_is_here` last found no live node
-  std::map<OriginId, Peer> peers_;    // ordered, so that a simulation can be repeated from its seed
   std::uint32_t live_count_ = 0;
   std::uint32_t nodes_most_ = 1;
   std::uint64_t live_changes_ = 0;
-  /// Read for every decision, but computed only if something in it has changed since the last read. While a
-  /// large cluster forms, every heartbeat changes something, and there are hardly any reads.
-  struct Census {
-    std::uint32_t known_count = 1;
-    std::uint32_t sharing_count = 1;
-    std::uint32_t unstarted_count = 0;
-    std::uint32_t lost_count = 0;
-    std::uint32_t rank = 0;
-    bool somebody_is_listed = false;
-    bool lists_self = false;
-  };
-  const Census& census() const { return census_stale_ ? take_census() : census_; }
-  const Census& take_census() const;
-  mutable Census census_;
-  mutable bool census_stale_ = false;
-  std::uint32_t region_ = 0;
-  bool is_region_cut_off_ = false;
   MeasuredDelay measured_delay_;
   Duration peer_delay_ = peer_delay_min;
   Instant next_tick_{};
   Instant last_tick_{};
   Instant hurried_until_{};
-  Instant cached_until_{};  // DNS may give an answer from before this node's start
   bool is_joining_ = false;
-  // The first silent peer that the last tick left out, because it had reached the maximum number of
-  // inquiries. The next tick begins there.
-  OriginId inquire_next_;
-  Endpoint greet_next_;     // the same for heartbeats to addresses that have never answered
+  // The first address that the last tick left out, because it had reached the maximum number of heartbeats to
+  // addresses that have never answered. The next tick begins there.
+  Endpoint greet_next_;
   OriginId exchange_next_;  // the first peer in the sample of the next heartbeat
 };
 

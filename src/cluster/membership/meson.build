@@ -6,7 +6,7 @@ membership_sources = files(
   'installation.cpp',
   'membership.cpp',
   'own_addresses.cpp',
+  'own_region.cpp',
   'peer.cpp',
   'peer_delay.cpp',
-  'regions.cpp',
   'vacancies.cpp')

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -95,7 +96,7 @@ struct Peer {
   /// The shortest round trip so far. No network takes longer than the initial value.
   Duration rtt_least = std::chrono::milliseconds(500);
   HeartbeatLoss loss;
-  std::uint32_t region = 0;       ///< as it reports (`regions.cpp`); 0: none
+  std::uint32_t region = 0;       ///< as it reports (`own_region.hpp`); 0: none
   std::uint16_t number_sent = 0;  ///< in our last heartbeat to it
   std::uint64_t installation = 0;  ///< as it reports; 0: none
   std::uint32_t features = 0;     ///< likewise
@@ -124,6 +125,11 @@ struct Peer {
   /// An upper bound for most round trips; a guess before the first is measured.
   Duration rtt_bound() const { return rtt.value_or(std::chrono::milliseconds(100)) + 4 * rtt_deviation; }
 
+  /// `own_interval`: the time between this node's heartbeats. It applies if the peer reports no interval.
+  Patience patience(Duration own_interval) const {
+    return patience_at(interval != Duration::zero() ? interval : own_interval);
+  }
+
   /// When its last packet arrived, here or at another peer.
   Instant last_sign() const { return std::max(last_heard, vouched_at); }
 
@@ -142,5 +148,17 @@ struct Peer {
   /// RFC 6298's estimator, gains 1/8 and 1/4.
   void on_rtt(Duration sample);
 };
+
+/// Ordered, so that a simulation can be repeated from its seed.
+using PeerMap = std::map<OriginId, Peer>;
+
+/// Null if the origin is unknown.
+inline Peer* find_peer(PeerMap& peers, OriginId origin) {
+  const auto found = peers.find(origin);
+  return found == peers.end() ? nullptr : &found->second;
+}
+inline const Peer* find_peer(const PeerMap& peers, OriginId origin) {
+  return find_peer(const_cast<PeerMap&>(peers), origin);
+}
 
 }  // namespace starling
