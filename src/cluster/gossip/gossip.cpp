@@ -1,4 +1,3 @@
-// The inputs of Gossip: packets from peers, admitted hits from the limiter, and the clock.
 #include "gossip/gossip.hpp"
 
 #include <algorithm>
@@ -20,6 +19,8 @@ constexpr Duration sweep_interval = seconds(1);
 constexpr std::uint32_t doubts_max = 3;
 /// How long an origin of which nothing is held is remembered after a pull that brought nothing usable.
 constexpr Duration asked_in_vain_kept = seconds(60);
+/// About as many counts fit into a delta.
+constexpr std::size_t entries_per_datagram = 56;
 
 }  // namespace
 
@@ -31,10 +32,13 @@ Gossip::Gossip(Options options, GossipStore& store, Membership& membership, Rand
       origins_(options.self),
       catch_up_(membership, origins_),
       pager_(store),
-      delta_cache_(pager_, options.self),
       outbox_(options.cluster_tag, options.sealer, options.egress_bytes_per_s),
       watchers_(options.self, store, membership, queue_, outbox_),
-      succession_(options.self) {}
+      streams_(options.self, store, membership, origins_, pager_, outbox_, counts_),
+      relay_(options.self, membership, streams_, outbox_),
+      repair_(options.self, membership, origins_, pager_, streams_, outbox_),
+      long_windows_(options.self, store, membership, origins_, pager_, streams_, outbox_),
+      saver_(options.self, store, origins_) {}
 
 inline Urgency Gossip::urgency_of(CounterRow counter, const Held& held, Instant now) {
   const std::uint32_t nodes_count = membership_.nodes_count();
@@ -75,7 +79,7 @@ void Gossip::reconsider(CounterRow joined, Instant now) {
 
 void Gossip::publish(std::span<const CounterRow> counters, Instant now) {
   Origin& self = origins_[own_origin];
-  delta_cache_.on_changed();
+  streams_.on_log_changed();
   const bool has_companions = store_.has_companions();
   const auto give_version = [&](CounterRow counter) {
     self.watermark = Version{self.watermark.value + 1};
@@ -83,14 +87,14 @@ void Gossip::publish(std::span<const CounterRow> counters, Instant now) {
   };
   for (const CounterRow counter : counters) {
     if (store_.is_long(counter)) {
-      long_due_.push_back(counter);
+      long_windows_.add(counter);
       continue;
     }
     const CounterRow companion = has_companions ? store_.companion_of(counter) : no_counter_row;
     if (companion != no_counter_row) give_version(companion);
     give_version(counter);
   }
-  if (!long_due_.empty()) publish_long(now);
+  long_windows_.publish(now);
 }
 
 void Gossip::publish_everything(Instant now) {
@@ -103,7 +107,7 @@ void Gossip::send_everything(Instant now, Effects& effects) {
   const Version before = origins_[own_origin].watermark;
   publish_everything(now);
   if (origins_[own_origin].watermark > before) push_to_all(before, Purpose::urgent, now, effects);
-  push_continued(Purpose::urgent, now, effects);
+  long_windows_.push_continued(Purpose::urgent, now, effects);
 }
 
 /// Merges all entries that can be merged. Of several errors it returns table_full, by which the caller knows
@@ -153,19 +157,19 @@ Result<void> Gossip::on_delta(const wire::Delta& delta, const Address& from, boo
   if (delta.sender == options_.self) return fail(ErrorCode::from_self);
   if (delta.to > version_max) return tl::unexpected(wire::bad(wire::Field::version_range));
   counts_.entries_received += delta.entries.size();
-  const auto stream = streams_.find(delta.sender);
+  Stream* stream = streams_.find(delta.sender);
   const Peer* sender = membership_.find(delta.sender);
   // The first counts of a joining node may arrive before the heartbeat that makes it a peer here.
   const bool believed = !is_repeated && (sender != nullptr || delta.sender == delta.origin) &&
                         membership_.speaks_from(delta.sender, from);
-  if (believed && stream != streams_.end() && sender != nullptr && delta.recipient == options_.self) {
-    on_ack(stream->second, *sender, delta.ack, now, effects);
+  if (believed && stream != nullptr && sender != nullptr && delta.recipient == options_.self) {
+    streams_.on_ack(*stream, *sender, delta.ack, now, effects);
     watchers_.on_delta(delta, now);
   }
   if (delta.entries.empty() && delta.to == delta.from) {  // an ack, or the answer that nothing is held there
     Origin* pulled = delta.origin == delta.sender ? nullptr : origins_.find(delta.origin);
     if (believed && pulled != nullptr && pulled->id != options_.self)
-      after_pulled(*pulled, delta, now, effects);
+      repair_.after_pulled(*pulled, delta, now, effects);
     return {};
   }
 
@@ -191,14 +195,15 @@ Result<void> Gossip::on_delta(const wire::Delta& delta, const Address& from, boo
     }
   }
   if (delta.sender != delta.origin) {
-    if (delta.relay == wire::Relay::none) after_pulled(origin, delta, now, effects);
-  } else if (stream != streams_.end()) {
-    if (delta.relay == wire::Relay::wanted && delta.recipient == options_.self) pass_on(delta, now, effects);
-    const bool enough = ++stream->second.deltas_to_ack >= deltas_per_ack;
+    if (delta.relay == wire::Relay::none) repair_.after_pulled(origin, delta, now, effects);
+  } else if (stream != nullptr) {
+    if (delta.relay == wire::Relay::wanted && delta.recipient == options_.self)
+      relay_.pass_on(delta, now, effects);
+    const bool enough = ++stream->deltas_to_ack >= deltas_per_ack;
     // A patient delta is acknowledged by the next heartbeat, which is sent anyway.
     if (enough || !delta.patient) {
-      stream->second.ack_at = std::min(stream->second.ack_at, enough ? now : now + ack_delay);
-      watch(delta.sender, stream->second);
+      stream->ack_at = std::min(stream->ack_at, enough ? now : now + ack_delay);
+      streams_.watch(delta.sender, *stream);
     }
     // An ack that is due now waits for the tick, so that it covers all deltas that have arrived together.
     if (next_urgent() > now) tick_streams(now, effects);
@@ -206,15 +211,26 @@ Result<void> Gossip::on_delta(const wire::Delta& delta, const Address& from, boo
   return outcome;
 }
 
+Result<void> Gossip::restore(const wire::Delta& delta, Instant now) {
+  if (delta.to > version_max) return fail(ErrorCode::bad_field);
+  if (delta.origin == options_.self) return fail(ErrorCode::from_self);
+  const auto index = origins_.intern(delta.origin);
+  if (!index) return tl::unexpected(index.error());
+  look_for_clash(*index, delta, now);
+  const Result<void> outcome = join(*index, delta.entries, now);
+  origins_.note_held(*index);
+  return outcome;
+}
+
 void Gossip::on_heartbeat(const Membership::Heard& heard, const wire::Heartbeat& heartbeat, Instant now,
                           Effects& effects) {
   // Also from a peer that has just left.
   if (heard.peer != nullptr && heartbeat.recipient == options_.self)
-    for (const wire::Bequest& right : heartbeat.bequests) succession_.take(right);
+    for (const wire::Bequest& right : heartbeat.bequests) long_windows_.succession().take(right);
   catch_up_.follow();
   if (heard.peer == nullptr || !heard.peer->live()) return;
   const Peer& peer = *heard.peer;
-  Stream& stream = streams_[peer.origin];
+  Stream& stream = streams_.all()[peer.origin];
   if (heard.became_alive) {
     // The peer may have lost what it once acknowledged: start from what it acknowledges now.
     stream = Stream{};
@@ -242,16 +258,17 @@ void Gossip::on_heartbeat(const Membership::Heard& heard, const wire::Heartbeat&
   if (std::exchange(stream.counts_as, heartbeat.counts_as) != heartbeat.counts_as) stream.continued_lag = {};
   const auto continued = std::ranges::find(heartbeat.holdings, stream.counts_as, &wire::Holding::origin);
   if (continued != heartbeat.holdings.end())
-    stream.continued_lag.on_heartbeat(continued->watermark, peer.overdue, held_of(stream.counts_as), now);
+    stream.continued_lag.on_heartbeat(continued->watermark, peer.overdue, origins_.held_of(stream.counts_as),
+                                      now);
   // A peer that still wants an origin only claims it, and gives way.
-  if (continued_ != own_origin && heartbeat.counts_as == counts_as() &&
+  if (long_windows_.continued() != own_origin && heartbeat.counts_as == counts_as() &&
       heartbeat.heirship != wire::Heirship::wants)
     end_clash(peer.origin, now);
-  succession_.on_heirship(peer.origin, heartbeat.heirship);
-  on_ack(stream, peer, heartbeat.ack, now, effects);
+  long_windows_.succession().on_heirship(peer.origin, heartbeat.heirship);
+  streams_.on_ack(stream, peer, heartbeat.ack, now, effects);
   on_holdings(peer, heartbeat, now, effects);
   catch_up_.on_heartbeat(heartbeat, heard.became_alive);
-  send_new(stream, peer, Purpose::catch_up, Version{}, now, effects);
+  streams_.send_new(stream, peer, Purpose::catch_up, Version{}, now, effects);
 }
 
 /// If a peer's heartbeats repeatedly acknowledge less than this node believes it holds, the peer never held
@@ -280,18 +297,48 @@ void Gossip::doubt_watermark(Origin& origin, Version published) {
   if (published < origin.watermark) origin.watermark = Version{};
 }
 
-void Gossip::on_ack(Stream& stream, const Peer& peer, Version ack, Instant now, Effects& effects) {
-  if (ack <= stream.acked || ack > origins_[own_origin].watermark) return;
-  stream.acked = ack;
-  stream.sent = std::max(stream.sent, ack);
-  stream.timeouts = 0;
-  while (!stream.in_flight.empty() && stream.in_flight.front().to <= ack) {
-    stream.in_flight.pop_front();
-    if (stream.sent < origins_[own_origin].watermark) stream.window.on_arrived(1);
+void Gossip::on_holdings(const Peer& peer, const wire::Heartbeat& heartbeat, Instant now, Effects& effects) {
+  for (const wire::Holding& holding : heartbeat.holdings) {
+    if (holding.origin == options_.self || holding.origin == OriginId{}) continue;
+    const auto index = origins_.intern(holding.origin);
+    if (!index) return;
+    if (*index == long_windows_.continued()) {
+      Stream* stream = streams_.find(peer.origin);
+      if (stream != nullptr) stream->continued_held = holding.watermark;
+      const Version published = origins_[*index].watermark;
+      if (holding.watermark < published || (holding.watermark == published && holding.beyond == 0)) continue;
+      end_clash(peer.origin, now);
+    }
+    repair_.on_holding(origins_[*index], peer, holding, now, effects);
   }
-  stream.retransmit_at = never;
-  if (!stream.in_flight.empty()) arm_retransmission(stream, peer, now);
-  send_new(stream, peer, Purpose::catch_up, Version{}, now, effects);
+}
+
+void Gossip::look_for_clash(OriginIndex index, const wire::Delta& delta, Instant now) {
+  if (index == long_windows_.continued() && delta.to > origins_[index].watermark)
+    end_clash(delta.sender, now);
+}
+
+void Gossip::end_clash(OriginId witness, Instant now) {
+  const OriginIndex index = long_windows_.continued();
+  const std::vector<wire::DeltaEntry> entries = long_windows_.end_clash(witness);
+  (void)join(index, entries, now);  // cannot fail: the shares exist
+}
+
+void Gossip::compose(OriginId to, Instant now, wire::Heartbeat& heartbeat) {
+  heartbeat.version = origins_[own_origin].watermark;
+  long_windows_.compose_bequests(to, heartbeat);
+  heartbeat.ack = origins_.held_of(to);
+  Stream* stream = streams_.find(to);
+  if (stream == nullptr) {
+    heartbeat.lists_holdings = false;
+    return;
+  }
+  stream->on_acked();
+  heartbeat.wants_holdings = repair_.wants_holdings(now) || catch_up_.wants_holdings(to);
+  if (const Duration overdue = queue_.overdue(now); overdue > Egress::depth)
+    heartbeat.overdue_ms =
+        static_cast<std::uint32_t>(std::min<Duration>(overdue, std::chrono::hours(24)) / milliseconds(1));
+  if (heartbeat.lists_holdings) repair_.list_holdings(to, *stream, heartbeat);
 }
 
 void Gossip::forget(CounterRow counter, OriginIndex origin, Version version) {
@@ -299,8 +346,8 @@ void Gossip::forget(CounterRow counter, OriginIndex origin, Version version) {
   origins_.note_held(origin);
   if (origin != own_origin) return;
   queue_.forget(counter);
-  if (!long_due_.empty()) std::erase(long_due_, counter);
-  delta_cache_.on_changed();
+  long_windows_.forget(counter);
+  streams_.on_log_changed();
 }
 
 void Gossip::on_tick(Instant now, Effects& effects) {
@@ -309,7 +356,7 @@ void Gossip::on_tick(Instant now, Effects& effects) {
   // Apart, because only a single packet overtakes the older counts on their way to a peer.
   flush_urgent(now, effects);
   flush_lazy(now, effects);
-  push_clashed(now, effects);
+  long_windows_.push_clashed(now, effects);
   tick_streams(now, effects);
   if (next_sweep_ <= now) {
     drop_stale_rows(now);
@@ -317,21 +364,83 @@ void Gossip::on_tick(Instant now, Effects& effects) {
   }
 }
 
+void Gossip::flush_urgent(Instant now, Effects& effects) {
+  watchers_.send(now, effects);
+  if (queue_.urgent_at() <= now && now < pace_.next()) queue_.postpone_urgent(pace_.next());
+  if (queue_.urgent_at() <= now && !outbox_.may_send(Purpose::urgent, now))
+    queue_.postpone_urgent(outbox_.next(Purpose::urgent));
+  due_.clear();
+  queue_.take_urgent(now, due_);
+  if (due_.empty()) return;
+  // A packet goes to each peer anyway. Hits of buckets that go with it cause no alarm later, which would cost
+  // another one. Those of windows stay: each would make all other nodes that hold hits repeat their hints.
+  const auto is_of_bucket = [this](CounterRow counter) {
+    wire::DeltaEntry entry;
+    store_.read(counter, own_origin, entry);
+    return entry.label.kind() == RowKind::bucket_hits;
+  };
+  if (Watchers::are_worthwhile(membership_.nodes_count(), membership_))
+    queue_.take_held(saturating_sub(entries_per_datagram / 3, due_.size()), is_of_bucket, due_);
+  ++counts_.urgent_flushes;
+  pace_.on_flush(streams_.size(), streams_.size(), now);
+  send_due(Purpose::urgent, now, effects);
+}
+
+void Gossip::flush_lazy(Instant now, Effects& effects) {
+  if (queue_.lazy_at() <= now && !outbox_.may_send(Purpose::lazy, now))
+    queue_.postpone_lazy(outbox_.next(Purpose::lazy));
+  std::size_t counters_max = PublishQueue::lazy_per_turn_max;
+  if (!streams_.empty())
+    counters_max = std::clamp(outbox_.datagrams_max(Purpose::lazy) / streams_.size() * entries_per_datagram,
+                              entries_per_datagram, counters_max);
+  due_.clear();
+  queue_.take_due(now, due_, counters_max);
+  if (due_.empty() && !long_windows_.can_publish()) return;
+  ++counts_.lazy_flushes;
+  send_due(Purpose::lazy, now, effects);
+}
+
+void Gossip::send_due(Purpose purpose, Instant now, Effects& effects) {
+  const Version before = origins_[own_origin].watermark;
+  publish(due_, now);
+  push_to_all(before, purpose, now, effects);
+  long_windows_.push_continued(purpose, now, effects);
+}
+
+void Gossip::send_urgent(Instant now, Effects& effects) {
+  flush_urgent(now, effects);
+  tick_streams(now, effects);
+}
+
+void Gossip::push_to_all(Version before, Purpose purpose, Instant now, Effects& effects) {
+  for (auto& [origin, stream] : streams_.all()) {
+    Peer* peer = membership_.find(origin);
+    if (peer == nullptr || !peer->live()) continue;
+    if (relay_.waits_for_relay(stream, *peer, before, purpose, now)) continue;
+    streams_.push(stream, *peer, purpose, before, now, effects);
+  }
+}
+
+void Gossip::tick_streams(Instant now, Effects& effects) {
+  relay_.push_to_regions(now, effects);
+  streams_.on_tick(now, effects);
+}
+
 Instant Gossip::next_deadline() const {
-  const Instant stream = watched_.empty() ? never : watched_.begin()->first;
-  return std::min({queue_.next_deadline(), stream, next_sweep_, far_.at, watchers_.next_deadline()});
+  return std::min({queue_.next_deadline(), streams_.next_deadline(), next_sweep_, relay_.next_deadline(),
+                   watchers_.next_deadline()});
 }
 
 Instant Gossip::next_urgent() const {
-  const Instant stream = watched_.empty() ? never : watched_.begin()->first;
-  return std::min({queue_.urgent_at(), stream, far_.at, watchers_.next_deadline()});
+  return std::min(
+      {queue_.urgent_at(), streams_.next_deadline(), relay_.next_deadline(), watchers_.next_deadline()});
 }
 
 void Gossip::drop_stale_rows(Instant now) {
-  std::erase_if(streams_, [&](const auto& item) {
+  std::erase_if(streams_.all(), [&](const auto& item) {
     const Peer* peer = membership_.find(item.first);
     const bool is_gone = peer == nullptr || !peer->live();
-    if (is_gone) succession_.forget(item.first);
+    if (is_gone) long_windows_.succession().forget(item.first);
     return is_gone;
   });
   waits_for_room_ = false;
@@ -339,7 +448,7 @@ void Gossip::drop_stale_rows(Instant now) {
     const OriginIndex index{static_cast<std::uint32_t>(row)};
     Origin& origin = origins_[index];
     origin.refused.forget([this](const wire::DeltaEntry& entry) { return store_.is_over(entry); });
-    if (index != continued_ && store_.has_room() && origin.refetch.begins(now)) {
+    if (index != long_windows_.continued() && store_.has_room() && origin.refetch.begins(now)) {
       origin.reopen_refused();
       ++counts_.refetches;
     }
@@ -350,21 +459,31 @@ void Gossip::drop_stale_rows(Instant now) {
                          origins_.origins_count() < origins_max / 2;
     const bool waiting =
         catch_up_.target_of(origin.id) > origin.watermark || origin.pull_until > now || in_vain;
-    if (origin.id != OriginId{} && origin.log.empty() && !waiting && index != continued_ &&
+    if (origin.id != OriginId{} && origin.log.empty() && !waiting && index != long_windows_.continued() &&
         membership_.find(origin.id) == nullptr)
       origins_.erase(index);
   }
 }
 
 void Gossip::finish_join() {
-  choose_origin();
+  long_windows_.choose_origin(catch_up_);
   catch_up_.on_ready();
+}
+
+void Gossip::begin_leave(Instant now, Effects& effects) {
+  leaving_ = true;
+  relay_.begin_leave();
+  long_windows_.succession().decide([](const wire::Bequest&) { return false; });
+  publish_everything(now);
+  long_windows_.push_continued(Purpose::urgent, now, effects);
+  streams_.resend_unacked(now, effects);
 }
 
 bool Gossip::everything_acked() const {
   const Version newest = origins_[own_origin].watermark;
-  const Version continued = continued_ == own_origin ? Version{} : origins_[continued_].watermark;
-  return queue_.empty() && std::all_of(streams_.begin(), streams_.end(), [&](const auto& item) {
+  const OriginIndex index = long_windows_.continued();
+  const Version continued = index == own_origin ? Version{} : origins_[index].watermark;
+  return queue_.empty() && std::ranges::all_of(streams_.all(), [&](const auto& item) {
            const Peer* peer = membership_.find(item.first);
            return peer == nullptr || !peer->live() || !peer->hears_us ||
                   (item.second.acked >= newest && item.second.continued_held >= continued);
@@ -373,7 +492,7 @@ bool Gossip::everything_acked() const {
 
 GossipSizes Gossip::sizes() const {
   GossipSizes sizes{.streams = streams_.size(), .in_flight_most = 0, .waiting = queue_.places_count()};
-  for (const auto& [origin, stream] : streams_)
+  for (const auto& [origin, stream] : streams_.all())
     sizes.in_flight_most = std::max(sizes.in_flight_most, stream.in_flight.size());
   return sizes;
 }
@@ -385,13 +504,13 @@ Gossip::Lag Gossip::lag(const Peer& peer, Instant now) const {
   lag.missing_versions = saturating_sub(peer.version.value, held.value);
   if (lag.missing_versions != 0 && origin != nullptr && origin->behind_since != never)
     lag.behind = now - origin->behind_since;
-  const auto stream = streams_.find(peer.origin);
-  if (stream == streams_.end()) return lag;
-  lag.unacked_versions = saturating_sub(origins_[own_origin].watermark.value, stream->second.acked.value);
+  const Stream* stream = streams_.find(peer.origin);
+  if (stream == nullptr) return lag;
+  lag.unacked_versions = saturating_sub(origins_[own_origin].watermark.value, stream->acked.value);
   if (!peer.live()) return lag;
-  lag.behind = std::max({lag.behind, stream->second.lag.behind(held, now), peer.overdue});
-  if (const Origin* continued = origins_.find(stream->second.counts_as))
-    lag.behind = std::max(lag.behind, stream->second.continued_lag.behind(continued->watermark, now));
+  lag.behind = std::max({lag.behind, stream->lag.behind(held, now), peer.overdue});
+  if (const Origin* continued = origins_.find(stream->counts_as))
+    lag.behind = std::max(lag.behind, stream->continued_lag.behind(continued->watermark, now));
   return lag;
 }
 

@@ -9,14 +9,14 @@
 /// - New counts go directly to every peer, as soon as the flush rule demands (`flush_rule.hpp`,
 ///   `publish_queue.hpp`, `watchers.hpp`).
 /// - Free space in a packet repeats entries that are not acknowledged (`delta_pager.hpp`). What stays
-///   unacknowledged for a retransmission timeout is sent again from the peer's watermark.
+///   unacknowledged for a retransmission timeout is sent again from the peer's watermark (`streams.hpp`).
 /// - When there is more to send than allowed, less important packets wait (`egress.hpp`), and
 ///   flushes grow (`flush_pace.hpp`).
 /// - A joining node (ack 0) is simply a peer that is far behind: it is sent everything, at the pace of its
 ///   acks (`transfer_window.hpp`). `catch_up.hpp` tells when it has all.
 /// - Heartbeats carry a rotating slice of (origin, watermark). A node that sees that a peer holds more of an
 ///   origin pulls the difference from that peer, if the origin itself cannot deliver it: because it is dead,
-///   has left, or is behind a broken link (`gossip_repair.cpp`).
+///   has left, or is behind a broken link (`repair.hpp`).
 ///
 /// The hard case is a gap. A delta that begins above the watermark is merged, because its counts are true.
 /// But the watermark does not move until the gap is closed, so the sender keeps repeating from below the gap.
@@ -25,29 +25,28 @@
 /// (Scuttlebutt); RFC 6298 for the timeout.
 #pragma once
 
-#include <array>
+#include <cstddef>
 #include <cstdint>
-#include <functional>
-#include <map>
 #include <optional>
-#include <set>
 #include <span>
-#include <utility>
 #include <vector>
 
 #include "base/effects.hpp"
 #include "base/random.hpp"
 #include "gossip/catch_up.hpp"
-#include "gossip/delta_cache.hpp"
 #include "gossip/delta_pager.hpp"
+#include "gossip/delta_saver.hpp"
 #include "gossip/flush_pace.hpp"
 #include "gossip/flush_rule.hpp"
 #include "gossip/gossip_counts.hpp"
+#include "gossip/long_windows.hpp"
 #include "gossip/origin_table.hpp"
 #include "gossip/outbox.hpp"
 #include "gossip/publish_queue.hpp"
+#include "gossip/region_relay.hpp"
+#include "gossip/repair.hpp"
 #include "gossip/store.hpp"
-#include "gossip/stream.hpp"
+#include "gossip/streams.hpp"
 #include "gossip/succession.hpp"
 #include "gossip/watchers.hpp"
 #include "membership/membership.hpp"
@@ -56,7 +55,7 @@ namespace starling {
 
 class Gossip {
  public:
-  static constexpr std::size_t in_flight_packets_max = 256;
+  static constexpr std::size_t in_flight_packets_max = Streams::in_flight_packets_max;
 
   struct Options {
     OriginId self;
@@ -91,7 +90,9 @@ class Gossip {
   bool may_merge(const wire::Delta& delta) const;
   /// Sends the requested counts of an origin to the peer that asks for them.
   /// Errors (state unchanged): unknown_sender, also for the origin of a known peer from another address.
-  Result<void> on_pull(const wire::Pull& pull, const Address& from, Instant now, Effects& effects);
+  Result<void> on_pull(const wire::Pull& pull, const Address& from, Instant now, Effects& effects) {
+    return repair_.on_pull(pull, from, now, effects);
+  }
   /// Call after membership has accepted the heartbeat.
   void on_heartbeat(const Membership::Heard& heard, const wire::Heartbeat& heartbeat, Instant now,
                     Effects& effects);
@@ -120,33 +121,27 @@ class Gossip {
   /// Decides under which origin this node counts in long windows.
   void finish_join();
 
-  /// Receives datagrams, as this node would send them.
-  using Write = std::function<void(std::span<const std::byte>)>;
-  /// Writes the counts of all origins that are new since the last call, as plain deltas that claim nothing,
-  /// as far as `GossipStore::is_saved` wants them. Looks at about `entries_max` counts, and returns
-  /// false if there are more: call it again.
-  bool save(wire::Encoder& plain, std::size_t entries_max, const Write& write);
-  /// The next calls write everything again.
-  void save_anew();
+  using Write = DeltaSaver::Write;
+  /// See `DeltaSaver`.
+  bool save(wire::Encoder& plain, std::size_t entries_max, const Write& write) {
+    return saver_.save(plain, entries_max, write);
+  }
+  void save_anew() { saver_.save_anew(); }
   /// Takes counts that `save` has written, perhaps in an earlier run of this node.
   Result<void> restore(const wire::Delta& delta, Instant now);
 
   /// Rights to count under an origin (`succession.hpp`) that an earlier run has saved. This node
   /// must hold all of the origin's counts already.
-  void inherit(const wire::Bequest& right);
+  void inherit(const wire::Bequest& right) { long_windows_.inherit(right); }
   /// The rights that this node leaves behind and that no peer could take. This node must have left.
-  const std::vector<wire::Bequest>& left_behind() {
-    if (!has_ended_) divide_estate();
-    return estate_;
-  }
-  const Succession& succession() const { return succession_; }
+  const std::vector<wire::Bequest>& left_behind() { return long_windows_.left_behind(); }
+  const Succession& succession() const { return long_windows_.succession(); }
   Duration sync_interval() const { return options_.queue.sync_interval; }
   /// The origin under which this node, or a peer, counts in long windows.
-  OriginId counts_as() const { return origins_[continued_].id; }
+  OriginId counts_as() const { return origins_[long_windows_.continued()].id; }
   OriginId counts_as(OriginId peer) const {
-    const auto stream = streams_.find(peer);
-    return stream == streams_.end() || stream->second.counts_as == OriginId{} ? peer
-                                                                              : stream->second.counts_as;
+    const Stream* stream = streams_.find(peer);
+    return stream == nullptr || stream->counts_as == OriginId{} ? peer : stream->counts_as;
   }
 
   /// How far this node is behind a peer, and the peer behind this node.
@@ -173,11 +168,6 @@ class Gossip {
   const Outbox& outbox() const { return outbox_; }
 
  private:
-  static constexpr std::size_t catch_up_packets_min = 32;  ///< the least window for a peer that is far behind
-  /// Each packet to such a peer needs two cached deltas: the attempt to fit everything into one packet, and
-  /// the page.
-  static_assert(DeltaCache::remembered_max > 2 * catch_up_packets_min);
-  static constexpr std::uint32_t pull_packets_min = 16;  ///< the least window for the answer to a pull
   static constexpr std::uint32_t deltas_per_ack = 8;
 
   /// May hand the counter to the watchers.
@@ -187,50 +177,18 @@ class Gossip {
   void reconsider(CounterRow joined, Instant now);
   void publish(std::span<const CounterRow> counters, Instant now);
   void publish_everything(Instant now);
-  /// Publishes what waits in `long_due_`, once it is decided under which origin.
-  void publish_long(Instant now);
-  /// Sends what was published under the origin that this node continues. Peers that miss it pull it.
-  void push_continued(Purpose purpose, Instant now, Effects& effects);
-  void compose_bequests(OriginId to, wire::Heartbeat& heartbeat);
-  void divide_estate();
-  bool is_whole(const wire::Bequest& right) const;
-  bool is_contested(const wire::Bequest& right) const;
-  void choose_origin();
   /// Call before the delta is merged.
   void look_for_clash(OriginIndex index, const wire::Delta& delta, Instant now);
-  /// `witness` has shown that another node counts, or has counted, under the origin that this one continues.
   void end_clash(OriginId witness, Instant now);
-  void push_clashed(Instant now, Effects& effects);
-  /// Sends `delta_` to all live peers.
-  void broadcast(Purpose purpose, Effects& effects);
-  /// Sends the versions that were not sent to the peer yet. Those above `before` are new.
-  void send_new(Stream& stream, const Peer& peer, Purpose purpose, Version before, Instant now,
-                Effects& effects);
-  void tell(DeltaCache::Told& told, Stream& stream, const Peer& peer, Purpose purpose, Effects& effects);
-  bool has_counts_for_export(const wire::Delta& delta) const;
-  void send_delta(wire::Delta& delta, const Peer& peer, Purpose purpose, Effects& effects);
-  Version held_of(OriginId id) const;
-  void send_ack(Stream& stream, const Peer& peer, Effects& effects);
-  void arm_retransmission(Stream& stream, const Peer& peer, Instant now);
-  void on_ack(Stream& stream, const Peer& peer, Version ack, Instant now, Effects& effects);
   static void doubt_ack(Stream& stream, Version said);
   static void doubt_watermark(Origin& origin, Version published);
   void on_holdings(const Peer& peer, const wire::Heartbeat& heartbeat, Instant now, Effects& effects);
-  void pull(Origin& origin, const Peer& from, Version after, Instant now, Effects& effects);
-  bool may_hold_more(Origin& origin, const wire::Holding& holding) const;
-  void after_pulled(Origin& origin, const wire::Delta& delta, Instant now, Effects& effects);
   void push_to_all(Version before, Purpose purpose, Instant now, Effects& effects);
-  // Far regions (gossip_regions.cpp).
-  /// Decides whether the peer gets the versions after `before` with its region.
-  bool waits_for_relay(Stream& stream, const Peer& peer, Version before, Purpose purpose, Instant now);
-  void push_to_regions(Instant now, Effects& effects);
-  void pass_on(const wire::Delta& delta, Instant now, Effects& effects);
   void tick_streams(Instant now, Effects& effects);
   void drop_stale_rows(Instant now);
   void flush_urgent(Instant now, Effects& effects);
   void flush_lazy(Instant now, Effects& effects);
   void send_due(Purpose purpose, Instant now, Effects& effects);
-  void watch(OriginId origin, Stream& stream);
 
   Options options_;
   GossipStore& store_;
@@ -239,41 +197,19 @@ class Gossip {
   OriginTable origins_;
   CatchUp catch_up_;
   DeltaPager pager_;
-  DeltaCache delta_cache_;
   Outbox outbox_;
   Watchers watchers_;
-  FlushPace pace_;                      // of urgent flushes
-  std::map<OriginId, Stream> streams_;  // of live peers
+  FlushPace pace_;  // of urgent flushes
   GossipCounts counts_;
-  struct FarPush {
-    Instant at = never;
-    Version before;  ///< the last version that does not wait
-    bool is_urgent = false;
-    Instant last_at{};
-  } far_;
+  Streams streams_;
+  RegionRelay relay_;
+  Repair repair_;
+  LongWindows long_windows_;
+  DeltaSaver saver_;
   bool waits_for_room_ = false;
   bool leaving_ = false;
-  // Deadlines of streams; those of former peers stay for at most 2 s.
-  std::set<std::pair<Instant, OriginId>> watched_;
   Instant next_sweep_{};
-  Instant lags_until_{};
-  Succession succession_;
-  OriginIndex continued_ = own_origin;  // the origin under which this node counts in long windows
-  Version continued_sent_;
-  struct Clash {
-    OriginId origin;
-    OriginId witness;
-    Version sent;
-  };
-  std::optional<Clash> clash_;        // until its counts are sent again
-  bool has_counted_long_ = false;     // under its own origin
-  std::vector<CounterRow> long_due_;  // counters of long windows with unpublished hits
-  bool has_ended_ = false;
-  std::vector<wire::Bequest> estate_;
-  std::map<OriginId, std::vector<wire::Bequest>> heirs_;
-  std::size_t save_next_ = 0;    // row of the origin table that `save` continues with
   std::vector<CounterRow> due_;  // scratch
-  wire::Delta delta_;            // scratch
 };
 
 }  // namespace starling

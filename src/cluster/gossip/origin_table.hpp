@@ -139,7 +139,7 @@ struct Origin {
   Refusals refused;         ///< entries of this origin that were refused here
   Refetch refetch;
   PublishLog log;
-  Version saved;                 ///< up to here its long windows were written by `Gossip::save`
+  Version saved;                 ///< up to here its long windows were written by `DeltaSaver`
   bool is_held = false;          ///< live counts of it are held here; never true for row 0
   Instant behind_since = never;  ///< since when a peer is known to hold more; never: no peer does
 
@@ -179,6 +179,11 @@ class OriginTable {
   /// Null if unknown.
   Origin* find(OriginId id);
   const Origin* find(OriginId id) const;
+  /// The watermark of an origin; 0 if it is unknown.
+  Version held_of(OriginId id) const {
+    const Origin* origin = find(id);
+    return origin == nullptr ? Version{} : origin->watermark;
+  }
   Origin& operator[](OriginIndex index) { return rows_[index.value]; }
   const Origin& operator[](OriginIndex index) const { return rows_[index.value]; }
 

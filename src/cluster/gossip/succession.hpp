@@ -18,7 +18,7 @@
 /// A right that no peer can take is saved, and what is saved can be copied. So such a right is only a *claim*
 /// at first: the node names it while it joins, and drops it unless every listed node has answered and none
 /// contests it. Two nodes that count under one origin nevertheless both go back to their own as soon as they
-/// notice it (`Gossip::end_clash`).
+/// notice it (`LongWindows::end_clash`).
 ///
 /// A right can be lost, by a crash or a lost packet. Then the origin stays as it is until its windows end,
 /// and the next node counts under its own.

@@ -1,22 +1,20 @@
-// Sends new counts once to each far region instead of once to each node there: that traffic is paid for.
-//
-// One node there, the relay, gets the deltas as usual and passes them on. For the others they are only
-// recorded as sent, and acknowledged by their heartbeats. So what a relay loses is sent again directly, and a
-// relay that does not acknowledge is replaced. Counts for far regions also wait for each other, for a
-// sixteenth of the time that they will be on their way.
+#include "gossip/region_relay.hpp"
+
 #include <algorithm>
 #include <tuple>
 #include <utility>
 #include <vector>
 
-#include "gossip/gossip.hpp"
+#include "wire/codec.hpp"
 
 namespace starling {
 
-bool Gossip::waits_for_relay(Stream& stream, const Peer& peer, Version before, Purpose purpose, Instant now) {
+bool RegionRelay::waits_for_relay(Stream& stream, const Peer& peer, Version before, Purpose purpose,
+                                  Instant now) {
   const bool is_in_step = stream.timeouts == 0 && stream.sent >= (far_.at == never ? before : far_.before);
   stream.waits_for_relay = peer.region != 0 && peer.is_far() && peer.state == PeerState::alive &&
-                           is_in_step && !leaving_ && stream.in_flight.size() < in_flight_packets_max;
+                           is_in_step && !leaving_ &&
+                           stream.in_flight.size() < Streams::in_flight_packets_max;
   if (!stream.waits_for_relay) return false;
   if (far_.at == never) far_.before = before;
   far_.at = std::min(far_.at, std::max(now, far_.last_at + peer.rtt_least / 32));
@@ -24,7 +22,7 @@ bool Gossip::waits_for_relay(Stream& stream, const Peer& peer, Version before, P
   return true;
 }
 
-void Gossip::push_to_regions(Instant now, Effects& effects) {
+void RegionRelay::push_to_regions(Instant now, Effects& effects) {
   if (far_.at > now) return;
   const FarPush push = std::exchange(far_, {.last_at = now});
   struct Member {
@@ -32,14 +30,14 @@ void Gossip::push_to_regions(Instant now, Effects& effects) {
     Stream* stream;
   };
   std::vector<Member> members;
-  for (auto& [origin, stream] : streams_)
+  for (auto& [origin, stream] : streams_.all())
     if (const Peer* peer = std::exchange(stream.waits_for_relay, false) ? membership_.find(origin) : nullptr;
         peer != nullptr && peer->live())
       members.push_back({peer, &stream});
   // The first of a region is its relay: the same each time, but another one for each sender.
   const auto order = [&](const Member& each) {
     return std::tuple(each.peer->region, each.stream->sent != push.before,
-                      each.peer->origin.value ^ options_.self.value);
+                      each.peer->origin.value ^ self_.value);
   };
   std::sort(members.begin(), members.end(),
             [&](const Member& a, const Member& b) { return order(a) < order(b); });
@@ -52,17 +50,17 @@ void Gossip::push_to_regions(Instant now, Effects& effects) {
       stream.sent = relay->stream->sent;
       if (!stream.in_flight.empty() && stream.in_flight.back().patient) stream.in_flight.pop_back();
       stream.in_flight.push_back({.to = stream.sent, .patient = true});
-      arm_retransmission(stream, *member.peer, now);
+      streams_.arm_retransmission(stream, *member.peer, now);
     }
     // For a follower this sends only what the relay had no room for.
     stream.is_relay = !follows && stream.sent == push.before;
-    send_new(stream, *member.peer, push.is_urgent ? Purpose::urgent : Purpose::lazy, push.before, now,
-             effects);
+    streams_.send_new(stream, *member.peer, push.is_urgent ? Purpose::urgent : Purpose::lazy, push.before,
+                      now, effects);
     if (std::exchange(stream.is_relay, false)) relay = &member;
   }
 }
 
-void Gossip::pass_on(const wire::Delta& delta, Instant now, Effects& effects) {
+void RegionRelay::pass_on(const wire::Delta& delta, Instant now, Effects& effects) {
   const Purpose purpose = delta.patient ? Purpose::lazy : Purpose::urgent;
   // Groups of a forged packet may share their bytes, so that it does not fit when it is written again.
   wire::DeltaSize size(delta.from);
@@ -76,7 +74,7 @@ void Gossip::pass_on(const wire::Delta& delta, Instant now, Effects& effects) {
   for (const auto& [origin, peer] : membership_.peers())
     if (peer.live() && peer.can(wire::Feature::regions) && origin != delta.origin &&
         (peer.is_near() || (peer.region != 0 && peer.region == membership_.region())))
-      send_delta(passed, peer, purpose, effects);
+      streams_.send_delta(passed, peer, purpose, effects);
 }
 
 }  // namespace starling

@@ -1,8 +1,9 @@
-// The outputs of Gossip: flushes, acks and retransmissions.
-#include <algorithm>
+#include "gossip/streams.hpp"
 
-#include "base/check.hpp"
-#include "gossip/gossip.hpp"
+#include <algorithm>
+#include <chrono>
+#include <cstdint>
+#include <vector>
 
 namespace starling {
 namespace {
@@ -16,78 +17,24 @@ constexpr Duration ack_slack = milliseconds(12);
 constexpr Duration retransmit_min = milliseconds(60);
 constexpr Duration retransmit_max = milliseconds(2000);
 constexpr std::uint32_t backoff_doublings_max = 5;
-/// About as many counts fit into a delta.
-constexpr std::size_t entries_per_datagram = 56;
 
 }  // namespace
 
-void Gossip::flush_urgent(Instant now, Effects& effects) {
-  watchers_.send(now, effects);
-  if (queue_.urgent_at() <= now && now < pace_.next()) queue_.postpone_urgent(pace_.next());
-  if (queue_.urgent_at() <= now && !outbox_.may_send(Purpose::urgent, now))
-    queue_.postpone_urgent(outbox_.next(Purpose::urgent));
-  due_.clear();
-  queue_.take_urgent(now, due_);
-  if (due_.empty()) return;
-  // A packet goes to each peer anyway. Hits of buckets that go with it cause no alarm later, which would cost
-  // another one. Those of windows stay: each would make all other nodes that hold hits repeat their hints.
-  const auto is_of_bucket = [this](CounterRow counter) {
-    wire::DeltaEntry entry;
-    store_.read(counter, own_origin, entry);
-    return entry.label.kind() == RowKind::bucket_hits;
-  };
-  if (Watchers::are_worthwhile(membership_.nodes_count(), membership_))
-    queue_.take_held(saturating_sub(entries_per_datagram / 3, due_.size()), is_of_bucket, due_);
-  ++counts_.urgent_flushes;
-  pace_.on_flush(streams_.size(), streams_.size(), now);
-  send_due(Purpose::urgent, now, effects);
+void Streams::push(Stream& stream, Peer& peer, Purpose purpose, Version before, Instant now,
+                   Effects& effects) {
+  const Version sent = stream.sent;
+  send_new(stream, peer, purpose, before, now, effects);
+  if (stream.sent > sent && stream.timeouts == 0) peer.flushed_at = now;
+  if (purpose != Purpose::urgent || stream.sent > before) return;
+  // This peer is still being sent older counts. Urgent ones do not wait behind them: the peer merges them
+  // on receipt. They are not recorded as sent, so they are sent again in version order.
+  const DeltaPager::Range range{.from_min = before, .sent = before, .to = origins_[own_origin].watermark};
+  DeltaCache::Told& told = delta_cache_.newest(origins_[own_origin].log, range);
+  if (told.fits) tell(told, stream, peer, purpose, effects);
 }
 
-void Gossip::flush_lazy(Instant now, Effects& effects) {
-  if (queue_.lazy_at() <= now && !outbox_.may_send(Purpose::lazy, now))
-    queue_.postpone_lazy(outbox_.next(Purpose::lazy));
-  std::size_t counters_max = PublishQueue::lazy_per_turn_max;
-  if (!streams_.empty())
-    counters_max = std::clamp(outbox_.datagrams_max(Purpose::lazy) / streams_.size() * entries_per_datagram,
-                              entries_per_datagram, counters_max);
-  due_.clear();
-  queue_.take_due(now, due_, counters_max);
-  if (due_.empty() && (long_due_.empty() || !succession_.decided())) return;
-  ++counts_.lazy_flushes;
-  send_due(Purpose::lazy, now, effects);
-}
-
-void Gossip::send_due(Purpose purpose, Instant now, Effects& effects) {
-  const Version before = origins_[own_origin].watermark;
-  publish(due_, now);
-  push_to_all(before, purpose, now, effects);
-  push_continued(purpose, now, effects);
-}
-
-void Gossip::send_urgent(Instant now, Effects& effects) {
-  flush_urgent(now, effects);
-  tick_streams(now, effects);
-}
-
-void Gossip::push_to_all(Version before, Purpose purpose, Instant now, Effects& effects) {
-  for (auto& [origin, stream] : streams_) {
-    Peer* peer = membership_.find(origin);
-    if (peer == nullptr || !peer->live()) continue;
-    if (waits_for_relay(stream, *peer, before, purpose, now)) continue;
-    const Version sent = stream.sent;
-    send_new(stream, *peer, purpose, before, now, effects);
-    if (stream.sent > sent && stream.timeouts == 0) peer->flushed_at = now;
-    if (purpose != Purpose::urgent || stream.sent > before) continue;
-    // This peer is still being sent older counts. Urgent ones do not wait behind them: the peer merges them
-    // on receipt. They are not recorded as sent, so they are sent again in version order.
-    const DeltaPager::Range range{.from_min = before, .sent = before, .to = origins_[own_origin].watermark};
-    DeltaCache::Told& told = delta_cache_.newest(origins_[own_origin].log, range);
-    if (told.fits) tell(told, stream, *peer, purpose, effects);
-  }
-}
-
-void Gossip::send_new(Stream& stream, const Peer& peer, Purpose purpose, Version before, Instant now,
-                      Effects& effects) {
+void Streams::send_new(Stream& stream, const Peer& peer, Purpose purpose, Version before, Instant now,
+                       Effects& effects) {
   if (stream.waits_for_relay && purpose == Purpose::catch_up) return;
   const Origin& self = origins_[own_origin];
   bool pending = false;
@@ -112,8 +59,19 @@ void Gossip::send_new(Stream& stream, const Peer& peer, Purpose purpose, Version
   if (pending) arm_retransmission(stream, peer, now);
 }
 
-void Gossip::tell(DeltaCache::Told& told, Stream& stream, const Peer& peer, Purpose purpose,
-                  Effects& effects) {
+void Streams::resend_unacked(Instant now, Effects& effects) {
+  for (auto& [origin, stream] : streams_) {
+    const Peer* peer = membership_.find(origin);
+    if (peer == nullptr || !peer->live()) continue;
+    // Peers may delay the acks of packets in flight. Sent again as urgent, the counts are acknowledged soon.
+    stream.sent = stream.acked;
+    stream.in_flight.clear();
+    send_new(stream, *peer, Purpose::urgent, Version{}, now, effects);
+  }
+}
+
+void Streams::tell(DeltaCache::Told& told, Stream& stream, const Peer& peer, Purpose purpose,
+                   Effects& effects) {
   if (stream.is_relay || (!stream.has_roster && has_counts_for_export(told.delta))) {
     wire::Delta delta = told.delta;
     if (stream.is_relay) delta.relay = wire::Relay::wanted;
@@ -121,20 +79,20 @@ void Gossip::tell(DeltaCache::Told& told, Stream& stream, const Peer& peer, Purp
     return send_delta(delta, peer, purpose, effects);
   }
   counts_.entries_sent += told.delta.entries.size();
-  outbox_.send_encoded(delta_cache_.encode(told, outbox_.encoder(), peer.origin, held_of(peer.origin),
-                                           purpose == Purpose::lazy),
+  outbox_.send_encoded(delta_cache_.encode(told, outbox_.encoder(), peer.origin,
+                                           origins_.held_of(peer.origin), purpose == Purpose::lazy),
                        peer.sync, purpose, effects);
   stream.on_acked();  // the delta carried the ack
 }
 
-bool Gossip::has_counts_for_export(const wire::Delta& delta) const {
+bool Streams::has_counts_for_export(const wire::Delta& delta) const {
   constexpr std::uint32_t day_s = 24 * 3600;  // no calendar period has a shorter window
   return std::any_of(delta.entries.begin(), delta.entries.end(), [this](const wire::DeltaEntry& entry) {
     return entry.window_s > day_s && store_.is_kept_for_export(entry);
   });
 }
 
-void Gossip::send_delta(wire::Delta& delta, const Peer& peer, Purpose purpose, Effects& effects) {
+void Streams::send_delta(wire::Delta& delta, const Peer& peer, Purpose purpose, Effects& effects) {
   if (has_counts_for_export(delta)) [[unlikely]] {
     const auto stream = streams_.find(peer.origin);
     if (stream == streams_.end() || !stream->second.has_roster) {
@@ -145,28 +103,44 @@ void Gossip::send_delta(wire::Delta& delta, const Peer& peer, Purpose purpose, E
       return send_delta(rest, peer, purpose, effects);
     }
   }
-  delta.sender = options_.self;
+  delta.sender = self_;
   delta.recipient = peer.origin;
   delta.patient = purpose == Purpose::lazy;
-  delta.ack = held_of(peer.origin);
+  delta.ack = origins_.held_of(peer.origin);
   counts_.entries_sent += delta.entries.size();
   outbox_.send(delta, peer.sync, purpose, effects);
 }
 
-Version Gossip::held_of(OriginId id) const {
-  const Origin* origin = origins_.find(id);
-  return origin == nullptr ? Version{} : origin->watermark;
+void Streams::broadcast(wire::Delta& delta, Purpose purpose, Effects& effects) {
+  for (const auto& [id, stream] : streams_) {
+    const Peer* peer = membership_.find(id);
+    if (peer != nullptr && peer->live()) send_delta(delta, *peer, purpose, effects);
+  }
 }
 
-void Gossip::send_ack(Stream& stream, const Peer& peer, Effects& effects) {
+void Streams::send_ack(Stream& stream, const Peer& peer, Effects& effects) {
   delta_.entries.clear();
-  delta_.origin = options_.self;
+  delta_.origin = self_;
   delta_.from = delta_.to = Version{};
   send_delta(delta_, peer, Purpose::ack, effects);
   stream.on_acked();
 }
 
-void Gossip::arm_retransmission(Stream& stream, const Peer& peer, Instant now) {
+void Streams::on_ack(Stream& stream, const Peer& peer, Version ack, Instant now, Effects& effects) {
+  if (ack <= stream.acked || ack > origins_[own_origin].watermark) return;
+  stream.acked = ack;
+  stream.sent = std::max(stream.sent, ack);
+  stream.timeouts = 0;
+  while (!stream.in_flight.empty() && stream.in_flight.front().to <= ack) {
+    stream.in_flight.pop_front();
+    if (stream.sent < origins_[own_origin].watermark) stream.window.on_arrived(1);
+  }
+  stream.retransmit_at = never;
+  if (!stream.in_flight.empty()) arm_retransmission(stream, peer, now);
+  send_new(stream, peer, Purpose::catch_up, Version{}, now, effects);
+}
+
+void Streams::arm_retransmission(Stream& stream, const Peer& peer, Instant now) {
   const bool patient =
       !stream.in_flight.empty() && std::all_of(stream.in_flight.begin(), stream.in_flight.end(),
                                                [](const Stream::InFlight& packet) { return packet.patient; });
@@ -183,7 +157,7 @@ void Gossip::arm_retransmission(Stream& stream, const Peer& peer, Instant now) {
 
 /// Schedules the next deadline of the stream. If a deadline moves later or disappears, its entry stays; when
 /// its time comes, there is nothing to do.
-void Gossip::watch(OriginId origin, Stream& stream) {
+void Streams::watch(OriginId origin, Stream& stream) {
   const Instant due = std::min(stream.retransmit_at, stream.ack_at);
   if (due >= stream.watched) return;
   if (stream.watched != never) watched_.erase({stream.watched, origin});
@@ -191,8 +165,7 @@ void Gossip::watch(OriginId origin, Stream& stream) {
   stream.watched = due;
 }
 
-void Gossip::tick_streams(Instant now, Effects& effects) {
-  push_to_regions(now, effects);
+void Streams::on_tick(Instant now, Effects& effects) {
   const Instant soon = now + ack_slack;
   while (!watched_.empty() && watched_.begin()->first <= soon) {
     const auto [due, origin] = *watched_.begin();
@@ -223,21 +196,6 @@ void Gossip::tick_streams(Instant now, Effects& effects) {
       }
     }
     watch(origin, stream);
-  }
-}
-
-void Gossip::begin_leave(Instant now, Effects& effects) {
-  leaving_ = true;
-  succession_.decide([](const wire::Bequest&) { return false; });
-  publish_everything(now);
-  push_continued(Purpose::urgent, now, effects);
-  for (auto& [origin, stream] : streams_) {
-    const Peer* peer = membership_.find(origin);
-    if (peer == nullptr || !peer->live()) continue;
-    // Peers may delay the acks of packets in flight. Sent again as urgent, the counts are acknowledged soon.
-    stream.sent = stream.acked;
-    stream.in_flight.clear();
-    send_new(stream, *peer, Purpose::urgent, Version{}, now, effects);
   }
 }
 

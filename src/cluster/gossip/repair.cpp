@@ -1,8 +1,9 @@
-// The repair part of Gossip: gets the counts of an origin from another peer when the origin itself cannot
-// deliver them.
-#include <algorithm>
+#include "gossip/repair.hpp"
 
-#include "gossip/gossip.hpp"
+#include <algorithm>
+#include <chrono>
+#include <cstddef>
+#include <optional>
 
 namespace starling {
 namespace {
@@ -19,32 +20,18 @@ constexpr Duration pull_patience_max = milliseconds(2000);
 
 }  // namespace
 
-void Gossip::compose(OriginId to, Instant now, wire::Heartbeat& heartbeat) {
-  heartbeat.version = origins_[own_origin].watermark;
-  compose_bequests(to, heartbeat);
+void Repair::list_holdings(OriginId to, Stream& stream, wire::Heartbeat& heartbeat) const {
   const Origin* origin = origins_.find(to);
-  heartbeat.ack = origin == nullptr ? Version{} : origin->watermark;
-  const auto stream = streams_.find(to);
-  if (stream == streams_.end()) {
-    heartbeat.lists_holdings = false;
-    return;
-  }
-  stream->second.on_acked();
-  heartbeat.wants_holdings = now < lags_until_ || catch_up_.wants_holdings(to);
-  if (const Duration overdue = queue_.overdue(now); overdue > Egress::depth)
-    heartbeat.overdue_ms =
-        static_cast<std::uint32_t>(std::min<Duration>(overdue, std::chrono::hours(24)) / milliseconds(1));
-  if (!heartbeat.lists_holdings) return;
   const std::size_t rows = origins_.rows_count();
   const std::size_t count = origins_.held_count() - (origin != nullptr && origin->is_held ? 1 : 0);
   heartbeat.holdings_count = static_cast<std::uint32_t>(count);
-  std::size_t& next = stream->second.holdings_next;
+  std::size_t& next = stream.holdings_next;
   const std::size_t wanted = std::min(count, heartbeat.holdings_max());
   const auto list = [&](const Origin& held) {
     heartbeat.holdings.push_back(wire::Holding{held.id, held.whole(), held.log.hash_above(held.whole())});
   };
   // The peer may wait for this before it leaves.
-  const Origin* continued = wanted == 0 ? nullptr : origins_.find(stream->second.counts_as);
+  const Origin* continued = wanted == 0 ? nullptr : origins_.find(stream.counts_as);
   if (continued != nullptr && !continued->is_held) continued = nullptr;
   if (continued != nullptr) list(*continued);
   while (heartbeat.holdings.size() < wanted) {
@@ -55,36 +42,24 @@ void Gossip::compose(OriginId to, Instant now, wire::Heartbeat& heartbeat) {
   }
 }
 
-void Gossip::on_holdings(const Peer& peer, const wire::Heartbeat& heartbeat, Instant now, Effects& effects) {
-  for (const wire::Holding& holding : heartbeat.holdings) {
-    if (holding.origin == options_.self || holding.origin == OriginId{}) continue;
-    const auto index = origins_.intern(holding.origin);
-    if (!index) return;
-    if (*index == continued_) {
-      const auto stream = streams_.find(peer.origin);
-      if (stream != streams_.end()) stream->second.continued_held = holding.watermark;
-      const Version published = origins_[continued_].watermark;
-      if (holding.watermark < published || (holding.watermark == published && holding.beyond == 0)) continue;
-      end_clash(peer.origin, now);
-    }
-    Origin& origin = origins_[*index];
-    const Peer* itself = membership_.find(holding.origin);
-    const bool live = itself != nullptr && itself->live();
-    if (holding.watermark <= origin.watermark) {
-      if (live || origin.pull_until > now || !may_hold_more(origin, holding)) continue;
-      const std::uint64_t ours = origin.log.hash_above(origin.watermark);
-      const Version reached = origin.differences.reached(holding.beyond);
-      pull(origin, peer, std::max(origin.watermark, reached), now, effects);
-      origin.pull_theirs = holding.beyond;
-      origin.pull_ours = ours;
-      continue;
-    }
-    if (live && itself->state == PeerState::alive) {
-      if (origin.behind_since == never) origin.behind_since = now;
-      if (now - origin.behind_since < repair_delay) continue;
-    }
-    pull(origin, peer, origin.watermark, now, effects);
+void Repair::on_holding(Origin& origin, const Peer& peer, const wire::Holding& holding, Instant now,
+                        Effects& effects) {
+  const Peer* itself = membership_.find(holding.origin);
+  const bool live = itself != nullptr && itself->live();
+  if (holding.watermark <= origin.watermark) {
+    if (live || origin.pull_until > now || !may_hold_more(origin, holding)) return;
+    const std::uint64_t ours = origin.log.hash_above(origin.watermark);
+    const Version reached = origin.differences.reached(holding.beyond);
+    pull(origin, peer, std::max(origin.watermark, reached), now, effects);
+    origin.pull_theirs = holding.beyond;
+    origin.pull_ours = ours;
+    return;
   }
+  if (live && itself->state == PeerState::alive) {
+    if (origin.behind_since == never) origin.behind_since = now;
+    if (now - origin.behind_since < repair_delay) return;
+  }
+  pull(origin, peer, origin.watermark, now, effects);
 }
 
 /// True if the peer may hold counts beyond a gap that this node does not hold.
@@ -93,14 +68,14 @@ void Gossip::on_holdings(const Peer& peer, const wire::Heartbeat& heartbeat, Ins
 /// different nodes. The counts beyond the gaps are exchanged all the same. Nodes compare them by a hash,
 /// which shows that two nodes differ, but not which one holds more. A node that had to refuse an entry may
 /// stay different. So the same difference is not asked about without end (`Differences`).
-bool Gossip::may_hold_more(Origin& origin, const wire::Holding& holding) const {
+bool Repair::may_hold_more(Origin& origin, const wire::Holding& holding) const {
   if (holding.beyond == 0) return false;
   const std::uint64_t ours = origin.log.hash_above(origin.watermark);
   if (holding.beyond == ours || holding.beyond == origin.log.hash_above(holding.watermark)) return false;
   return origin.differences.worth_asking(holding.beyond, ours);
 }
 
-void Gossip::after_pulled(Origin& origin, const wire::Delta& delta, Instant now, Effects& effects) {
+void Repair::after_pulled(Origin& origin, const wire::Delta& delta, Instant now, Effects& effects) {
   const OriginId sender = delta.sender;
   if (origin.pulled_from != sender || origin.pull_packets_left == 0) return;
   const std::uint64_t theirs = origin.pull_theirs;
@@ -120,7 +95,7 @@ void Gossip::after_pulled(Origin& origin, const wire::Delta& delta, Instant now,
   origin.pull_theirs = theirs;
 }
 
-void Gossip::pull(Origin& origin, const Peer& from, Version after, Instant now, Effects& effects) {
+void Repair::pull(Origin& origin, const Peer& from, Version after, Instant now, Effects& effects) {
   if (origin.pull_until > now) return;  // a peer was asked and may still answer
   // The next heartbeat with holdings leads to a new attempt.
   if (!outbox_.may_send(Purpose::repair, now)) return;
@@ -134,7 +109,7 @@ void Gossip::pull(Origin& origin, const Peer& from, Version after, Instant now, 
   origin.pull_theirs = 0;
   // The upper bound matters: a slow round trip on a congested link must not block repair for half a minute.
   origin.pull_until = now + std::clamp(2 * from.rtt_bound(), pull_patience_min, pull_patience_max);
-  const wire::Pull pull{.sender = options_.self,
+  const wire::Pull pull{.sender = self_,
                         .recipient = from.origin,
                         .origin = origin.id,
                         .from = after,
@@ -142,10 +117,10 @@ void Gossip::pull(Origin& origin, const Peer& from, Version after, Instant now, 
   outbox_.send(pull, from.sync, Purpose::repair, effects);
 }
 
-Result<void> Gossip::on_pull(const wire::Pull& pull, const Address& from_address, Instant now,
+Result<void> Repair::on_pull(const wire::Pull& pull, const Address& from_address, Instant now,
                              Effects& effects) {
   const Peer* peer = membership_.find(pull.sender);
-  if (peer == nullptr || !peer->live() || pull.recipient != options_.self ||
+  if (peer == nullptr || !peer->live() || pull.recipient != self_ ||
       !membership_.speaks_from(pull.sender, from_address))
     return fail(ErrorCode::unknown_sender);
   const std::optional<OriginIndex> index = origins_.index_of(pull.origin);
@@ -165,7 +140,7 @@ Result<void> Gossip::on_pull(const wire::Pull& pull, const Address& from_address
     delta_.origin = pull.origin;
     delta_.partial = beyond;
     from = delta_.to;
-    send_delta(delta_, *peer, Purpose::repair, effects);
+    streams_.send_delta(delta_, *peer, Purpose::repair, effects);
   }
   delta_.partial = false;
   return {};

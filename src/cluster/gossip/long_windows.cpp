@@ -1,14 +1,15 @@
-// The part of Gossip that publishes counts of long windows, under the origin that this node continues.
-#include <algorithm>
-#include <utility>
-#include <vector>
+#include "gossip/long_windows.hpp"
 
-#include "gossip/gossip.hpp"
+#include <algorithm>
+#include <cstdint>
+#include <utility>
+
+#include "gossip/repair.hpp"
 
 namespace starling {
 
-void Gossip::publish_long(Instant now) {
-  if (!succession_.decided()) return;
+void LongWindows::publish(Instant now) {
+  if (!can_publish()) return;
   // While this node was joining, a counter may have become due several times.
   std::sort(long_due_.begin(), long_due_.end());
   long_due_.erase(std::unique(long_due_.begin(), long_due_.end()), long_due_.end());
@@ -25,7 +26,7 @@ void Gossip::publish_long(Instant now) {
   if (continued_ != own_origin) origins_.note_held(continued_);
 }
 
-void Gossip::push_continued(Purpose purpose, Instant now, Effects& effects) {
+void LongWindows::push_continued(Purpose purpose, Instant now, Effects& effects) {
   if (continued_ == own_origin) return;
   const Origin& origin = origins_[continued_];
   while (continued_sent_ < origin.watermark) {
@@ -37,25 +38,18 @@ void Gossip::push_continued(Purpose purpose, Instant now, Effects& effects) {
     delta_.origin = origin.id;
     delta_.partial = false;
     continued_sent_ = delta_.to;
-    broadcast(purpose, effects);
+    streams_.broadcast(delta_, purpose, effects);
   }
 }
 
-void Gossip::broadcast(Purpose purpose, Effects& effects) {
-  for (const auto& [id, stream] : streams_) {
-    const Peer* peer = membership_.find(id);
-    if (peer != nullptr && peer->live()) send_delta(delta_, *peer, purpose, effects);
-  }
-}
-
-void Gossip::choose_origin() {
+void LongWindows::choose_origin(const CatchUp& catch_up) {
   // Not before the join has ended: the files have only the long windows, and a peer may hold short ones.
   for (const wire::Bequest& right : succession_.claims())
     if (Origin* origin = origins_.find(right.origin))
       origin->watermark = std::max(origin->watermark, right.version);
   succession_.check(
-      [this](const wire::Bequest& right) { return is_contested(right); },
-      !membership_.has_neighborhood() || (membership_.everybody_listed_is_here() && catch_up_.is_complete()));
+      [&](const wire::Bequest& right) { return is_contested(right, catch_up); },
+      !membership_.has_neighborhood() || (membership_.everybody_listed_is_here() && catch_up.is_complete()));
   succession_.decide([this](const wire::Bequest& right) { return is_whole(right); });
   const auto& continued = succession_.continued();
   const auto index = continued ? origins_.index_of(continued->origin) : std::nullopt;
@@ -64,76 +58,72 @@ void Gossip::choose_origin() {
   continued_sent_ = origins_[*index].watermark;
 }
 
-bool Gossip::is_contested(const wire::Bequest& right) const {
+bool LongWindows::is_contested(const wire::Bequest& right, const CatchUp& catch_up) const {
   const Origin* origin = origins_.find(right.origin);
   if (origin != nullptr &&
-      std::max({origin->watermark, origin->log.newest(), catch_up_.target_of(right.origin)}) > right.version)
+      std::max({origin->watermark, origin->log.newest(), catch_up.target_of(right.origin)}) > right.version)
     return true;
   // A peer may hold later versions beyond a gap, as it does with all that it has read from files.
   if (origin != nullptr && origin->pull_theirs != 0 && origin->pull_packets_left == origin->pull_packets)
     return true;
-  return std::any_of(streams_.begin(), streams_.end(), [&](const auto& item) {
+  return std::ranges::any_of(streams_.all(), [&](const auto& item) {
     const Peer* peer = membership_.find(item.first);
     return item.second.counts_as == right.origin && peer != nullptr && peer->live();
   });
 }
 
-void Gossip::look_for_clash(OriginIndex index, const wire::Delta& delta, Instant now) {
-  if (index == continued_ && delta.to > origins_[index].watermark) end_clash(delta.sender, now);
-}
-
 /// The two nodes have given the same versions to different counts, so neither watermarks nor hashes show who
 /// lacks what. Therefore each gives its counts new versions, far beyond a gap and at a distance of its own.
 /// There they spread like the last counts of a killed node.
-void Gossip::end_clash(OriginId witness, Instant now) {
+std::vector<wire::DeltaEntry> LongWindows::end_clash(OriginId witness) {
   constexpr std::uint64_t distances_count = 65'521;
   constexpr std::uint64_t distance_step = std::uint64_t{1} << 26;
   const Version inherited = succession_.continued().value_or(wire::Bequest{}).version;
   succession_.renounce();
   const OriginIndex index = std::exchange(continued_, own_origin);
   Origin& origin = origins_[index];
-  std::uint64_t next = origin.watermark.value + (1 + options_.self.value % distances_count) * distance_step;
+  std::uint64_t next = origin.watermark.value + (1 + self_.value % distances_count) * distance_step;
   std::vector<wire::DeltaEntry> entries;
   origin.log.ascend(inherited, [&](Version, CounterRow counter) {
     if (++next > version_max.value) return false;
     store_.read(counter, index, entries.emplace_back(wire::DeltaEntry{.version = Version{next}}));
     return true;
   });
-  (void)join(index, entries, now);  // cannot fail: the shares exist
   origin.watermark = inherited;
   clash_ = Clash{.origin = origin.id, .witness = witness, .sent = inherited};
+  return entries;
 }
 
-void Gossip::push_clashed(Instant now, Effects& effects) {
+void LongWindows::push_clashed(Instant now, Effects& effects) {
   if (!clash_) return;
   Clash& clash = *clash_;
   const std::optional<OriginIndex> index = origins_.index_of(clash.origin);
   for (std::uint32_t packet = 0; index && clash.sent < origins_[*index].log.newest(); ++packet) {
-    if (packet == pull_packets_min || !outbox_.may_send(Purpose::repair, now)) return;
+    if (packet == Repair::pull_packets_min || !outbox_.may_send(Purpose::repair, now)) return;
     const PublishLog& log = origins_[*index].log;
     pager_.fill_page(log, *index, clash.sent, log.newest(), delta_);
     delta_.origin = clash.origin;
     delta_.partial = true;
     clash.sent = delta_.to;
-    broadcast(Purpose::repair, effects);
+    streams_.broadcast(delta_, Purpose::repair, effects);
     delta_.partial = false;
   }
   effects.notify(Notice{.kind = Notice::Kind::own_origin_from_afar, .peer = clash.witness});
   clash_.reset();
 }
 
-bool Gossip::is_whole(const wire::Bequest& right) const {
+bool LongWindows::is_whole(const wire::Bequest& right) const {
   const Origin* origin = origins_.find(right.origin);
   const Peer* peer = membership_.find(right.origin);
   return origin != nullptr && origin->whole() >= right.version && (peer == nullptr || !peer->live());
 }
 
-void Gossip::inherit(const wire::Bequest& right) {
+void LongWindows::inherit(const wire::Bequest& right) {
   const auto index = origins_.intern(right.origin);
   if (index && *index != own_origin) succession_.claim(right);
 }
 
-void Gossip::compose_bequests(OriginId to, wire::Heartbeat& heartbeat) {
+void LongWindows::compose_bequests(OriginId to, wire::Heartbeat& heartbeat) {
   heartbeat.heirship = succession_.heirship();
   heartbeat.counts_as = continued_ == own_origin ? succession_.claimed() : origins_[continued_].id;
   heartbeat.bequests.clear();
@@ -147,13 +137,13 @@ void Gossip::compose_bequests(OriginId to, wire::Heartbeat& heartbeat) {
 }
 
 /// Gives each right to one peer that stays, first to those that join and want one.
-void Gossip::divide_estate() {
+void LongWindows::divide_estate() {
   has_ended_ = true;
   const bool has_counted = continued_ != own_origin || has_counted_long_;
   estate_ = succession_.end(has_counted ? std::optional(origins_[continued_].watermark) : std::nullopt);
   std::vector<OriginId> heirs;
   for (const wire::Heirship wanted : {wire::Heirship::wants, wire::Heirship::knows}) {
-    for (const auto& [id, stream] : streams_) {
+    for (const auto& [id, stream] : streams_.all()) {
       const Peer* peer = membership_.find(id);
       const bool stays = peer != nullptr && peer->live() && peer->node_state <= wire::NodeState::ready;
       if (stays && stream.heirship == wanted) heirs.push_back(id);

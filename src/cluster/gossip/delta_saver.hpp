@@ -1,0 +1,40 @@
+/// Writes counts for a later run of this node. They are the same deltas that nodes send, so there is one
+/// format, and merging them cannot count anything twice.
+#pragma once
+
+#include <cstddef>
+#include <functional>
+#include <span>
+
+#include "base/ids.hpp"
+#include "gossip/origin_table.hpp"
+#include "gossip/store.hpp"
+#include "wire/codec.hpp"
+#include "wire/messages.hpp"
+
+namespace starling {
+
+class DeltaSaver {
+ public:
+  /// Both must outlive this.
+  DeltaSaver(OriginId self, const GossipStore& store, OriginTable& origins)
+      : self_(self), store_(store), origins_(origins) {}
+
+  /// Receives datagrams, as this node would send them.
+  using Write = std::function<void(std::span<const std::byte>)>;
+  /// Writes the counts of all origins that are new since the last call, as plain deltas that claim nothing,
+  /// as far as `GossipStore::is_saved` wants them. Looks at about `entries_max` counts, and returns
+  /// false if there are more: call it again.
+  bool save(wire::Encoder& plain, std::size_t entries_max, const Write& write);
+  /// The next calls write everything again.
+  void save_anew();
+
+ private:
+  OriginId self_;
+  const GossipStore& store_;
+  OriginTable& origins_;
+  std::size_t save_next_ = 0;  // row of the origin table that `save` continues with
+  wire::Delta delta_;          // scratch
+};
+
+}  // namespace starling
