@@ -11,12 +11,10 @@ if grpcpp_dep.found()
   bench_programs += executable('bare_grpcpp', 'bare_grpcpp.cpp', dependencies: grpcpp_dep)
 endif
 
-# By hand: what a seal costs.
-by_hand = [executable('seal_cost', 'seal_cost.cpp', dependencies: [wire_dep, sodium_dep], build_by_default: false)]
-
 # What core and gossip cost, by google-benchmark: `ninja -C build-release tests/bench/core_bench`.
 benchmark_dep = dependency('benchmark', required: false)
 one_by_one = ['unity=off']  # the files use the same names for their own numbers
+by_hand = []
 if benchmark_dep.found()
   by_hand += executable('core_bench',
     'core_decide.cpp',
@@ -36,4 +34,5 @@ if benchmark_dep.found()
     dependencies: [engine_dep, rules_file_dep, flatbuffers_dep, sodium_dep, benchmark_dep], override_options: one_by_one,
     build_by_default: false)
 endif
-alias_target('microbenchmarks', by_hand)
+# An alias needs a target also where google-benchmark is missing.
+alias_target('microbenchmarks', bench_programs + by_hand)

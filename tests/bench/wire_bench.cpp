@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <cstring>
 #include <numeric>
+#include <optional>
 #include <vector>
 
 #include "callers/roster.hpp"
@@ -308,6 +309,25 @@ void seal_open(benchmark::State& state, std::size_t body_bytes) {
   state.counters["ratio_to_libsodium"] = ratios[ratios.size() / 2];
 }
 
+/// What a forged packet costs its receiver, beside a real one. `forged_at`: the byte that is wrong.
+void unseal(benchmark::State& state, std::optional<std::size_t> forged_at) {
+  STARLING_CHECK(sodium_init() >= 0);
+  const Packet body(static_cast<std::size_t>(state.range(0)), std::byte{3});
+  Packet datagram(wire::header_bytes + wire::seal_bytes + body.size());
+  Packet out(wire::datagram_bytes_max);
+  wire::Sealer(OriginId{1}, "starling", ring()).seal(wire::Kind::delta, body, datagram);
+  wire::Unsealer unsealer("starling", ring());
+  STARLING_CHECK(unsealer.open(datagram, out, Instant{}).has_value());  // so the sender's subkey is known
+  if (forged_at) datagram[*forged_at] ^= std::byte{1};
+  for (auto _ : state) STARLING_CHECK(unsealer.open(datagram, out, Instant{}).has_value() == !forged_at);
+}
+
+void derive_subkey(benchmark::State& state) {
+  STARLING_CHECK(sodium_init() >= 0);
+  const auto keys = ring().keys;
+  for (auto _ : state) benchmark::DoNotOptimize(wire::derive_subkey(keys[0], OriginId{1}, "starling"));
+}
+
 // N nodes: all others tell, so a counter has N origins.
 BENCHMARK_CAPTURE(join, k10, Setup{})->Name("join/delta/10k_counters_10_nodes")->UseManualTime();
 BENCHMARK_CAPTURE(join, k10_n3, Setup{.peers = 2, .tellers = 2})
@@ -344,6 +364,11 @@ BENCHMARK_CAPTURE(encode, m1, 1'000'000)->Name("encode/full_packet/1M_counters")
 BENCHMARK_CAPTURE(seal_open, b100, 100)->Name("seal_open/100_bytes")->UseManualTime();
 BENCHMARK_CAPTURE(seal_open, b400, 400)->Name("seal_open/400_bytes")->UseManualTime();
 BENCHMARK_CAPTURE(seal_open, b1176, 1176)->Name("seal_open/1176_bytes")->UseManualTime();
+BENCHMARK_CAPTURE(unseal, real, std::nullopt)->Arg(100)->Arg(1176);
+BENCHMARK_CAPTURE(unseal, forged_key_id, 16)->Arg(100)->Arg(1176);
+BENCHMARK_CAPTURE(unseal, forged_mark, 20)->Arg(100)->Arg(1176);
+BENCHMARK_CAPTURE(unseal, forged_body, wire::sealed_header_bytes)->Arg(100)->Arg(1176);
+BENCHMARK(derive_subkey)->Name("unseal/derive_subkey");
 
 }  // namespace
 }  // namespace starling::bench
