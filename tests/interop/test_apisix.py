@@ -25,6 +25,14 @@ try:
 except ImportError:
     skip("expected python3-yaml, found none; run scripts/interop --install --only apisix")
 
+# As APISIX's ai-proxy: it marks the request, and Lua writes the answer. So nginx has no variables $upstream_*.
+ai_proxy = """
+    rewrite_by_lua_block { ngx.ctx.api_ctx = { bypass_nginx_upstream = true } }
+    content_by_lua_block {
+        ngx.header["Content-Type"] = "application/json"
+        ngx.print('{"usage": {"prompt_tokens": 120, "completion_tokens": 30}}')
+    }"""
+
 
 def phases(owner):
     return "".join(f"{plugin['phase']}_by_lua_block {{ (function() {plugin['functions'][0]} end)()() }}\n"
@@ -39,6 +47,7 @@ class Apisix(GatewayCase):
         file = yaml.safe_load((gateways / "apisix/route.yaml").read_text(encoding="utf-8"))
         routes = "".join(f"location {route['uri'].rstrip('*')} {{ {phases(route)} proxy_pass http://{self.subnet.host(9)}:{app_port}/; }}"
                          for route in file["routes"][1:])
+        routes += f"location /ai-proxy {{ {phases(file['routes'][2])} {ai_proxy} }}"
         (scratch / "site.conf").write_text(f"""
             lua_package_path "{scratch}/?.lua;{gateways}/apisix/?.lua;;";
             server {{ listen {listen}:8000; {"" if variant == "dropped" else phases(file["global_rules"][0])} {routes} }}""")
@@ -56,6 +65,13 @@ class Apisix(GatewayCase):
         node, process = self.call_each_route_twice("open")
         wait_equal("the tokens", lambda: sum(each["used"] for each in node.counters(principal="alice")), 2 * 152)
         self.assertNotIn("starling:", process.log())
+
+    def test_a_call_that_ai_proxy_makes_costs_its_tokens(self):
+        node = self.node(1, config=self.rules(rules(at_once=1)), **self.settings_beside()).wait_ready()
+        self.gateway(node)
+        with self.client() as client:
+            self.assertEqual(client.request("POST", "/ai-proxy", "alice", body="{}").status, 200)
+        wait_equal("the tokens", lambda: sum(each["used"] for each in node.counters(principal="alice")), 150)
 
     def test_calls_end_and_the_log_warns_if_apisix_drops_the_global_rule(self):
         _, process = self.call_each_route_twice("dropped")

@@ -1,7 +1,7 @@
 # APISIX asks Starling before it forwards a request. For standalone mode (conf/apisix.yaml). Use one of the three routes below.
 #
 # Tested: for `forward-auth`, the node's answers to requests in the format of this plugin; for `serverless-pre-function`, the Lua
-# file in Debian's nginx (../nginx-lua). Not tested: APISIX itself.
+# file in Debian's nginx (../nginx-lua). Only route 3 has run in APISIX itself (3.16), with and without its plugin `ai-proxy`.
 #
 # The routes with Lua wait for rules with `delay`. Set this in conf/config.yaml, or a request is forwarded even if its client has left:
 #     nginx_config: {http_server_configuration_snippet: "lua_check_client_abort on;"}

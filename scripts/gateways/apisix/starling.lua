@@ -622,9 +622,15 @@ function starling.replace_headers()
   end
 end
 
--- Kong fetches an answer that a plugin wants whole by a subrequest. The request itself then has no variables $upstream_*.
+-- Kong fetches an answer that a plugin wants whole by a subrequest, and APISIX's ai-proxy has its own HTTP client. The request itself
+-- then has no variables $upstream_*. APISIX sets its mark before our check, so also if the client then leaves during a delay.
+local function is_fetched_by_lua()
+  local context = ngx.ctx
+  return context.buffered_proxying or context.starling_passed and context.api_ctx and context.api_ctx.bypass_nginx_upstream
+end
+
 local function upstream_header(name)
-  if not ngx.ctx.buffered_proxying then return ngx.var["upstream_http_" .. name:gsub("-", "_")] end
+  if not is_fetched_by_lua() then return ngx.var["upstream_http_" .. name:gsub("-", "_")] end
   local value = ngx.header[name]
   return type(value) == "table" and value[1] or value
 end
@@ -662,7 +668,7 @@ end
 
 local function cost_of(call)
   if not call.usage then return "tokens=" .. ngx.escape_uri(upstream_header("x-tokens") or "-") end
-  if not ngx.var.upstream_addr and not ngx.ctx.buffered_proxying then return "tokens=0" end -- the server has not seen the request
+  if not ngx.var.upstream_addr and not is_fetched_by_lua() then return "tokens=0" end -- the server has not seen the request
   if not call.has_begun and ngx.status ~= client_has_left then begin_answer(call, "") end
   if call.is_read and not call.has_filter and ngx.var.body_bytes_sent ~= "0" then
     ngx.log(ngx.ERR, "starling: expected a body filter that calls `read`, found none; the tokens of the answer are not counted")
