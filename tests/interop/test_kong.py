@@ -3,6 +3,7 @@
 
 import collections
 import concurrent.futures
+import contextlib
 import itertools
 import json
 import re
@@ -14,7 +15,7 @@ import unittest
 
 from app_server import app_port
 from gateways import Backend, GatewayCase, gateways, main, skip, wait_equal, wait_until
-from gateways.case import backend_host, backend_port
+from gateways.case import backend_host, backend_port, gateway_port
 from gateways.kong import RealKong, StandInKong, consumer, http_2_port, real_kong
 from gateways.process import lua_modules, program, tree
 from gateways.service import Service
@@ -29,6 +30,9 @@ except ImportError:
 
 login = {"name": "key-auth", "config": {}}
 tokens_rule = 'rules: [{name: tokens, match: {principal: "*"}, limits: [{tokens: 450, per: year}], expected_cost: 7}]'
+model_rules = """rules:
+  - {name: input, match: {model: "*"}, limits: [{input_tokens: 1T, per: 300d}], lease: 10m}
+  - {name: output, match: {model: "*"}, limits: [{output_tokens: 1T, per: 300d}], lease: 10m}"""
 long_route = "straße-" + "x" * 130
 
 
@@ -38,6 +42,11 @@ def starling(scope=None, **config):
 
 def used(node, principal):
     return sum(each["used"] for each in node.counters(principal=principal))
+
+
+def wait_tokens(node, model, **expected):
+    """What is used or reserved under `model_rules`."""
+    wait_equal(f"the tokens of {model}", lambda: {row["rule"]: row["used"] + row["held"] for row in node.counters(model=model)}, expected)
 
 
 class KongCase(GatewayCase):
@@ -55,7 +64,8 @@ class KongCase(GatewayCase):
 
     def start(self, *plugins, vendor=False):
         if vendor:
-            self.addCleanup(Vendor(self.subnet.host(backend_host)).close)
+            self.vendor = Vendor(self.subnet.host(backend_host))
+            self.addCleanup(self.vendor.close)
         else:
             self.backend()
         paths = {"all": "/", "chat": "/chat", "chat-stream": "/chat-stream", long_route: "/long", long_route + "y": "/longer"}
@@ -81,6 +91,21 @@ class KongCase(GatewayCase):
         statuses = [self.get(target, **headers).status for _ in range(5)]
         self.assertLessEqual(set(statuses), {200, 429})
         return statuses.count(200)
+
+    @contextlib.contextmanager
+    def held_call(self, path, body, *, http_2=False, with_length=True):
+        """The vendor has the call and does not answer. Then the client leaves."""
+        (self.directory / "body").write_text(json.dumps(body))
+        command = ["curl", "--noproxy", "*", "-sX", "POST", "-H", "Content-Type: application/json",
+                   "--http2-prior-knowledge" if http_2 else "--http1.1", *(("--data-binary", "@-") if with_length else ("-T", "-")),
+                   f"http://{self.address}:{http_2_port if http_2 else gateway_port}{path}?before"]
+        count = self.vendor.waiting_count
+        with (self.directory / "body").open() as file, subprocess.Popen(command, stdin=file) as client:
+            try:
+                wait_equal("the calls at the vendor", lambda: self.vendor.waiting_count, count + 1)
+                yield
+            finally:
+                client.kill()
 
     def head_by_grpc(self):
         return subprocess.run(["curl", "--noproxy", "*", "-si", "--http2-prior-knowledge", "-X", "POST", "-H",
@@ -109,6 +134,29 @@ class Rules:
                 self.assertEqual(self.chat(target, key, Accept_Encoding=encoding).status, 200)
                 wait_equal(f"the tokens of {target}", lambda key=key: used(node, key), count * 150)
             self.assertEqual(self.chat(target, key).status, 429)
+
+    def test_a_call_reserves_its_estimate_however_its_body_and_its_model_arrive(self):
+        node = self.start_node(model_rules)
+        self.start(self.by_rules(usage=True, read_request=True), vendor=True)
+        ways = itertools.product((100, 500_000), (False, True), (False, True))  # the large body is in a file
+        for number, (words, http_2, with_length) in enumerate(ways):
+            body = {"text": "abc\n" * words, "max_tokens": 70, "model": f"m{number}"}
+            with self.held_call("/chat", body, http_2=http_2, with_length=with_length):
+                wait_tokens(node, body["model"], input=words + 7, output=70)
+            wait_tokens(node, body["model"], input=words + 7, output=0)
+        for path, model in (("/v1beta/models/g:generateContent", "g"), ("/model/arn%3Ab%2Fc/converse", "arn:b/c"),
+                            ("/openai/deployments/d/chat/completions", "d")):
+            with self.held_call(path, {"text": "word"}):
+                wait_tokens(node, model, input=2, output=1000)
+
+    def test_behind_ai_proxy_the_answer_replaces_the_estimate(self):
+        node = self.start_node(model_rules)
+        self.start(self.by_rules(usage=True, read_request=True), self.ai_proxy("chat"), self.ai_proxy("chat-stream"), vendor=True)
+        for count, target in enumerate(("/chat", "/chat-stream"), start=1):
+            body = json.dumps({"model": "m", "messages": [{"role": "user", "content": "hello"}], "stream": "stream" in target})
+            with self.client() as client:
+                self.assertEqual(client.request("POST", target, body=body, Content_Type="application/json").status, 200)
+            wait_tokens(node, "m", input=count * 120, output=count * 30)
 
     def test_usage_under_a_rule_without_a_lease_is_in_the_log(self):
         self.start_node(tokens_rule.replace(", expected_cost: 7", ""))

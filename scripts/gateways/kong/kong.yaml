@@ -20,6 +20,7 @@
 #
 # post-function runs after all other plugins, so the authenticated consumer is known. (pre-function runs before authentication.)
 # Requests that an earlier plugin answers, such as proxy-cache, are not counted. A request that passes unchecked is in the error log.
+# Behind ai-proxy, `read_request` reads the body that ai-proxy has written for the vendor, not the client's.
 # Kong runs only one post-function for a request. If you have one, also a global one, add this code to it.
 #
 # Tested with Kong 3.9.3.
