@@ -18,7 +18,7 @@ from harness import long_window
 from harness.burst import together
 from test_kong import yaml
 
-by_contract = {"standstill"}  # test_contract.py has these columns
+by_contract = {"survives", "stalls"}  # test_contract.py has this column
 reported = ("count_statuses", "at_once", "tokens")
 by_attributes = MappingProxyType({"attributes": "principal=X-Api-Key|@client_ip", "trusted_hops": "1"})
 

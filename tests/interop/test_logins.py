@@ -66,7 +66,7 @@ class Logins:
 
     def test_the_recipe_throttles_and_bans_who_keeps_flooding(self):
         window, window_s = long_window()
-        rules = printed("recipes", "Throttle, and ban who keeps flooding", "yaml")
+        rules = printed("recipes", "Throttle clients, and ban those that keep flooding", "yaml")
         self.start_with(self.rules(rules.replace("principal", self.key).replace("per: 1h}", f"per: {window}}}")), 1)
         flooder = self.client_address(1)
         self.assertEqual([self.log_in(flooder, 200).status for _ in range(50)], [200] * 5 + [429] * 45)

@@ -259,12 +259,12 @@ class WithNginx(RecipeCase):
         self.assertLessEqual(int(self.last_answer.headers["Retry-After-Ms"]), 10_000)
 
     @recipe
-    def test_throttle_and_ban_who_keeps_flooding(self):
+    def test_throttle_clients_and_ban_those_that_keep_flooding(self):
         self.start()
         self.expect_printed()
         self.expect("GET /, from 203.0.113.1  429")
         self.assertGreater(int(self.last_answer.headers["Retry-After"]), window_s)
-        with Transcript(self, "docs/recipes.md", "Throttle, and ban who keeps flooding") as guide:
+        with Transcript(self, "docs/recipes.md", "Throttle clients, and ban those that keep flooding") as guide:
             self.run_printed_command(guide)
         self.expect("GET /, from 203.0.113.1  429")  # its bucket is still empty
         self.assertLessEqual(int(self.last_answer.headers["Retry-After"]), window_s / 10)

@@ -261,7 +261,7 @@ class Points(Verifying):
         statuses = [visit("staff"), visit("staff", **self.login), visit("shop")]
         self.assertEqual(statuses, [401, self.without_node, self.without_node])
 
-    @needs("standstill")
+    @needs("stalls")
     def test_a_standstill_is_not_taken_for_a_dead_node(self):
         """The process stops just after it has asked, for longer than its timeout. The answers come just after that."""
         self.is_patient = False
