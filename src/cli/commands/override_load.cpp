@@ -188,7 +188,8 @@ int load_overrides(const LoadCall& call) {
   const auto file = read_override_file(*text, Loop::wall());
   OverrideLoad load(call);
   if (const auto planned = file ? load.plan(*file) : tl::unexpected(file.error()); !planned)
-    return complain(fmt::format("{}: {}. Nothing was changed.", printable(call.path), planned.error()));
+    return complain(fmt::format("{}: {}{} Nothing was changed.", printable(call.path), planned.error(),
+                                planned.error().ends_with('?') ? "" : "."));
   if (const auto applied = call.is_dry_run ? OverrideLoad::Outcome() : load.apply(); !applied)
     return complain(fmt::format("{}: {}. A part of the file may be loaded; run the command again.",
                                 printable(call.path), applied.error()));
