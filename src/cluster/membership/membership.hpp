@@ -265,9 +265,9 @@ class Membership {
   Inquiries inquiries_;
   OwnRegion region_;
   Foreigners foreigners_;
-  Vacancies vacancies_;               // as of the last tick
-  std::uint64_t last_clock_ns_ = 0;   // the newest clock that was sent
-  mutable Endpoint missed_;           // where `everybody_listed_is_here` last found no live node
+  Vacancies vacancies_;              // as of the last tick
+  std::uint64_t last_clock_ns_ = 0;  // the newest clock that was sent
+  mutable Endpoint missed_;          // where `everybody_listed_is_here` last found no live node
   std::uint32_t live_count_ = 0;
   std::uint32_t nodes_most_ = 1;
   std::uint64_t live_changes_ = 0;

@@ -96,12 +96,12 @@ struct Peer {
   /// The shortest round trip so far. No network takes longer than the initial value.
   Duration rtt_least = std::chrono::milliseconds(500);
   HeartbeatLoss loss;
-  std::uint32_t region = 0;       ///< as it reports (`own_region.hpp`); 0: none
-  std::uint16_t number_sent = 0;  ///< in our last heartbeat to it
+  std::uint32_t region = 0;        ///< as it reports (`own_region.hpp`); 0: none
+  std::uint16_t number_sent = 0;   ///< in our last heartbeat to it
   std::uint64_t installation = 0;  ///< as it reports; 0: none
-  std::uint32_t features = 0;     ///< likewise
-  Duration overdue{};             ///< likewise
-  bool wants_holdings = false;    ///< likewise
+  std::uint32_t features = 0;      ///< likewise
+  Duration overdue{};              ///< likewise
+  bool wants_holdings = false;     ///< likewise
   Instant next_lists{};           ///< when a heartbeat to it has addresses and holdings again, at the latest
   Instant flushed_at{};           ///< when this node has last sent it new counts
   bool was_listed = false;        ///< by DNS, at any time
