@@ -25,8 +25,12 @@ int try_input(const std::uint8_t* data, std::size_t bytes_count) {
   prices.by_currency[LimitUnit::usd].add(
       "m*", {.price = {.input = 1, .cached_input = 1, .output = limit_requests_max}, .from = ""});
   const Bill bill = bill_of(report.request().costs, usage, LimitUnits().set(), prices);
-  for (const CallCost& cost : std::span(bill.costs).subspan(report.costs_count))
-    REQUIRE_THAT(cost.hits <= hits_per_request_max && (cost.hits > 0 || !bill.lacks_price));
+  for (const CallCost& cost : std::span(bill.costs).subspan(report.costs_count)) {
+    REQUIRE_THAT(cost.hits <= hits_per_request_max);
+    // A model without a price still costs money. But a part of the tokens can be 0, as when all input is
+    // cached.
+    REQUIRE_THAT(cost.hits > 0 || !bill.lacks_price || (cost.unit && counts_tokens(*cost.unit)));
+  }
   static const KeyedHash hash("starling");
   Lease lease;
   std::string written;
