@@ -82,13 +82,20 @@ Hits Calls::running(const Holder& holder, const ClusterState& around, const Coun
   return sum;
 }
 
+Calls::KnownCosts Calls::known_costs(std::uint64_t caller, RuleTag rule, WallTime wall,
+                                     const CounterTable& counters) const {
+  const auto recent = [&](RowKind kind) {
+    const CounterId id = call_counter(hash_, {caller, rule}, kind, Window::at(wall, cost_window_s));
+    return counters.value(id) + counters.value(id.previous());
+  };
+  return {.sum = recent(RowKind::cost), .calls = recent(RowKind::known_costs)};
+}
+
 Hits Calls::mean_cost(const Holder& holder, WallTime wall, const CounterTable& counters) const {
   const auto blend = [&](std::uint64_t state, double otherwise, double weight) {
-    const auto recent = [&](RowKind kind) {
-      const CounterId id = call_counter(hash_, {state, holder.rule}, kind, Window::at(wall, cost_window_s));
-      return static_cast<double>(counters.value(id) + counters.value(id.previous()));
-    };
-    return (weight * otherwise + recent(RowKind::cost)) / (weight + recent(RowKind::known_costs));
+    const KnownCosts known = known_costs(state, holder.rule, wall, counters);
+    return (weight * otherwise + static_cast<double>(known.sum)) /
+           (weight + static_cast<double>(known.calls));
   };
   const double of_group = blend(holder.group, static_cast<double>(holder.expected_cost), weight_of_file);
   return std::clamp<Hits>(static_cast<Hits>(blend(holder.caller, of_group, weight_of_group)), 1,

@@ -51,6 +51,13 @@ class Calls {
   CounterId opened(const Holder& holder, WallTime wall) const {
     return of(holder, RowKind::calls_opened, call_window_at(wall, holder.lease_s));
   }
+  /// What the reports of the last 10 to 20 minutes have told.
+  struct KnownCosts {
+    Hits sum = 0;
+    Hits calls = 0;
+  };
+  KnownCosts known_costs(std::uint64_t caller, RuleTag rule, WallTime wall,
+                         const CounterTable& counters) const;
   Hits mean_cost(const Holder& holder, WallTime wall, const CounterTable& counters) const;
 
   // `room` is the number of further calls that would pass. It decides how soon peers are told.
