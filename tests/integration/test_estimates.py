@@ -70,6 +70,30 @@ class Estimates(ClusterCase):
         self.start()
         self.assertEqual([self.check("1e9,1e9").status for _ in range(50)], [200] * 50)
 
+    def test_a_share_reserves_the_output_that_calls_with_a_similar_maximum_have_used(self):
+        self.start("""rules:
+          - {name: vendor, match: {}, limits: [{output_tokens: 640k, per: 1h, burst: 640k}], lease: 10m}
+          - {name: teams, match: {team: "*"}, limits: [{output_tokens: 2M, per: 300d}], lease: 10m, shrinks_with: vendor}""")
+
+        def used(team):
+            return self.nodes[0].get(f"/v1/counters?team={team}").json()["limits"][1]["used"]
+
+        def reserved(maximum, output=0, team="a"):
+            before = used(team)
+            call = self.check(f"50,{maximum}", team)
+            reservation = used(team) - before
+            self.report(f"input_tokens=50&output_tokens={output}", call)
+            wait_equal("the report", lambda: used(team), before + output)
+            return reservation
+
+        guess = 640_000 // 256
+        self.assertEqual(reserved(16_000, output=500), guess)
+        # These calls have no output, so they must not lower the mean.
+        wait_equal("the learned output", lambda: reserved(16_000), (guess + 2 * 500) / 2)
+        self.assertEqual([reserved(12_000), reserved(32_000), reserved(16_000, team="b")], [1750, guess, guess])
+        self.assertEqual(reserved(4000, output=3900), guess)
+        wait_equal("the whole maximum, and no more", lambda: reserved(4000), 4000)
+
     def test_bills_and_rules_with_expected_cost_or_without_a_lease_ignore_it(self):
         self.start("""rules:
           - {name: mean, match: {team: "*"}, limits: [{tokens: 100k, per: 300d}], expected_cost: 7}

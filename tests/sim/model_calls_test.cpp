@@ -29,7 +29,8 @@ struct TeamGroup {
   double call_s = 0;  // 0: from 1 to 60
   double begins_s = 0;
   bool are_workers = false;  // they never give up, and begin the next call when one ends
-  Hits max_tokens = 0;       // the estimate of output, of which a call uses nothing
+  Hits max_tokens = 0;       // not 0: the estimate of output, whatever a call uses
+  bool is_output = false;    // its tokens are output, so the longest response takes the longest time
 };
 
 class ModelTeams {
@@ -108,12 +109,14 @@ class ModelTeams {
 
   void ask(const ModelCall& call, double pause_s) {
     cluster_.at(after(pause_s), [this, call] {
-      cluster_.send(
-          any_node(), {{.key = "team", .value = call.team->name}},
-          {.estimate = {.input = static_cast<Hits>(call.estimate), .output = call.team->group->max_tokens}},
-          [this, call](const CountedDecision& decision) {
-            decision.allowed ? run(call, decision.lease) : retry(call, decision.tightest->reset_ms);
-          });
+      const TeamGroup& group = *call.team->group;
+      TokenEstimate estimate;
+      (group.is_output ? estimate.output : estimate.input) = static_cast<Hits>(call.estimate);
+      if (group.max_tokens > 0) estimate.output = group.max_tokens;
+      cluster_.send(any_node(), {{.key = "team", .value = call.team->name}}, {.estimate = estimate},
+                    [this, call](const CountedDecision& decision) {
+                      decision.allowed ? run(call, decision.lease) : retry(call, decision.tightest->reset_ms);
+                    });
     });
   }
 
@@ -131,7 +134,8 @@ class ModelTeams {
     const std::chrono::duration<double> since = cluster_.now() - std::exchange(last_call_at_, cluster_.now());
     vendor_level_ = std::max(0.0, vendor_level_ - since.count() * vendor_rate) + call.tokens;
     peak_ = std::max(peak_, vendor_level_);
-    const double call_s = call.team->group->call_s;
+    const TeamGroup& group = *call.team->group;
+    const double call_s = group.is_output ? 1 + 59 * call.tokens / group.tokens_max : group.call_s;
     cluster_.at(after(call_s > 0 ? call_s : 1 + 59 * draw()), [this, call, text = std::string(lease)] {
       const CallCost told{.unit = LimitUnit::tokens, .hits = static_cast<Hits>(call.tokens)};
       cluster_.offer(any_node(), {.lease = text, .costs = std::span(&told, 1), .is_report = true},
@@ -206,6 +210,31 @@ TEST_SUITE("sim.fair") {
         INFO(fmt::format("seed {}", seed));
         ModelTeams(load, 0, seed, 5).run_and_judge();
       }
+  }
+
+  TEST_CASE("output is shared by what responses use, whatever their max_tokens") {
+    const auto output = [](TeamGroup group, Hits max_tokens = 0) {
+      group.is_output = true;
+      group.max_tokens = max_tokens;
+      return group;
+    };
+    const TeamGroup quiet{"quiet", 6, 0.01, 200, 2000};
+    const TeamGroup heavy{"heavy", 10, 0.3};
+    const TeamGroup batch{"batch", 1, 0, 20'000, 45'000, 50, 0, ModelTeams::settling_s, true};
+    const std::map<std::string, std::vector<TeamGroup>> loads{
+        {"quiet teams with a large maximum", {heavy, output(quiet, 32'000)}},
+        {"one maximum for all", {output({"heavy", 5, 0.6, 200, 32'000}, 32'000), output(quiet, 32'000)}},
+        {"lone", {output({"lone", 1, 1.5, 200, 8000}, 32'000)}},
+        {"long responses", {output(heavy), output(quiet)}},
+        {"late batch", {output(batch), output(quiet)}}};
+    const auto [first, last] = seeds_from("FAIR_SEEDS", "1:1");
+    for (std::uint64_t seed = first; seed <= last; ++seed)
+      for (const auto& load : loads)
+        for (const std::size_t nodes : {3, 30}) {
+          if (nodes == 30 && (seed > first || seed == 1)) continue;
+          INFO(fmt::format("{}, seed {}, {} nodes", load.first, seed, nodes));
+          ModelTeams(load.second, 1, seed, nodes).run_and_judge();
+        }
   }
 }
 

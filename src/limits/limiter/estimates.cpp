@@ -1,28 +1,69 @@
 #include "limiter/estimates.hpp"
 
 #include <algorithm>
+#include <bit>
+#include <optional>
 
 namespace starling {
 namespace {
 
+bool counts_output(LimitUnit unit) {
+  return unit == LimitUnit::tokens || unit == LimitUnit::output_tokens;
+}
+
 /// The check cannot know which part of the input is cached.
 Hits estimate_in(LimitUnit unit, const TokenEstimate& estimate) {
   const Hits input = unit == LimitUnit::output_tokens ? 0 : estimate.input;
-  const Hits output = unit == LimitUnit::tokens || unit == LimitUnit::output_tokens ? estimate.output : 0;
+  const Hits output = counts_output(unit) ? estimate.output : 0;
   return std::clamp<Hits>(saturating_add(input, output), 1, hits_per_request_max);
 }
 
-/// Under fair shares, a few calls with a huge `max_tokens` must not empty the bucket for all other callers.
-Hits output_max(const AppliedLimit& limit, const AppliedLimits& applied) {
-  constexpr Hits calls_per_burst_min = 16;
+struct FairShare {
+  const AppliedLimit* bucket = nullptr;
+  const AppliedLimit* share = nullptr;
+};
+
+/// The pair of limits on output that `limit` is one of.
+std::optional<FairShare> fair_share_of(const AppliedLimit& limit, const AppliedLimits& applied) {
+  if (!counts_output(limit.status.unit)) return std::nullopt;
   for (const AppliedLimit& other : applied.all) {
     const AppliedLimit& bucket = limit.meter.is_bucket() ? limit : other;
     const AppliedLimit& share = limit.meter.is_bucket() ? other : limit;
     if (bucket.meter.is_bucket() && share.rule->shrinks_with == bucket.rule->name &&
         other.status.unit == limit.status.unit)
-      return bucket.status.limit / calls_per_burst_min;
+      return FairShare{.bucket = &bucket, .share = &share};
   }
-  return hits_per_request_max;
+  return std::nullopt;
+}
+
+/// The output to reserve before any similar call is reported. The bucket must expect long responses. In a
+/// share the guess starts low and grows with each call, so that a few calls do not make a quiet caller busy.
+Hits first_guess(const AppliedLimit& limit, Hits used, Hits burst) {
+  return std::max(burst / 256, limit.meter.is_bucket() ? saturating_sub(burst, used) / 3 : used / 2);
+}
+
+/// Short responses are reported first, so known costs count double. The guess counts as one more call.
+/// `input`: the part of the cost that is reserved anyway.
+Hits learned_output(const Calls::KnownCosts& known, Hits guess, Hits input) {
+  const Hits sum = saturating_add(guess + input, saturating_add(known.sum, known.sum));
+  return saturating_sub(sum / saturating_add(known.calls, 1), input);
+}
+
+/// Also marks a share, so that the report of this call is learned.
+Hits likely_output(const TokenEstimate& estimate, AppliedLimit& limit, Hits used, const FairShare& fair,
+                   const auto& known_costs) {
+  const Hits burst = fair.bucket->status.limit;
+  // Calls that begin at several nodes at once must not empty the bucket.
+  const Hits most = std::min(estimate.output, burst / 12);
+  // A small maximum does no harm. This leaves a caller at most eight classes.
+  if (most <= burst / 1024) return most;
+  const auto output_class = static_cast<std::uint8_t>(std::bit_width(most));
+  if (fair.share == &limit) limit.output_class = output_class;
+  // A maximum above the burst is a default of the client, and no sign of a long response.
+  const Hits guess = std::min(estimate.output > burst ? burst / 32 : most, first_guess(limit, used, burst));
+  const Hits input =
+      limit.status.unit == LimitUnit::tokens ? std::min(estimate.input, hits_per_request_max) : 0;
+  return std::min(most, learned_output(known_costs(fair.share->similar_calls(output_class)), guess, input));
 }
 
 Hits reservation_max(const AppliedLimit& limit, Hits left) {
@@ -47,10 +88,16 @@ void reserve_estimate(const TokenEstimate& estimate, AppliedLimits& applied, con
     if (!limit.begins_call || status.hits == 0 || !takes_estimates(*limit.rule) ||
         status.kind() != LimitKind::fixed)
       continue;
-    const Hits left = saturating_sub(status.limit, usage.balance(limit.account(), cluster, counters).used());
-    const TokenEstimate likely{.input = estimate.input,
-                               .output = std::min(estimate.output, output_max(limit, applied))};
-    status.hits = std::min(estimate_in(status.unit, likely), reservation_max(limit, left));
+    const Hits used = usage.balance(limit.account(), cluster, counters).used();
+    TokenEstimate likely = estimate;
+    if (const auto fair = fair_share_of(limit, applied)) {
+      const auto known_costs = [&](const Holder& similar) {
+        return usage.calls().known_costs(similar.caller, similar.rule, wall, counters);
+      };
+      likely.output = likely_output(estimate, limit, used, *fair, known_costs);
+    }
+    status.hits = std::min(estimate_in(status.unit, likely),
+                           reservation_max(limit, saturating_sub(status.limit, used)));
     limit.is_estimated = true;
   }
 }

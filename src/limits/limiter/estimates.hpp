@@ -4,6 +4,10 @@
 /// The hard case is an estimate that is far too high, because clients ask for much more output than they get.
 /// It must neither make its own call impossible, nor take all that is left from the next one. So a call
 /// reserves at most half of what is left.
+///
+/// Under fair shares that is not enough: a quiet caller with a large `max_tokens` would look busy. There the
+/// output follows the reported costs of the caller's calls with a similar maximum. Each power of two is a
+/// class of its own, so a caller that raises its maximum for a new job is not judged by its short responses.
 #pragma once
 
 #include "usage/applied_limits.hpp"

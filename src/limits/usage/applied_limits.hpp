@@ -49,6 +49,7 @@ struct AppliedLimit : RuleMatch {
   bool has_slid_failures = false;   ///< it is, but only with those of the previous window, or almost
   bool is_spared = false;           ///< it learns, and a share would deny the request (`fair_shares.hpp`)
   bool is_estimated = false;        ///< its hits are a reservation (`estimates.hpp`)
+  std::uint8_t output_class = 0;    ///< not 0: the cost of the call is learned for `similar_calls`
   Judgement judged;
   std::uint64_t ban_ms = 0;      ///< what is left of the caller's ban
   std::uint64_t full_in_ms = 0;  ///< of a bucket that has allowed and counted the request
@@ -66,6 +67,15 @@ struct AppliedLimit : RuleMatch {
   /// As `Limit::span_ms`.
   std::uint64_t span_ms() const {
     return meter.is_bucket() ? meter.bucket().fill_ms() : counter.window.length_ms();
+  }
+  /// Names the counters of costs for this caller's calls in one class of `max_tokens` (`estimates.hpp`).
+  Holder similar_calls(std::uint8_t of_class) const {
+    // A lease carries the group only beside an expected cost.
+    return {.caller = caller + of_class,
+            .group = caller + of_class,
+            .lease_s = rule->lease_s,
+            .expected_cost = 1,
+            .rule = counter.label.rule()};
   }
   Account account() const {
     const Holder holder{caller, group, rule->lease_s, rule->expected_cost, counter.label.rule()};

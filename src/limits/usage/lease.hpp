@@ -52,7 +52,7 @@ enum class OpenPlace : std::uint8_t {
   none,     ///< `count_open: false`
 };
 
-/// A caller under one rule.
+/// A caller under one rule. A budget without limits only names the counters that learn the cost of the call.
 struct LeasedBudget {
   Holder holder;
   LimitUnit unit = LimitUnit::requests;
@@ -77,7 +77,7 @@ struct Lease {
   std::uint32_t lease_s = 1;  ///< the longest of its rules
   bool has_slots = false;     ///< other calls may wait for the end of this one
   std::vector<LeasedBudget> budgets;
-  bool is_old = false;  ///< format 1
+  bool is_old = false;     ///< format 1
   bool has_rules = false;  ///< otherwise format 3, not 2
 
   WallTime taken_at() const { return WallTime{std::chrono::seconds(taken_s)}; }

@@ -58,6 +58,15 @@ std::vector<OpenCalls::Place> places_of(const AppliedLimits& applied, const Clus
   return places;
 }
 
+void list_similar_calls(const AppliedLimits& applied, std::vector<LeasedBudget>& budgets) {
+  for (const AppliedLimit& limit : applied.all) {
+    if (limit.output_class == 0) continue;
+    const Holder holder = limit.similar_calls(limit.output_class);
+    if (budgets.empty() || budgets.back().holder != holder)
+      budgets.push_back({.holder = holder, .unit = limit.status.unit});
+  }
+}
+
 }  // namespace
 
 std::string_view Leases::begin(const AppliedLimits& applied, const ClusterState& around,
@@ -75,6 +84,8 @@ std::string_view Leases::begin(const AppliedLimits& applied, const ClusterState&
   if (lent_.is_old) {
     relayed_.expect(lent_, around.now);
     std::erase_if(lent_.budgets, [](const LeasedBudget& budget) { return budget.holder.expected_cost == 0; });
+  } else {
+    list_similar_calls(applied, lent_.budgets);
   }
   OpenCalls::Call call{.holds = take_holds(applied, around, counters),
                        .places = places_of(applied, around),

@@ -40,6 +40,10 @@ Uncounted Settlement::book(const Request& report, const AppliedLimits& applied) 
   bool has_limit = false;
   bool waits_for_cost = false;
   for (const LeasedBudget& budget : lease_.budgets) {
+    if (budget.limits.empty()) {
+      learn(budget.holder, cost_in(budget.unit, costs));
+      continue;
+    }
     has_awaited_status_ = has_awaited_status_ || !budget.count_statuses.empty();
     if (is_excused_by(report.status, budget.count_statuses)) {
       book(budget, {.hits = hits_per_request_max, .is_refund = true});
@@ -100,6 +104,12 @@ bool Settlement::book(const LeasedBudget& budget, const CallCost& cost) {
       give_back(budget, limit, limit.charged - cost.hits);
   }
   return true;
+}
+
+void Settlement::learn(const Holder& holder, const CallCost* cost) {
+  // A failed call costs nothing, and says nothing about the next response.
+  if (cost == nullptr || !cost->unit || cost->is_refund || cost->hits == 0) return;
+  usage_.calls().learn(holder, std::min(cost->hits, hits_per_request_max), around_.wall, counters_);
 }
 
 void Settlement::book_outcome(const LeasedBudget& budget, Outcome outcome) {
