@@ -94,6 +94,23 @@ class Estimates(ClusterCase):
         self.assertEqual(reserved(4000, output=3900), guess)
         wait_equal("the whole maximum, and no more", lambda: reserved(4000), 4000)
 
+    def test_the_bucket_follows_long_responses_at_once_and_prompts_are_not_learned(self):
+        self.start("""rules:
+          - {name: vendor, match: {}, limits: [{tokens: 640k, per: 10h, burst: 640k}], lease: 10m}
+          - {name: teams, match: {team: "*"}, limits: [{tokens: 2M, per: 300d}], lease: 10m, shrinks_with: vendor}""")
+        self.nodes[1] = self.nodes[0]  # so that each report is known at the next check
+
+        def used():
+            return [each["used"] for each in self.nodes[0].get("/v1/counters?team=a").json()["limits"]]
+
+        for output in [100] * 40 + [8000]:
+            self.report(f"input_tokens=5000&output_tokens={output}", self.check("5000,16000"))
+        before = used()
+        self.check("10,16000")
+        bucket, share = (now - then for now, then in zip(used(), before))
+        self.assertEqual(share, 10 + (16_000 + 2 * 12_000) // 42)
+        self.assertGreater(bucket, 5000)
+
     def test_bills_and_rules_with_expected_cost_or_without_a_lease_ignore_it(self):
         self.start("""rules:
           - {name: mean, match: {team: "*"}, limits: [{tokens: 100k, per: 300d}], expected_cost: 7}

@@ -225,6 +225,7 @@ TEST_SUITE("sim.fair") {
         {"quiet teams with a large maximum", {heavy, output(quiet, 32'000)}},
         {"one maximum for all", {output({"heavy", 5, 0.6, 200, 32'000}, 32'000), output(quiet, 32'000)}},
         {"lone", {output({"lone", 1, 1.5, 200, 8000}, 32'000)}},
+        {"rare long responses", {heavy, output({"quiet", 3, 0.01, 20, 8000}, 32'000)}},
         {"long responses", {output(heavy), output(quiet)}},
         {"late batch", {output(batch), output(quiet)}}};
     const auto [first, last] = seeds_from("FAIR_SEEDS", "1:1");

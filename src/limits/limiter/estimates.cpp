@@ -43,10 +43,8 @@ Hits first_guess(const AppliedLimit& limit, Hits used, Hits burst) {
 }
 
 /// Short responses are reported first, so known costs count double. The guess counts as one more call.
-/// `input`: the part of the cost that is reserved anyway.
-Hits learned_output(const Calls::KnownCosts& known, Hits guess, Hits input) {
-  const Hits sum = saturating_add(guess + input, saturating_add(known.sum, known.sum));
-  return saturating_sub(sum / saturating_add(known.calls, 1), input);
+Hits learned_output(const Calls::KnownCosts& known, Hits guess) {
+  return (guess + 2 * known.sum) / (1 + known.calls);  // counters are below 2^60
 }
 
 /// Also marks a share, so that the report of this call is learned.
@@ -61,9 +59,11 @@ Hits likely_output(const TokenEstimate& estimate, AppliedLimit& limit, Hits used
   if (fair.share == &limit) limit.output_class = output_class;
   // A maximum above the burst is a default of the client, and no sign of a long response.
   const Hits guess = std::min(estimate.output > burst ? burst / 32 : most, first_guess(limit, used, burst));
-  const Hits input =
-      limit.status.unit == LimitUnit::tokens ? std::min(estimate.input, hits_per_request_max) : 0;
-  return std::min(most, learned_output(known_costs(fair.share->similar_calls(output_class)), guess, input));
+  const Holder similar = fair.share->similar_calls(output_class);
+  // The bucket must notice quickly that responses have grown. In a share, one long response must change
+  // little.
+  const std::uint64_t state = limit.meter.is_bucket() ? similar.group : similar.caller;
+  return std::min(most, learned_output(known_costs(state, similar.rule), guess));
 }
 
 Hits reservation_max(const AppliedLimit& limit, Hits left) {
@@ -91,8 +91,8 @@ void reserve_estimate(const TokenEstimate& estimate, AppliedLimits& applied, con
     const Hits used = usage.balance(limit.account(), cluster, counters).used();
     TokenEstimate likely = estimate;
     if (const auto fair = fair_share_of(limit, applied)) {
-      const auto known_costs = [&](const Holder& similar) {
-        return usage.calls().known_costs(similar.caller, similar.rule, wall, counters);
+      const auto known_costs = [&](std::uint64_t state, RuleTag rule) {
+        return usage.calls().known_costs(state, rule, wall, counters);
       };
       likely.output = likely_output(estimate, limit, used, *fair, known_costs);
     }

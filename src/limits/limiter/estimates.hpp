@@ -6,7 +6,7 @@
 /// reserves at most half of what is left.
 ///
 /// Under fair shares that is not enough: a quiet caller with a large `max_tokens` would look busy. There the
-/// output follows the reported costs of the caller's calls with a similar maximum. Each power of two is a
+/// reservation follows the output of the caller's calls with a similar maximum. Each power of two is a
 /// class of its own, so a caller that raises its maximum for a new job is not judged by its short responses.
 #pragma once
 

@@ -72,7 +72,7 @@ struct AppliedLimit : RuleMatch {
   Holder similar_calls(std::uint8_t of_class) const {
     // A lease carries the group only beside an expected cost.
     return {.caller = caller + of_class,
-            .group = caller + of_class,
+            .group = caller - of_class,
             .lease_s = rule->lease_s,
             .expected_cost = 1,
             .rule = counter.label.rule()};

@@ -137,7 +137,6 @@ void Calls::close_oldest(const Holder& holder, Hits room, const ClusterState& ar
 }
 
 void Calls::learn(const Holder& holder, Hits cost, WallTime wall, CounterTable& counters) {
-  const Window window = Window::at(wall, cost_window_s);
   Holder stranger = holder;
   stranger.caller = 0;
   const Hits usual_max = outlier_means * mean_cost(stranger, wall, counters);
@@ -145,14 +144,28 @@ void Calls::learn(const Holder& holder, Hits cost, WallTime wall, CounterTable& 
     // An old lease does not tell the expected cost.
     const Hits learned =
         state == holder.caller || holder.expected_cost == 1 ? cost : std::min(cost, usual_max);
-    const CounterId sum = call_counter(hash_, {state, holder.rule}, RowKind::cost, window);
-    // A call without its cost would lower the mean.
-    if (counters.value(sum) + learned <= component_hits_max &&
-        charges_.raise(sum, learned, hits_max, wall, counters))
-      charges_.raise(call_counter(hash_, {state, holder.rule}, RowKind::known_costs, window), 1, hits_max,
-                     wall, counters);
+    add_costs({state, holder.rule}, {.sum = learned, .calls = 1}, wall, counters);
     if (holder.caller == holder.group) break;  // the rule does not distinguish callers
   }
+}
+
+void Calls::learn_output(const Holder& similar, Hits tokens, WallTime wall, CounterTable& counters) {
+  constexpr Hits tokens_max = 1'000'000;  // so that the weighted sum fits into a counter
+  constexpr Hits tokens_per_weight = 256;
+  tokens = std::min(tokens, tokens_max);
+  const Hits weight = 1 + tokens / tokens_per_weight;
+  add_costs({similar.caller, similar.rule}, {.sum = tokens, .calls = 1}, wall, counters);
+  add_costs({similar.group, similar.rule}, {.sum = weight * tokens, .calls = weight}, wall, counters);
+}
+
+void Calls::add_costs(RowOwner owner, KnownCosts costs, WallTime wall, CounterTable& counters) {
+  const Window window = Window::at(wall, cost_window_s);
+  const CounterId sum = call_counter(hash_, owner, RowKind::cost, window);
+  // A call without its cost would lower the mean.
+  if (counters.value(sum) + costs.sum <= component_hits_max &&
+      charges_.raise(sum, costs.sum, hits_max, wall, counters))
+    charges_.raise(call_counter(hash_, owner, RowKind::known_costs, window), costs.calls, hits_max, wall,
+                   counters);
 }
 
 }  // namespace starling

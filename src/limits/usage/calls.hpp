@@ -73,8 +73,12 @@ class Calls {
   /// The calls in `begun` that their lenders have not ended, of those that `around` takes for alive.
   static Hits unended(const CounterId& begun, const ClusterState& around, const CounterTable& counters);
   void learn(const Holder& holder, Hits cost, WallTime wall, CounterTable& counters);
+  /// Under `similar.caller` each call counts once. Under `similar.group` a long response counts as many
+  /// calls, because it also runs that much longer.
+  void learn_output(const Holder& similar, Hits tokens, WallTime wall, CounterTable& counters);
 
  private:
+  void add_costs(RowOwner owner, KnownCosts costs, WallTime wall, CounterTable& counters);
   CounterId of(const Holder& holder, RowKind kind, Window window) const {
     return call_counter(hash_, {holder.caller, holder.rule}, kind, window);
   }

@@ -63,7 +63,7 @@ void list_similar_calls(const AppliedLimits& applied, std::vector<LeasedBudget>&
     if (limit.output_class == 0) continue;
     const Holder holder = limit.similar_calls(limit.output_class);
     if (budgets.empty() || budgets.back().holder != holder)
-      budgets.push_back({.holder = holder, .unit = limit.status.unit});
+      budgets.push_back({.holder = holder, .unit = LimitUnit::output_tokens});
   }
 }
 

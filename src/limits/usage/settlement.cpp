@@ -109,7 +109,7 @@ bool Settlement::book(const LeasedBudget& budget, const CallCost& cost) {
 void Settlement::learn(const Holder& holder, const CallCost* cost) {
   // A failed call costs nothing, and says nothing about the next response.
   if (cost == nullptr || !cost->unit || cost->is_refund || cost->hits == 0) return;
-  usage_.calls().learn(holder, std::min(cost->hits, hits_per_request_max), around_.wall, counters_);
+  usage_.calls().learn_output(holder, cost->hits, around_.wall, counters_);
 }
 
 void Settlement::book_outcome(const LeasedBudget& budget, Outcome outcome) {
