@@ -121,7 +121,8 @@ class FairShares(ByNginx, EnvoyCase):
     def test_invented_names_crowd_out_a_real_team(self):
         self.start(rules)
         self.flood(*invented)
-        self.assertEqual(self.call("support"), "429 teams crowded")
+        self.assertEqual(self.passed_count, calls_in_bucket)
+        self.assertEqual(self.call("support"), "429 vendor limit")
 
     def test_the_rule_by_plan_confines_invented_names(self):
         self.start(rules + guide("Verify the teams"))
