@@ -111,6 +111,38 @@ class Estimates(ClusterCase):
         self.assertEqual(share, 10 + (16_000 + 2 * 12_000) // 42)
         self.assertGreater(bucket, 5000)
 
+    def overdraw(self, more=""):
+        self.start(f"""rules:
+          - {{name: vendor, match: {{}}, limits: [{{tokens: 640k, per: 10h, burst: 640k}}], lease: 10m{more}}}
+          - {{name: teams, match: {{team: "*"}}, limits: [{{tokens: 2M, per: 300d}}], lease: 10m, shrinks_with: vendor}}""")
+        self.report("tokens=2000000", self.check("100", "heavy"))
+        wait_equal("the debt", lambda: self.nodes[0].check(hits=0).status, 429)
+
+    def test_quiet_callers_keep_a_quarter_of_an_overdrawn_bucket(self):
+        self.overdraw()
+        self.assertEqual(self.check("100", "heavy").status, 429)
+        views = self.nodes[0].get("/v1/counters?team=quiet").json()["limits"]
+        self.assertEqual([each["denial"] for each in views], ["none", "none"])
+        # The first call matches no share.
+        calls = [self.nodes[0].check(job="x", **{"starling-estimate": 15_000})]
+        calls += [self.check("15000", team) for team in range(20)]
+        self.assertEqual([each.status for each in calls], [200] * 7 + [429] * 14)
+        self.assertEqual([self.nodes[0].check(job="x", **{"starling-estimate": 25_000}).status for _ in range(3)], [200, 200, 429])
+
+    def test_the_last_quarter_counts_actual_costs_and_is_not_billed_twice(self):
+        self.overdraw()
+        self.report("tokens=169000", self.check("1000"))
+        wait_equal("the cost", lambda: self.check("1000", "b", hits=0).status, 429)
+        # It lacks 10,000 tokens, and gains 320,000 in ten hours.
+        self.assertAlmostEqual(int(self.check("1000", "b").headers["Retry-After"]), 1125, delta=100)
+        self.assertEqual(sum(node.metrics().sum("starling_charged_total", rule="vendor") for node in self.nodes), 2_169_000)
+        top = self.starling("top", "--server", self.nodes[0].address).stdout
+        self.assertEqual(top.count("vendor"), 1, top)
+
+    def test_a_strict_bucket_in_debt_admits_nothing(self):
+        self.overdraw(", admission: strict")
+        self.assertEqual(self.check("100").status, 429)
+
     def test_bills_and_rules_with_expected_cost_or_without_a_lease_ignore_it(self):
         self.start("""rules:
           - {name: mean, match: {team: "*"}, limits: [{tokens: 100k, per: 300d}], expected_cost: 7}

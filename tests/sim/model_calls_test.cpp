@@ -31,7 +31,14 @@ struct TeamGroup {
   bool are_workers = false;  // they never give up, and begin the next call when one ends
   Hits max_tokens = 0;       // not 0: the estimate of output, whatever a call uses
   bool is_output = false;    // its tokens are output, so the longest response takes the longest time
+  double grows_s = 0;        // until then, its responses have 100 tokens
 };
+
+TeamGroup output(TeamGroup group, Hits max_tokens = 0) {
+  group.is_output = true;
+  group.max_tokens = max_tokens;
+  return group;
+}
 
 class ModelTeams {
  public:
@@ -44,8 +51,19 @@ class ModelTeams {
     settle(cluster_);
     for (const TeamGroup& group : groups)
       for (int i = 0; i < group.count; ++i)
-        plan(teams_.emplace_back(Team{.group = &group, .name = group.name + std::to_string(i)}),
+        plan(teams_.emplace_back(Team{
+                 .group = &group, .name = group.name + std::to_string(i), .grows_at = after(group.grows_s)}),
              group.begins_s);
+  }
+
+  /// Nothing tells a node that responses have grown before they end, so the peak has no bound here.
+  void run_and_judge_overdraft() {
+    cluster_.pass(seconds(settling_s + judged_s));
+    REQUIRE(cluster_.failure() == "");
+    tell(worst_share());
+    CHECK(peak_ > vendor_burst);
+    CHECK(quiet_retried_ <= 0.01 * quiet_calls_);  // a retry would hide a wait of minutes
+    CHECK(vendor_level_ <= 1.25 * vendor_burst);   // the debt is paid
   }
 
   void run_and_judge() {
@@ -54,12 +72,8 @@ class ModelTeams {
     cluster_.pass(seconds(judged_s));
     REQUIRE(cluster_.failure() == "");
     const double share = worst_share();
-    const double quiet_count = std::max(quiet_calls_, 1.0);
-    MESSAGE(fmt::format(
-        "quiet calls denied {:.2f} %, at first {:.2f} %, worst share {:.1f} %, peak {:.2f} bursts",
-        100 * quiet_given_up_ / quiet_count, 100 * quiet_retried_ / quiet_count, 100 * share,
-        peak_ / vendor_burst));
-    CHECK(quiet_given_up_ / quiet_count <= 0.01);
+    tell(share);
+    CHECK(quiet_given_up_ <= 0.01 * quiet_calls_);
     CHECK(share >= (teams_.size() == 1 ? 0.9 : 0.8));
     CHECK(peak_ <= 2 * vendor_burst);
   }
@@ -70,6 +84,7 @@ class ModelTeams {
     std::string name;
     double asked = 0;
     double got = 0;
+    Instant grows_at;
   };
   struct ModelCall {
     Team* team = nullptr;
@@ -77,6 +92,14 @@ class ModelTeams {
     double estimate = 0;
     int retries = 0;
   };
+
+  void tell(double share) const {
+    const double quiet_count = std::max(quiet_calls_, 1.0);
+    MESSAGE(fmt::format(
+        "quiet calls denied {:.2f} %, at first {:.2f} %, worst share {:.1f} %, peak {:.2f} bursts",
+        100 * quiet_given_up_ / quiet_count, 100 * quiet_retried_ / quiet_count, 100 * share,
+        peak_ / vendor_burst));
+  }
 
   double draw() { return static_cast<double>(1 + cluster_.random().below(1'000'000)) / 1e6; }
   NodeIndex any_node() { return cluster_.random().below(cluster_.nodes_count()); }
@@ -99,7 +122,9 @@ class ModelTeams {
   void begin(Team& team) {
     const TeamGroup& group = *team.group;
     const double tokens =
-        std::floor(group.tokens_min * std::pow(group.tokens_max / group.tokens_min, draw()));
+        cluster_.now() < team.grows_at
+            ? 100
+            : std::floor(group.tokens_min * std::pow(group.tokens_max / group.tokens_min, draw()));
     team.asked += group.are_workers ? vendor_rate * judged_s : tokens;
     quiet_calls_ += group.name == "quiet" ? 1 : 0;
     const double estimate = tokens * (bias_ > 0 ? bias_ : std::exp2(2 * draw() - 1));
@@ -135,7 +160,9 @@ class ModelTeams {
     vendor_level_ = std::max(0.0, vendor_level_ - since.count() * vendor_rate) + call.tokens;
     peak_ = std::max(peak_, vendor_level_);
     const TeamGroup& group = *call.team->group;
-    const double call_s = group.is_output ? 1 + 59 * call.tokens / group.tokens_max : group.call_s;
+    const double longest_s = group.call_s > 0 ? group.call_s : 60;
+    const double call_s =
+        group.is_output ? 1 + (longest_s - 1) * call.tokens / group.tokens_max : group.call_s;
     cluster_.at(after(call_s > 0 ? call_s : 1 + 59 * draw()), [this, call, text = std::string(lease)] {
       const CallCost told{.unit = LimitUnit::tokens, .hits = static_cast<Hits>(call.tokens)};
       cluster_.offer(any_node(), {.lease = text, .costs = std::span(&told, 1), .is_report = true},
@@ -213,11 +240,6 @@ TEST_SUITE("sim.fair") {
   }
 
   TEST_CASE("output is shared by what responses use, whatever their max_tokens") {
-    const auto output = [](TeamGroup group, Hits max_tokens = 0) {
-      group.is_output = true;
-      group.max_tokens = max_tokens;
-      return group;
-    };
     const TeamGroup quiet{"quiet", 6, 0.01, 200, 2000};
     const TeamGroup heavy{"heavy", 10, 0.3};
     const TeamGroup batch{"batch", 1, 0, 20'000, 45'000, 50, 0, ModelTeams::settling_s, true};
@@ -235,6 +257,28 @@ TEST_SUITE("sim.fair") {
           if (nodes == 30 && (seed > first || seed == 1)) continue;
           INFO(fmt::format("{}, seed {}, {} nodes", load.first, seed, nodes));
           ModelTeams(load.second, 1, seed, nodes).run_and_judge();
+        }
+  }
+
+  TEST_CASE("growing responses overdraw the bucket, and quiet calls still pass") {
+    const auto growing = [](TeamGroup group) {
+      group.grows_s = ModelTeams::settling_s;
+      return output(group, 32'000);
+    };
+    const TeamGroup quiet{"quiet", 6, 0.01, 200, 2000};
+    const TeamGroup steady = growing({"growing", 1, 8, 7000, 9000, 1, 20});  // ten calls a second
+    const std::map<std::string, std::vector<TeamGroup>> loads{
+        {"one team", {steady, output(quiet, 32'000)}},
+        {"beside heavy teams", {steady, {"heavy", 3, 0.3}, quiet}},
+        {"five teams", {growing({"growing", 5, 1, 2000, 20'000}), quiet}},
+        {"workers", {growing({"growing", 1, 0, 28'000, 32'000, 40, 0, 200, true}), quiet}}};
+    const auto [first, last] = seeds_from("FAIR_SEEDS", "1:1");
+    for (std::uint64_t seed = first; seed <= last; ++seed)
+      for (const auto& load : loads)
+        for (const std::size_t nodes : {3, 30}) {
+          if (nodes == 30 && (seed > first || seed == 1)) continue;
+          INFO(fmt::format("{}, seed {}, {} nodes", load.first, seed, nodes));
+          ModelTeams(load.second, 1, seed, nodes).run_and_judge_overdraft();
         }
   }
 }

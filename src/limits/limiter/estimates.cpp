@@ -21,6 +21,7 @@ Hits estimate_in(LimitUnit unit, const TokenEstimate& estimate) {
 struct FairShare {
   const AppliedLimit* bucket = nullptr;
   const AppliedLimit* share = nullptr;
+  Hits bucket_used = 0;
 };
 
 /// The pair of limits on output that `limit` is one of.
@@ -61,8 +62,10 @@ Hits likely_output(const TokenEstimate& estimate, AppliedLimit& limit, Hits used
   const Hits guess = std::min(estimate.output > burst ? burst / 32 : most, first_guess(limit, used, burst));
   const Holder similar = fair.share->similar_calls(output_class);
   // The bucket must notice quickly that responses have grown. In a share, one long response must change
-  // little.
-  const std::uint64_t state = limit.meter.is_bucket() ? similar.group : similar.caller;
+  // little. But a caller that has drained the bucket must not pass for quiet and take the last quarter too.
+  const bool favors_long =
+      limit.meter.is_bucket() || fair.bucket_used > burst - fair.bucket->last_quarter().burst;
+  const std::uint64_t state = favors_long ? similar.group : similar.caller;
   return std::min(most, learned_output(known_costs(state, similar.rule), guess));
 }
 
@@ -88,9 +91,10 @@ void reserve_estimate(const TokenEstimate& estimate, AppliedLimits& applied, con
     if (!limit.begins_call || status.hits == 0 || !takes_estimates(*limit.rule) ||
         status.kind() != LimitKind::fixed)
       continue;
-    const Hits used = usage.balance(limit.account(), cluster, counters).used();
+    const Hits used = usage.balance(limit.account(), cluster, counters).used() - limit.overdraft;
     TokenEstimate likely = estimate;
-    if (const auto fair = fair_share_of(limit, applied)) {
+    if (auto fair = fair_share_of(limit, applied)) {
+      fair->bucket_used = usage.balance(fair->bucket->account(), cluster, counters).used();
       const auto known_costs = [&](std::uint64_t state, RuleTag rule) {
         return usage.calls().known_costs(state, rule, wall, counters);
       };

@@ -63,8 +63,9 @@ Hits shrinkage_of(const AppliedLimit& limit, const AppliedLimits& applied) {
   double part = 1;
   for (const AppliedLimit& shared : applied.all)
     if (is_shrunk_by(*limit.rule, !limit.status.enforced, shared))
-      part = std::min(
-          part, part_left_by(shared.status.limit, shared.status.used + left_to_light_callers(limit, shared)));
+      part = std::min(part,
+                      part_left_by(shared.status.limit, saturating_sub(shared.status.used, shared.overdraft) +
+                                                            left_to_light_callers(limit, shared)));
   return limit.status.limit - shrunk(limit.status.limit, part);
 }
 

@@ -7,7 +7,7 @@
 /// has all counts, so this needs no message and no state. Strict admission knows only the written limit.
 ///
 /// A few large calls can still empty the bucket. If calls bring estimates, heavy callers therefore do not see
-/// the last quarter of it.
+/// the last quarter of it (`last_quarter.hpp`).
 ///
 /// Source: the dynamic threshold of Choudhury and Hahne (1998). Without the square, the bucket settles so low
 /// that expensive requests never fit.

@@ -44,11 +44,12 @@ struct Credit {
 };
 
 /// An empty bucket lends what it lacks to a request that sleeps until there is room, that may fit already
-/// (`BucketHold`), or whose node has a turn.
+/// (`BucketHold`, `LastQuarter`), or whose node has a turn.
 Credit credit_of(const AppliedLimit& limit, const Balance& balance, std::uint32_t delay_ms_max,
                  const Turns& turns, const ClusterState& around) {
   const Hits used_max = limit.used_max(limit.status.limit);
   if (!limit.meter.is_bucket() || balance.counted() <= used_max) return {};
+  if (limit.overdraft > 0) return {.hits = std::min(limit.overdraft, balance.counted())};
   const std::uint64_t wait_ms = limit.meter.wait_ms(limit.account(), balance, used_max, around.wall);
   const auto sleep_ms = std::min<std::uint64_t>({wait_ms, limit.meter.bucket().delay_ms, delay_ms_max});
   const bool is_lent = sleep_ms == wait_ms || wait_ms <= BucketHold::of(limit, around).early_ms ||
@@ -109,8 +110,10 @@ CountedDecision Limiter::decide(const Request& request, AppliedLimits& applied, 
 CountedDecision Limiter::look(const Request& request, const ClusterState& around,
                               const CounterTable& counters) {
   AppliedLimits& applied = find(request, around.wall, counters);
-  if (has_seen_estimate_ && request.hits == 0)
+  if (has_seen_estimate_ && request.hits == 0) {
     for (AppliedLimit& limit : applied.all) limit.is_estimated = takes_estimates(*limit.rule);
+    last_quarter_.find_overdrafts(applied, around.wall, counters);
+  }
   CountedDecision decision = judge_all(applied, around, counters);
   for (AppliedLimit& limit : applied.all) judge_outcomes(limit, usage_, around, counters);
   explain(applied, usage_, around, counters, decision);
@@ -128,6 +131,7 @@ AppliedLimits& Limiter::find(const Request& request, WallTime wall, const Counte
     if (!limit.status.unlimited) limit.row = counters.expect(limit.counter);
   if (applied.traits.has_calls && (request.estimate.input > 0 || request.estimate.output > 0)) {
     has_seen_estimate_ = true;
+    last_quarter_.find_overdrafts(applied, wall, counters);
     reserve_estimate(request.estimate, applied, usage_, wall, counters);
   }
   return applied;
@@ -199,6 +203,7 @@ void Limiter::count(AppliedLimit& limit, bool passes, const ClusterState& around
   if (!status.counted) return count_overflow(limit, hits, counters);
   status.used += hits;
   if (status.unit != LimitUnit::requests) usage_.spending().on_charge(limit.account(), hits);
+  if (limit.is_estimated) last_quarter_.on_counted(limit, around, counters);
   guard_.on_counted(limit, around, counters);
 }
 
@@ -256,6 +261,7 @@ void Limiter::count_calls_and_refunds(const Request& request, AppliedLimits& app
 
 void Limiter::on_rules() {
   tallies_.replace_rules(rules(), finder_.rules().index.domain_names());
+  last_quarter_.on_rules(rules());
   sent_tags_.clear();
   for (std::uint32_t rule = 0; rule < rules().rules.size(); ++rule)
     if (rules().rules[rule].is_sent) sent_tags_.push_back(finder_.rules().index.tag(rule));

@@ -33,6 +33,7 @@
 #include "counter/counter_table.hpp"
 #include "limiter/bans.hpp"
 #include "limiter/guard.hpp"
+#include "limiter/last_quarter.hpp"
 #include "limiter/limit_finder.hpp"
 #include "limiter/rule_figures.hpp"
 #include "limiter/rule_tallies.hpp"
@@ -181,6 +182,7 @@ class Limiter {
   Doubt doubt_{usage_.charges()};
   Bans bans_{hash_, usage_.charges(), doubt_};
   Turns turns_;
+  LastQuarter last_quarter_{hash_, usage_};
   RuleTallies tallies_;
   std::vector<RuleTag> sent_tags_;
   std::uint64_t changes_count_ = 0;

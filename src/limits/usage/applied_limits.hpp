@@ -50,6 +50,8 @@ struct AppliedLimit : RuleMatch {
   bool is_spared = false;           ///< it learns, and a share would deny the request (`fair_shares.hpp`)
   bool is_estimated = false;        ///< its hits are a reservation (`estimates.hpp`)
   std::uint8_t output_class = 0;    ///< not 0: the cost of the call is learned for `similar_calls`
+  bool uses_last_quarter = false;   ///< its reservation counts in `last_quarter` too
+  Hits overdraft = 0;               ///< the used hits that this call need not wait for (`last_quarter.hpp`)
   Judgement judged;
   std::uint64_t ban_ms = 0;      ///< what is left of the caller's ban
   std::uint64_t full_in_ms = 0;  ///< of a bucket that has allowed and counted the request
@@ -58,7 +60,7 @@ struct AppliedLimit : RuleMatch {
   Hits needed() const { return std::max<Hits>(status.hits, 1); }
   /// The most that may be used of `budget` if the request is to fit.
   Hits used_max(Hits budget) const { return saturating_sub(budget, needed()); }
-  Hits remaining() const { return ban_ms > 0 ? 0 : saturating_sub(judged.budget, status.used); }
+  Hits remaining() const { return ban_ms > 0 ? 0 : saturating_sub(judged.budget + overdraft, status.used); }
   bool denies() const { return !status.allowed && status.enforced; }
   /// False if a request that passes is not counted here: a bucket in learning mode would never fill again.
   bool is_charged_if_passed() const { return !is_spared && (status.allowed || !meter.is_bucket()); }
@@ -76,6 +78,11 @@ struct AppliedLimit : RuleMatch {
             .lease_s = rule->lease_s,
             .expected_cost = 1,
             .rule = counter.label.rule()};
+  }
+  /// The bucket of `last_quarter.hpp`. It leaves at least half of the rate to pay a debt.
+  Bucket last_quarter() const {
+    const Bucket& whole = meter.bucket();
+    return {.rate = whole.rate / 2, .burst = whole.burst / 4, .per_s = whole.per_s};
   }
   Account account() const {
     const Holder holder{caller, group, rule->lease_s, rule->expected_cost, counter.label.rule()};

@@ -180,9 +180,9 @@ bool read_budget(LeaseReader& bytes, LeasedBudget& budget) {
 }  // namespace
 
 Account LeasedBudget::account(const LeasedLimit& limit, const KeyedHash& hash, WallTime wall) const {
+  // The last quarter of a bucket has the same `per`, and comes after it.
   const bool is_billed =
-      unit != LimitUnit::requests &&
-      std::ranges::none_of(limits, [&](const LeasedLimit& other) { return other.window_s > limit.window_s; });
+      unit != LimitUnit::requests && limit == std::ranges::max(limits, {}, &LeasedLimit::window_s);
   if (const Bucket bucket = limit.bucket(); bucket.burst > 0)
     return {.counter = bucket_counter(hash, {holder.caller, holder.rule}, bucket.digest(),
                                       Window::at(wall, bucket.window_s())),

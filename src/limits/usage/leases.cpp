@@ -67,6 +67,15 @@ void list_similar_calls(const AppliedLimits& applied, std::vector<LeasedBudget>&
   }
 }
 
+/// The report corrects it by the same amount as the whole bucket, which is the last of `limits`.
+void list_last_quarter(const AppliedLimit& limit, std::vector<LeasedLimit>& limits) {
+  const Bucket quarter = limit.last_quarter();
+  limits.push_back({.requests = quarter.rate,
+                    .window_s = quarter.per_s,
+                    .charged = limits.back().charged,
+                    .burst = quarter.burst});
+}
+
 }  // namespace
 
 std::string_view Leases::begin(const AppliedLimits& applied, const ClusterState& around,
@@ -120,7 +129,7 @@ void Leases::list_budgets(const AppliedLimits& applied, const ClusterState& arou
       if (account.holder.expected_cost > 0 && !limit.begins_call) continue;  // it has its cost already
       if (limit.is_estimated && !limit.begins_call) continue;                // a learning bucket is spared
       if (budgets.empty() || budgets.back().holder != account.holder ||
-          budgets.back().limits.size() == limits_per_rule_max)
+          budgets.back().limits.size() + (limit.uses_last_quarter ? 1 : 0) >= limits_per_rule_max)
         budgets.push_back({.holder = account.holder,
                            .unit = status.unit,
                            .count_statuses = limit.rule->count_statuses,
@@ -139,6 +148,7 @@ void Leases::list_budgets(const AppliedLimits& applied, const ClusterState& arou
                                        .burst = bucket.burst,
                                        .delay_ms = bucket.delay_ms,
                                        .due = is_freed_here ? status.hits : limit.due});
+      if (limit.uses_last_quarter) list_last_quarter(limit, budgets.back().limits);
     }
   }
 }

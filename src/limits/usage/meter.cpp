@@ -92,6 +92,9 @@ std::uint64_t Meter::bucket_reset_ms(const AppliedLimit& limit, WallTime wall) c
     case Denial::cost:  // no wait is needed, or none helps: tell when the bucket is full
       return ms_until(0);
     case Denial::limit:
+      if (const Hits lacking = saturating_sub(judged.balance.current, used_max + limit.overdraft);
+          limit.overdraft > 0)
+        return std::min(ms_until(used_max), limit.last_quarter().ms_for(lacking));
       if (judged.balance.current > used_max) return ms_until(used_max) - judged.sleep_ms;
       return bucket_.ms_for(limit.needed());  // strict admission has given the room to another request
     case Denial::held_back:                   // there is room, which this node yields to others
