@@ -242,12 +242,18 @@ TEST_SUITE("sim.fair") {
   TEST_CASE("output is shared by what responses use, whatever their max_tokens") {
     const TeamGroup quiet{"quiet", 6, 0.01, 200, 2000};
     const TeamGroup heavy{"heavy", 10, 0.3};
+    const auto new_teams = [](int count) {
+      return output({"new", count, 0.01, 100, 400, 12, 0, ModelTeams::settling_s}, 32'000);
+    };
     const TeamGroup batch{"batch", 1, 0, 20'000, 45'000, 50, 0, ModelTeams::settling_s, true};
     const std::map<std::string, std::vector<TeamGroup>> loads{
         {"quiet teams with a large maximum", {heavy, output(quiet, 32'000)}},
         {"one maximum for all", {output({"heavy", 5, 0.6, 200, 32'000}, 32'000), output(quiet, 32'000)}},
         {"lone", {output({"lone", 1, 1.5, 200, 8000}, 32'000)}},
         {"rare long responses", {heavy, output({"quiet", 3, 0.01, 20, 8000}, 32'000)}},
+        {"quiet teams with a very large maximum", {heavy, output(quiet, 128'000)}},
+        {"a new team", {heavy, new_teams(1), quiet}},
+        {"three new teams", {heavy, new_teams(3), quiet}},
         {"long responses", {output(heavy), output(quiet)}},
         {"late batch", {output(batch), output(quiet)}}};
     const auto [first, last] = seeds_from("FAIR_SEEDS", "1:1");

@@ -37,10 +37,14 @@ std::optional<FairShare> fair_share_of(const AppliedLimit& limit, const AppliedL
   return std::nullopt;
 }
 
-/// The output to reserve before any similar call is reported. The bucket must expect long responses. In a
-/// share the guess starts low and grows with each call, so that a few calls do not make a quiet caller busy.
-Hits first_guess(const AppliedLimit& limit, Hits used, Hits burst) {
-  return std::max(burst / 256, limit.meter.is_bucket() ? saturating_sub(burst, used) / 3 : used / 2);
+/// The output to reserve before any similar call is reported. The bucket must expect long responses, but
+/// guesses must not fill its last quarter. In a share the guess starts low and grows with each call, so that
+/// a few calls do not make a quiet caller busy.
+Hits first_guess(const AppliedLimit& limit, Hits used, Hits most, Hits burst) {
+  const Hits guess = limit.meter.is_bucket()
+                         ? std::max(most / 8, saturating_sub(burst - limit.last_quarter().burst, used))
+                         : used - used / 4;
+  return std::min(most, std::max(guess, burst / 256));
 }
 
 /// Short responses are reported first, so known costs count double. The guess counts as one more call.
@@ -59,7 +63,7 @@ Hits likely_output(const TokenEstimate& estimate, AppliedLimit& limit, Hits used
   const auto output_class = static_cast<std::uint8_t>(std::bit_width(most));
   if (fair.share == &limit) limit.output_class = output_class;
   // A maximum above the burst is a default of the client, and no sign of a long response.
-  const Hits guess = std::min(estimate.output > burst ? burst / 32 : most, first_guess(limit, used, burst));
+  const Hits guess = first_guess(limit, used, estimate.output > burst ? burst / 32 : most, burst);
   const Holder similar = fair.share->similar_calls(output_class);
   // The bucket must notice quickly that responses have grown. In a share, one long response must change
   // little. But a caller that has drained the bucket must not pass for quiet and take the last quarter too.
