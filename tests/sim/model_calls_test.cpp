@@ -221,6 +221,10 @@ TEST_SUITE("sim.fair") {
           }
   }
 
+  TEST_CASE("a lone team gets the rate although its large estimates are too high") {
+    ModelTeams({{.name = "lone", .load = 1.5, .call_s = 60}}, 2, 980'012, 3).run_and_judge();
+  }
+
   TEST_CASE("a max_tokens above the burst leaves room for quiet calls") {
     const TeamGroup quiet{"quiet", 6, 0.01, 200, 2000};
     const TeamGroup careless{

@@ -24,9 +24,8 @@ struct FairShare {
   Hits bucket_used = 0;
 };
 
-/// The pair of limits on output that `limit` is one of.
+/// The pair of limits that `limit` is one of.
 std::optional<FairShare> fair_share_of(const AppliedLimit& limit, const AppliedLimits& applied) {
-  if (!counts_output(limit.status.unit)) return std::nullopt;
   for (const AppliedLimit& other : applied.all) {
     const AppliedLimit& bucket = limit.meter.is_bucket() ? limit : other;
     const AppliedLimit& share = limit.meter.is_bucket() ? other : limit;
@@ -73,6 +72,12 @@ Hits likely_output(const TokenEstimate& estimate, AppliedLimit& limit, Hits used
   return std::min(most, learned_output(known_costs(state, similar.rule), guess));
 }
 
+/// A large estimate that is too high stops its caller while the bucket refills, and its refund then finds the
+/// bucket full. A caller that is alone would lose over a tenth of the rate.
+Hits halved_if_large(Hits tokens, Hits burst) {
+  return std::min(tokens, std::max(tokens - tokens / 2, burst / 8));
+}
+
 Hits reservation_max(const AppliedLimit& limit, Hits left) {
   constexpr std::uint32_t rate_window_s_max = 60;
   const bool is_rate =
@@ -97,14 +102,16 @@ void reserve_estimate(const TokenEstimate& estimate, AppliedLimits& applied, con
       continue;
     const Hits used = usage.balance(limit.account(), cluster, counters).used() - limit.overdraft;
     TokenEstimate likely = estimate;
-    if (auto fair = fair_share_of(limit, applied)) {
+    auto fair = fair_share_of(limit, applied);
+    if (fair && counts_output(status.unit)) {
       fair->bucket_used = usage.balance(fair->bucket->account(), cluster, counters).used();
       const auto known_costs = [&](std::uint64_t state, RuleTag rule) {
         return usage.calls().known_costs(state, rule, wall, counters);
       };
       likely.output = likely_output(estimate, limit, used, *fair, known_costs);
     }
-    status.hits = std::min(estimate_in(status.unit, likely),
+    const Hits tokens = estimate_in(status.unit, likely);
+    status.hits = std::min(fair ? halved_if_large(tokens, fair->bucket->status.limit) : tokens,
                            reservation_max(limit, saturating_sub(status.limit, used)));
     limit.is_estimated = true;
   }
