@@ -129,6 +129,14 @@ class Estimates(ClusterCase):
         self.assertEqual([each.status for each in calls], [200] * 7 + [429] * 14)
         self.assertEqual([self.nodes[0].check(job="x", **{"starling-estimate": 25_000}).status for _ in range(3)], [200, 200, 429])
 
+    def test_a_busy_caller_keeps_a_small_share_of_an_overdrawn_bucket(self):
+        self.overdraw()
+        self.report("team=a&tokens=100000")
+        wait_equal("the usage", lambda: self.nodes[0].get("/v1/counters?team=a").json()["limits"][1]["used"], 100_000)
+        self.assertEqual([self.check(tokens).status for tokens in ("30000", "2000")], [429, 200])
+        shown = self.starling("counters", "show", "team=a", "--server", self.nodes[0].address).stdout
+        self.assertIn("rule vendor has a bucket in debt", shown)
+
     def test_the_last_quarter_counts_actual_costs_and_is_not_billed_twice(self):
         self.overdraw()
         self.report("tokens=169000", self.check("1000"))

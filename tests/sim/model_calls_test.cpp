@@ -280,6 +280,7 @@ TEST_SUITE("sim.fair") {
     const std::map<std::string, std::vector<TeamGroup>> loads{
         {"one team", {steady, output(quiet, 32'000)}},
         {"beside heavy teams", {steady, {"heavy", 3, 0.3}, quiet}},
+        {"beside floods of small calls", {steady, {"heavy", 5, 0.5, 2000, 6000}, quiet}},
         {"five teams", {growing({"growing", 5, 1, 2000, 20'000}), quiet}},
         {"workers", {growing({"growing", 1, 0, 28'000, 32'000, 40, 0, 200, true}), quiet}}};
     const auto [first, last] = seeds_from("FAIR_SEEDS", "1:1");

@@ -120,6 +120,8 @@ std::vector<std::string> remarks_on_limit(const Json& limit) {
                     limit.contains("expires_at") ? ", until " + text_of(limit, "expires_at") : ""));
   if (source == "request" && member_of(limit, "limit").is_null())
     remarks.emplace_back("gets its limit from requests, and this node does not know that of this caller");
+  if (limit.contains("burst") && number_of(limit, "used") > number_of(limit, "burst"))
+    remarks.emplace_back("has a bucket in debt: more than its burst is used, and the refill pays that back");
   if (limit.contains("shrinks_with"))
     remarks.push_back(fmt::format("shrinks with rule {}: the current share is {} of {}",
                                   text_of(limit, "shrinks_with"), amount_of(limit, "shrunk_to"),

@@ -24,7 +24,10 @@ bool is_shrunk_by(const Rule& rule, bool is_learning, const AppliedLimit& shared
 /// low.
 Hits left_to_light_callers(const AppliedLimit& limit, const AppliedLimit& shared) {
   if (!limit.is_estimated || limit.status.unit != shared.status.unit) return 0;
-  return 4 * std::min(limit.judged.balance.used() + limit.status.hits, shared.status.limit / 16);
+  const Hits busy = shared.status.limit / 16;
+  // A debt can last for minutes. Meanwhile busy callers get a part of the last quarter too, for small calls.
+  const Hits used_max = std::max(busy / 4, saturating_sub(busy, shared.overdraft / 4));
+  return 4 * std::min(std::min(limit.judged.balance.used(), used_max) + limit.status.hits, busy);
 }
 
 /// The cost of this request is left out, or cheap requests would always come before it. A caller that has
