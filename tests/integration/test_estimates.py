@@ -116,7 +116,11 @@ class Estimates(ClusterCase):
           - {{name: vendor, match: {{}}, limits: [{{tokens: 640k, per: 10h, burst: 640k}}], lease: 10m{more}}}
           - {{name: teams, match: {{team: "*"}}, limits: [{{tokens: 2M, per: 300d}}], lease: 10m, shrinks_with: vendor}}""")
         self.report("tokens=2000000", self.check("100", "heavy"))
-        wait_equal("the debt", lambda: self.nodes[0].check(hits=0).status, 429)
+
+        def are_spent():
+            return [each["used"] > 1e6 for each in self.nodes[0].get("/v1/counters?team=heavy").json()["limits"]]
+
+        wait_equal("the debt", are_spent, [True, True])
 
     def test_quiet_callers_keep_a_quarter_of_an_overdrawn_bucket(self):
         self.overdraw()
@@ -127,7 +131,9 @@ class Estimates(ClusterCase):
         calls = [self.nodes[0].check(job="x", **{"starling-estimate": 15_000})]
         calls += [self.check("15000", team) for team in range(20)]
         self.assertEqual([each.status for each in calls], [200] * 7 + [429] * 14)
-        self.assertEqual([self.nodes[0].check(job="x", **{"starling-estimate": 25_000}).status for _ in range(3)], [200, 200, 429])
+        self.assertEqual(
+            [self.nodes[0].check(job="x", **{"starling-estimate": 25_000}).status for _ in range(3)], [200, 200, 429]
+        )
 
     def test_a_busy_caller_keeps_a_small_share_of_an_overdrawn_bucket(self):
         self.overdraw()
@@ -143,7 +149,9 @@ class Estimates(ClusterCase):
         wait_equal("the cost", lambda: self.check("1000", "b", hits=0).status, 429)
         # It lacks 10,000 tokens, and gains 320,000 in ten hours.
         self.assertAlmostEqual(int(self.check("1000", "b").headers["Retry-After"]), 1125, delta=100)
-        self.assertEqual(sum(node.metrics().sum("starling_charged_total", rule="vendor") for node in self.nodes), 2_169_000)
+        self.assertEqual(
+            sum(node.metrics().sum("starling_charged_total", rule="vendor") for node in self.nodes), 2_169_000
+        )
         top = self.starling("top", "--server", self.nodes[0].address).stdout
         self.assertEqual(top.count("vendor"), 1, top)
 
