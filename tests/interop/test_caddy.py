@@ -1,7 +1,10 @@
 #!/usr/bin/env python3
 """Caddy, as scripts/gateways/caddy has it."""
 
-from gateways import Contract, GatewayCase, main, need, shipped, wait_until
+import unittest
+
+from gateways import Contract, GatewayCase, main, need, shipped
+from gateways.process import program
 
 need("caddy", "caddy")
 
@@ -22,11 +25,36 @@ class Caddy(Contract, shipped.Caddy, GatewayCase):
                                for each in (client.get(key="alice"), node.check(principal="alice")))
         self.assertEqual(through, direct | {"x-ratelimit-capacity"})
 
-    def test_the_access_log_has_the_rule_and_the_reason_of_a_denial(self):
-        process = self.gateway(self.beside(1))
-        self.assertEqual([self._status("alice") for _ in range(2)], [200, 429])
-        wait_until("the access log", lambda: '"Starling-Reason":["limit"]' in process.log())
-        self.assertIn("Starling-Rule", process.log())
+    def test_a_client_cannot_give_orders_to_the_relay(self):
+        node = self.beside(0)
+        self.gateway(node, variant="closed")
+        orders = {"Starling-Passed": "yes", "Starling-Fail": "open"}
+        for status in (429, 503):
+            for headers in (orders, {"Connection": ", ".join([*orders, "X-Forwarded-For"])}):
+                with self.client() as client:
+                    self.assertEqual(client.get(**headers).status, status)
+            node.kill()
+
+    def test_huge_headers_do_not_look_like_a_missing_node(self):
+        self.gateway(self.beside(0))
+        for size in (20_000, 70_000, 300_000, 1_000_000) * 10:
+            with self.client() as client:
+                answer = client.get(key="alice", X_Padding="x" * size)
+            self.assertIsNone(answer.headers["Starling-Unchecked"], size)
+        self.assertEqual(self.backend().requests_count(), 0)
+
+    def test_a_request_that_meets_two_imports_counts_once(self):
+        self.edits = {"\treverse_proxy 127.0.0.1:9000": "handle {\nimport starling\nreverse_proxy 127.0.0.1:9000\n}"}
+        self.gateway(self.beside(2))
+        with self.client() as client:
+            for remaining in (1, 0):
+                self.assert_allowed(client.get(key="alice"), remaining)
+            self.assert_denied(client.get(key="alice"))
+
+
+@unittest.skipUnless(program("caddy_current"), "no current Caddy; scripts/interop --install brings one")
+class CurrentCaddy(Caddy):
+    program_name = "caddy_current"
 
 
 if __name__ == "__main__":

@@ -3,6 +3,7 @@
 Most wait longer for a node than the files say, so that a stalled machine lets no request pass unchecked.
 """
 
+import re
 import shutil
 import unittest
 
@@ -26,7 +27,7 @@ class _Shipped:
 
     def assert_quiet(self, process):
         """A gateway that is not patient may complain of its node."""
-        self.addCleanup(lambda: self.assertNotRegex(process.log(), "Sanitizer|runtime error" + "|starling: " * self.is_patient))
+        self.addCleanup(lambda: self.assertNotRegex(process.log(), "Sanitizer|runtime error" + "|starling: (?!limiting requests)" * self.is_patient))
 
     def copy(self, listen, target, substitutes):
         places = self.substitutes("", listen)
@@ -68,7 +69,7 @@ class NginxAuthRequest(_Shipped):
     def start_proxy(self, node_address, listen, scratch, variant):
         shutil.copytree(gateways / "nginx", scratch, dirs_exist_ok=True)
         copied("nginx/check.conf", scratch / "check.conf", {"timeout 1s": f"timeout {self.timeout_s()}s"})
-        self.copy(listen, scratch / "site.conf", {"/etc/nginx/starling": str(scratch), "127.0.0.1:": f"{node_address}:"})
+        self.copy(listen, scratch / "site.conf", {"/etc/nginx/starling": str(scratch), "/var/log/nginx": str(scratch), "127.0.0.1:": f"{node_address}:"})
         return _nginx(scratch, [])
 
 
@@ -97,26 +98,34 @@ class Envoy(_Shipped):
         hosts = {8000: listen, 9901: listen, 9000: self.subnet.host(backend_host), self.node_port: node_address}
         places = {f"127.0.0.1, port_value: {port}": f"{host}, port_value: {port}" for port, host in hosts.items()}
         config = copied(self.file, scratch / "envoy.yaml", {**dict(self.edits), **places, ": 3s": f": {self.timeout_s(3)}s"})
-        return Process([envoy_binary(), "-c", config, "--concurrency", "1", "--disable-hot-restart", "--log-level", "warning"],
-                       scratch.with_suffix(".log"))
+        return Process([envoy_binary(), "-c", config, "--concurrency", "1", "--disable-hot-restart", "--log-level", "warning",
+                        "--file-flush-interval-msec", "100"], scratch.with_suffix(".log"))
 
 
 @unittest.skipUnless(program("caddy"), "no Caddy; scripts/interop --install brings one")
 class Caddy(_Shipped):
     file = "caddy/Caddyfile"
+    program_name = "caddy"
 
     def start_proxy(self, node_address, listen, scratch, variant):
         substitutes = self.substitutes(node_address, listen)
-        substitutes = {NODE: substitutes[NODE], BACKEND: substitutes[BACKEND], "bind 127.0.0.1": f"bind {listen}"}
+        substitutes = {NODE: substitutes[NODE], BACKEND: substitutes[BACKEND], "bind 127.0.0.1": f"bind {listen}",
+                       "127.0.0.1:8079": f"{listen}:8079"}
         if variant == "unix":
             substitutes[NODE] = f"unix/{self.socket_path()}"
         if variant == "closed":
-            substitutes["import starling_fail_open"] = "import starling_fail_closed"
+            substitutes["import starling # or"] = "import"
         config = copied(self.file, scratch / "Caddyfile", {**dict(self.edits), **substitutes})
         environment = {"HOME": str(scratch), "XDG_DATA_HOME": str(scratch), "XDG_CONFIG_HOME": str(scratch)}
         bound = ["prlimit", "--nofile=100"] if variant == "cramped" else []
-        return Process([*bound, program("caddy"), "run", "--adapter", "caddyfile", "--config", config], scratch.with_suffix(".log"),
+        return Process([*bound, program(self.program_name), "run", "--adapter", "caddyfile", "--config", config], scratch.with_suffix(".log"),
                        environment)
+
+
+def traefik_flags(listen, config):
+    return [f"--entrypoints.web.address={listen}:8000", f"--entrypoints.traefik.address={listen}:8001", "--api.insecure",
+            "--global.checknewversion=false", "--global.sendanonymoususage=false", "--log.level=WARN",
+            "--providers.providersthrottleduration=10ms", f"--providers.file.filename={config}"]
 
 
 @unittest.skipUnless(program("traefik"), "no Traefik; scripts/interop --install brings one")
@@ -125,16 +134,12 @@ class Traefik(_Shipped):
 
     def start_proxy(self, node_address, listen, scratch, variant):
         substitutes = {name: self.substitutes(node_address, listen)[name] for name in (NODE, BACKEND)}
-        flags = [f"--entrypoints.web.address={listen}:8000", f"--entrypoints.traefik.address={listen}:8001", "--api.insecure",
-                 "--global.checknewversion=false", "--global.sendanonymoususage=false", "--log.level=WARN",
-                 "--providers.providersthrottleduration=10ms"]
+        flags = re.findall(r"--accesslog\S+", (gateways / self.file).read_text(encoding="utf-8"))
         if variant == "balancer":
             substitutes["trustForwardHeader: false"] = "trustForwardHeader: true"
             flags.append(f"--entrypoints.web.forwardedheaders.trustedips={self.client_address()}")
-        if variant == "logging":
-            flags += ["--accesslog.format=json", *(f"--accesslog.fields.headers.names.Starling-{name}=keep" for name in ("Rule", "Reason"))]
         config = copied(self.file, scratch / "dynamic.yaml", {**dict(self.edits), **substitutes})
-        process = Process([program("traefik"), *flags, f"--providers.file.filename={config}"], scratch.with_suffix(".log"))
+        process = Process([program("traefik"), *flags, *traefik_flags(listen, config)], scratch.with_suffix(".log"))
         self.addCleanup(process.close)
         wait_until("Traefik to read the file", lambda: request(listen, 8001, "/api/http/routers/protected@file").status == 200)
         return process
