@@ -2,8 +2,10 @@ package main
 
 import (
 	"bufio"
+	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"log"
 	"maps"
@@ -12,6 +14,7 @@ import (
 	"net/http"
 	"net/url"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -26,14 +29,30 @@ func Limit(next http.Handler, node string, keys func(*http.Request) url.Values, 
 	}
 	node = strings.TrimRight(node, "/")
 	passedOn := regexp.MustCompile("(?i)ratelimit|retry|anew")
+	passedKey := new(byte)
 	return func(w http.ResponseWriter, r *http.Request) {
-		for _, isExempt := range skip {
-			if isExempt(r) {
-				next.ServeHTTP(w, r)
-				return
-			}
+		if r.Context().Value(passedKey) != nil { // An internal redirect has brought the request here again.
+			next.ServeHTTP(w, r)
+			return
 		}
-		query := keys(r)
+		var query url.Values
+		isExempt := false
+		fits := starlingKeepingBody(r, func() {
+			isExempt = slices.ContainsFunc(skip, func(exempts func(*http.Request) bool) bool { return exempts(r) })
+			if !isExempt {
+				query = keys(r)
+			}
+		})
+		if !fits { // A client must not hide its key behind padding.
+			w.Header().Set("Content-Type", "application/json")
+			w.WriteHeader(http.StatusRequestEntityTooLarge)
+			fmt.Fprintf(w, `{"message":"expected a body of at most %d bytes"}`, StarlingBodyBytesMax)
+			return
+		}
+		if isExempt {
+			next.ServeHTTP(w, r)
+			return
+		}
 		status, header, body := askStarling(http.MethodGet, node+"/v1/check", query)
 		if status == http.StatusBadRequest {
 			log.Printf("starling refuses a check: %s", body)
@@ -67,13 +86,70 @@ func Limit(next http.Handler, node string, keys func(*http.Request) url.Values, 
 				return
 			}
 		}
-		copied := r.WithContext(context.WithValue(r.Context(), starlingKey{}, call))
+		copied := r.WithContext(context.WithValue(context.WithValue(r.Context(), passedKey, true), starlingKey{}, call))
 		defer func() { r.MultipartForm = copied.MultipartForm }() // net/http deletes only the uploads of the original.
 		next.ServeHTTP(w, copied)
 		if r.Context().Err() == nil {
 			watched.note(http.StatusOK)
 		}
 	}
+}
+
+// StarlingBodyBytesMax is how much of a body the functions keys and skip may read. net/http has the same bound for forms.
+var StarlingBodyBytesMax = 10 << 20
+
+// starlingKeepingBody calls read, and then puts back what it has read of the body. It returns false if that is too much.
+func starlingKeepingBody(r *http.Request, read func()) bool {
+	if r.Body == nil || r.Body == http.NoBody {
+		read()
+		return true
+	}
+	body := &starlingBody{ReadCloser: r.Body, request: r, isKeeping: true}
+	r.Body = body
+	read()
+	body.isKeeping = false
+	switch {
+	case r.Body != body: // The application has put the body back itself.
+	case body.kept.Len() == 0:
+		r.Body = body.ReadCloser // net/http looks at its type.
+	default:
+		r.Body = struct {
+			io.Reader
+			io.Closer
+		}{io.MultiReader(&body.kept, body), body}
+	}
+	return body.kept.Len() <= StarlingBodyBytesMax && (!body.isDropped || r.MultipartForm != nil)
+}
+
+type starlingBody struct {
+	io.ReadCloser
+	request              *http.Request
+	kept                 bytes.Buffer
+	isKeeping, isDropped bool
+}
+
+func (body *starlingBody) Read(into []byte) (int, error) {
+	if !body.isKeeping {
+		return body.ReadCloser.Read(into)
+	}
+	if body.kept.Len() > StarlingBodyBytesMax {
+		return 0, &http.MaxBytesError{Limit: int64(StarlingBodyBytesMax)}
+	}
+	count, err := body.ReadCloser.Read(into)
+	body.kept.Write(into[:count])
+	// FormValue reads a whole upload. It bounds its own memory, and leaves the parts in MultipartForm for the handler.
+	r := body.request
+	if body.kept.Len() > StarlingBodyBytesMax && r.Form != nil && strings.HasPrefix(r.Header.Get("Content-Type"), "multipart/form-data") {
+		body.kept, body.isKeeping, body.isDropped = bytes.Buffer{}, false, true
+	}
+	return count, err
+}
+
+func (body *starlingBody) Close() error {
+	if body.isKeeping {
+		return nil
+	}
+	return body.ReadCloser.Close()
 }
 
 var (

@@ -13,9 +13,10 @@ const calls = new WeakMap(); // A request has one for each middleware that it ha
 export function limit(node, keys, failOpen = true, skip = () => false) {
   const checkUrl = new URL("/v1/check", node);
   const reportUrl = new URL("/v1/report", node);
+  const passed = new WeakSet(); // An internal redirect brings a request here again.
 
   return async (request, response, next) => {
-    if (await skip(request)) return next();
+    if (passed.has(request) || (await skip(request))) return next();
     const query = queryOf(await keys(request));
     const { status, headers, body } = await ask("GET", checkUrl, query);
     if (status === 400) console.warn(`starling refuses a check: ${body}`);
@@ -24,6 +25,7 @@ export function limit(node, keys, failOpen = true, skip = () => false) {
     }
     if (status !== 200 && !(status >= 500 && failOpen)) return response.status(status).type("json").send(body);
 
+    passed.add(request);
     const call = new Call(reportUrl, query, headers.get("starling-lease"));
     calls.set(request, [...(calls.get(request) ?? []), call]);
     if (request.socket?.destroyed) return call.end(); // The client has left during the check.

@@ -7,6 +7,7 @@ import re
 from collections.abc import AsyncIterator, Awaitable, Callable, Mapping
 from contextlib import asynccontextmanager
 from dataclasses import dataclass, field
+from json import JSONDecodeError
 from numbers import Number
 from typing import Any
 from uuid import UUID
@@ -14,15 +15,17 @@ from uuid import UUID
 from aiohttp import ClientError, ClientSession, ClientTimeout, TCPConnector
 from starlette.applications import Starlette
 from starlette.datastructures import MutableHeaders
+from starlette.exceptions import HTTPException
 from starlette.middleware.cors import CORSMiddleware
-from starlette.requests import HTTPConnection, Request
-from starlette.responses import Response
+from starlette.requests import ClientDisconnect, HTTPConnection, Request
+from starlette.responses import JSONResponse, Response
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
 Keys = Mapping[str, str | int | float | UUID | None]
 KeysOf = Callable[[Request], Keys | Awaitable[Keys]]
 Skip = Callable[[Request], bool | Awaitable[bool]]
 log = logging.getLogger(__name__)
+body_bytes_max = 1 << 20  # that `keys` and `skip` may read
 _whole_units = re.compile("hits|requests|bytes|estimated|(input_|output_|cached_|cache_write_)?tokens")
 _currencies = re.compile("usd|eur|gbp|chf|jpy|cny|inr|krw|brl|cad|aud")
 _retries_max = 5
@@ -80,6 +83,36 @@ class _Call:
         return report
 
 
+class _Body:
+    """Keeps what `keys` and `skip` read of a request's body, and gives it to the application again."""
+
+    def __init__(self, scope: Scope, receive: Receive) -> None:
+        self._receive, self._is_http = receive, scope["type"] == "http"
+        self._kept, self._has_more = bytearray(), True
+        self.is_read = False
+
+    async def record(self) -> Message:
+        if not self._is_http:
+            return {"type": "http.request"}
+        self.check_size()
+        message = await self._receive()
+        if message["type"] == "http.request":
+            self._kept += message.get("body", b"")
+            self._has_more, self.is_read = message.get("more_body", False), True
+        self.check_size()
+        return message
+
+    def check_size(self) -> None:
+        if len(self._kept) > body_bytes_max:
+            raise HTTPException(413, f"expected a body of at most {body_bytes_max} bytes")
+
+    async def replay(self) -> Message:
+        if not self.is_read:
+            return await self._receive()
+        kept, self._kept, self.is_read = self._kept, bytearray(), False
+        return {"type": "http.request", "body": bytes(kept), "more_body": self._has_more}
+
+
 class StarlingMiddleware:
     def __init__(self, app: ASGIApp, node: str, keys: KeysOf, fail_open: bool = True, skip: Skip | None = None) -> None:
         self.app, self.node, self.keys, self.fail_open, self.skip = app, node, keys, fail_open, skip
@@ -87,14 +120,36 @@ class StarlingMiddleware:
         self._retries: set[asyncio.Task[None]] = set()  # The event loop does not keep its tasks alive.
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
-        if scope["type"] not in ("http", "websocket"):
+        if scope["type"] not in ("http", "websocket") or self in scope.get("starling.passed", ()):  # as after an internal redirect
             return await self.app(scope, receive, send)
         scope.setdefault("state", {})
-        request = Request({"method": "GET", **scope, "type": "http"})  # A WebSocket begins as a GET.
-        if self.skip and await _resolved(self.skip(request)):
-            return await self.app(scope, receive, send)
+        body = _Body(scope, receive)
+        try:
+            query = await self._read_keys(scope, body)
+        except ClientDisconnect:
+            return None
+        except HTTPException as error:  # The application's own handlers do not see the errors of a middleware.
+            return await JSONResponse({"message": error.detail}, error.status_code, error.headers)(scope, receive, send)
+        if query is None:
+            return await self.app(scope, body.replay, send)
+        return await self._limit(query, scope, body.replay, send)
 
-        query = _query_of(await _resolved(self.keys(request)))
+    async def _read_keys(self, scope: Scope, body: _Body) -> dict[str, str] | None:
+        """Returns None for a request that is exempt."""
+        request = Request({"method": "GET", **scope, "type": "http"}, body.record)  # A WebSocket begins as a GET.
+        try:
+            is_exempt = self.skip and await _resolved(self.skip(request))
+            query = None if is_exempt else _query_of(await _resolved(self.keys(request)))
+        except (JSONDecodeError, UnicodeDecodeError) as error:
+            if body.is_read:
+                raise HTTPException(400, "expected JSON in the body") from error
+            raise
+        finally:
+            await request.close()
+        body.check_size()  # Even if `keys` has caught the error: a client must not hide its key behind padding.
+        return query
+
+    async def _limit(self, query: dict[str, str], scope: Scope, receive: Receive, send: Send) -> None:
         status, headers, body = await self._ask("GET", "/v1/check", query)
         if status == 400:
             log.warning("starling refuses a check: %s", body.decode(errors="replace"))
@@ -106,6 +161,7 @@ class StarlingMiddleware:
 
         call = _Call(query, headers.get("Starling-Lease"))
         scope.setdefault("starling.calls", []).append(call)
+        scope["starling.passed"] = (*scope.get("starling.passed", ()), self)
 
         async def watch(message: Message) -> None:
             if message["type"] in ("http.response.start", "websocket.http.response.start", "websocket.accept"):
