@@ -25,6 +25,7 @@ services:
         sed -e 's/server 127.0.0.1:8080;/server starling:8080 max_fails=0;/'
         -e 's/server 127.0.0.1:9000;/server backend:80;/'
         -e 's/listen 127.0.0.1:8000;/listen 8000;/'
+        -e 's|/var/log/nginx/starling.log|/dev/stdout|'
         /etc/nginx/starling/site.conf >/etc/nginx/conf.d/default.conf
         && exec nginx -g 'daemon off;'
     volumes: ["../../scripts/gateways/nginx:/etc/nginx/starling:ro"]

@@ -89,7 +89,8 @@ def write_nginx(folder: pathlib.Path, ports: Ports) -> None:
     shutil.copytree(scripts / "gateways/nginx", folder)
     site = (folder / "site.conf").read_text()
     for old, new in (("server 127.0.0.1:8080;", "".join(f"server {each}:{ports.http}; " for each in addresses)),
-                     (f":{gateway_port};", f":{ports.gateway};"), (f":{backend_port};", f":{ports.backend};"), ("/etc/nginx/starling/", "")):
+                     (f":{gateway_port};", f":{ports.gateway};"), (f":{backend_port};", f":{ports.backend};"), ("/etc/nginx/starling/", ""),
+                     ("/var/log/nginx/", "")):
         if old not in site:
             raise Failed(f"expected '{old}' in scripts/gateways/nginx/site.conf, found none; adapt the demo to the file")
         site = site.replace(old, new)

@@ -152,6 +152,23 @@ static char* read_spread(ngx_conf_t* cf, ngx_command_t* command __attribute__((u
   return NGX_CONF_OK;
 }
 
+static char* read_log_level(ngx_conf_t* cf, ngx_command_t* command __attribute__((unused)), void* conf) {
+  static const char* const names[] = {[0] = "off",
+                                      [NGX_LOG_ERR] = "error",
+                                      [NGX_LOG_WARN] = "warn",
+                                      [NGX_LOG_NOTICE] = "notice",
+                                      [NGX_LOG_INFO] = "info"};
+  StarlingLocation* location = conf;
+  const ngx_str_t* words = cf->args->elts;
+  if (location->log_level != NGX_CONF_UNSET_UINT) return "is duplicate";
+  for (ngx_uint_t level = 0; level <= NGX_LOG_INFO; ++level) {
+    if (names[level] == NULL || !starling_equals(words[1], names[level])) continue;
+    location->log_level = level;
+    return NGX_CONF_OK;
+  }
+  return refuse(cf, "error, warn, notice, info or off", words[1]);
+}
+
 static void* create_clients(ngx_conf_t* cf) {
   return ngx_array_create(cf->pool, 1, sizeof(StarlingClient*));
 }
@@ -189,6 +206,7 @@ static void* create_location(ngx_conf_t* cf) {
                                  .timeout_ms = NGX_CONF_UNSET_MSEC,
                                  .wait_ms_max = NGX_CONF_UNSET_MSEC,
                                  .fails_closed = NGX_CONF_UNSET_UINT,
+                                 .log_level = NGX_CONF_UNSET_UINT,
                                  .spreads = NGX_CONF_UNSET};
   return location;
 }
@@ -202,6 +220,7 @@ static char* merge_location(ngx_conf_t* cf, void* parent, void* child) {
   ngx_conf_merge_msec_value(location->timeout_ms, outer->timeout_ms, default_timeout_ms);
   ngx_conf_merge_msec_value(location->wait_ms_max, outer->wait_ms_max, default_wait_ms);
   ngx_conf_merge_uint_value(location->fails_closed, outer->fails_closed, false);
+  ngx_conf_merge_uint_value(location->log_level, outer->log_level, NGX_LOG_ERR);
   ngx_conf_merge_value(location->spreads, outer->spreads, false);
   if (location->limits == NULL) return NGX_CONF_OK;
   if (location->nodes == NGX_CONF_UNSET_PTR &&
@@ -225,6 +244,7 @@ static ngx_command_t directives[] = {
     DIRECTIVE("starling_timeout", NGX_CONF_TAKE1, read_timeout),
     DIRECTIVE("starling_wait", NGX_CONF_TAKE1, read_wait),
     DIRECTIVE("starling_fail", NGX_CONF_TAKE1, read_fail),
+    DIRECTIVE("starling_log_level", NGX_CONF_TAKE1, read_log_level),
     ngx_null_command,
 };
 

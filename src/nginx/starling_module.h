@@ -20,6 +20,7 @@ typedef struct {
   ngx_msec_t timeout_ms;
   ngx_msec_t wait_ms_max;  ///< 0: off
   ngx_uint_t fails_closed;
+  ngx_uint_t log_level;  ///< of denials; 0: off
   ngx_flag_t spreads;
   StarlingClient* client;  ///< shared by all locations with the same nodes, timeout and spreading
 } StarlingLocation;

@@ -119,6 +119,21 @@ static StarlingText keep(char** room, StarlingText text) {
   return kept;
 }
 
+static void log_denial(const State* state, const StarlingAnswer* answer) {
+  if (state->location->log_level == 0) return;
+  ngx_http_request_t* r = state->request;
+  const ngx_http_core_srv_conf_t* server = ngx_http_get_module_srv_conf(r, ngx_http_core_module);
+  const ngx_http_core_loc_conf_t* location = ngx_http_get_module_loc_conf(r, ngx_http_core_module);
+  ngx_log_t log = *r->connection->log;
+  log.handler = NULL;  // it would append the request line and the referrer, which can have an API key
+  ngx_log_error(state->location->log_level, &log, 0,
+                "starling: limiting requests%s by rule \"%*s\", reason: %*s, client: %V, server: %V, "
+                "location: \"%V\"",
+                answer->status == NGX_HTTP_OK ? ", dry run," : "", answer->rule.size, answer->rule.data,
+                answer->reason.size, answer->reason.data, &r->connection->addr_text, &server->server_name,
+                &location->name);
+}
+
 static void on_answer(StarlingWaiter* waiter, const StarlingAnswer* answer) {
   State* state = (State*)waiter;
   if (answer->status == NGX_HTTP_BAD_REQUEST) {
@@ -149,6 +164,7 @@ static void on_answer(StarlingWaiter* waiter, const StarlingAnswer* answer) {
     state->rule = keep(&room, answer->rule);
     state->reason = keep(&room, answer->reason);
   }
+  if (answer->status != NGX_HTTP_OK || answer->learned) log_denial(state, answer);
   state->content_type = keep(&room, answer->content_type);
   state->body = keep(&room, answer->body);
   const ngx_msec_t wait_ms = (ngx_msec_t)answer->wait_ms;

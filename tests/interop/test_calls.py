@@ -174,7 +174,7 @@ class Nginx(Calls, ClusterCase):
             copied(f"nginx/{part}", scratch / part, {TIMEOUT: "4s"} if part == "check.conf" else {})
         copied("nginx/calls.conf", scratch / "site.conf", {
             NODE: f"{nodes[0].address}:8080", REPORTS: f"{nodes[1].address}:4292", GATEWAY: f"{self.address}:{gateway_port}",
-            BACKEND: f"{self.subnet.host(101)}:{app_port}", "/etc/nginx/starling/": f"{scratch}/"})
+            BACKEND: f"{self.subnet.host(101)}:{app_port}", "/etc/nginx/starling/": f"{scratch}/", "/var/log/nginx": str(scratch)})
         return Started(self, [program("nginx"), "-p", scratch, "-e", "stderr", "-c", nginx_conf(scratch)], scratch)
 
 

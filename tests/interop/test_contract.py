@@ -44,7 +44,7 @@ class Nginx(FromFile):
         users.write_text(sites.files["users"])
         login = f"auth_basic staff; auth_basic_user_file {users};" if name == "staff" else ""
         if name == "shop":
-            text = re.sub("log_format starling .*", "", text)  # nginx refuses a second one
+            text = re.sub("log_format starling.*", "", text)  # nginx refuses a second one
         text = text.replace("limit principal=", f"limit site={name} principal=")
         text = text.replace("starling.limit({", f'starling.limit({{ site = "{name}",')
         return text.replace("backend", name).replace("\nserver {", f"\nserver {{ {login}")

@@ -366,7 +366,7 @@ class Copies(ManifestCase):
         for name in ("check.conf", "limit.conf", "fail-open.conf"):
             self.assertEqual(data[name], (gateways / "nginx" / name).read_text(encoding="utf-8"), name)
         self.assertEqual(self.instructions(data["site.conf"].replace("unix:/run/starling/http.sock", "127.0.0.1:8080")
-                                           .replace("listen 8000", "listen 127.0.0.1:8000")),
+                                           .replace("listen 8000", "listen 127.0.0.1:8000").replace("/dev/stdout", "/var/log/nginx/starling.log")),
                          self.instructions((gateways / "nginx/site.conf").read_text(encoding="utf-8")))
         grace = of_kind(self.sets["overlays/sidecar-nginx"], "Deployment")[0]["spec"]["template"]["spec"]
         clients_s = int(re.search(r"worker_shutdown_timeout (\d+)s;", data["nginx.conf"])[1])

@@ -57,7 +57,7 @@ class Nginx(Contract, GatewayCase):
             clusters, asking = re.findall(r"(?s)```nginx\n(.*?)```", (tree / "docs/sizing.md").read_text(encoding="utf-8"))
             substitutes["upstream backend"] = re.sub(r"10\.0\.0\.(\d)", lambda host: self.subnet.host(int(host[1])), clusters) + "upstream backend"
             copied("nginx/check.conf", scratch / "check.conf", {"proxy_pass http://starling/v1/check?deny_status=403;": asking})
-        copied("nginx/site.conf", scratch / "site.conf", substitutes)
+        copied("nginx/site.conf", scratch / "site.conf", {**substitutes, "/var/log/nginx": str(scratch)})
         config = nginx_conf(scratch, connections=100 if variant == "cramped" else 4096)
         return Process([nginx, "-p", scratch, "-e", "stderr", "-c", config], self.directory / f"{scratch.name}.log")
 

@@ -3,7 +3,7 @@
 
 from types import MappingProxyType
 
-from gateways import Contract, GatewayCase, main, need, shipped, wait_until
+from gateways import Contract, GatewayCase, main, need, shipped
 
 need("traefik", "traefik")
 
@@ -26,12 +26,6 @@ class Traefik(Contract, shipped.Traefik, GatewayCase):
         with self.client(source=self.client_address()) as client:
             statuses = [client.get(X_Forwarded_For=f"203.0.113.{host}").status for host in (1, 2, 1)]
         self.assertEqual(statuses, [200, 200, 429])
-
-    def test_the_access_log_has_the_rule_and_the_reason_of_a_denial(self):
-        process = self.gateway(self.beside(1), variant="logging")
-        self.assertEqual([self._status("alice") for _ in range(2)], [200, 429])
-        wait_until("the access log", lambda: 'Starling-Reason":"limit"' in process.log())
-        self.assertIn("Starling-Rule", process.log())
 
 
 if __name__ == "__main__":

@@ -40,6 +40,7 @@ local defaults = {
   usage = false,          -- true: the cost is read from the answer, which the server is asked not to compress
   read_request = false,   -- true: the check waits for the body, and sends its `model` and an estimate of its tokens
   error_page = false,     -- true: `limit` leaves the body of a 429 to nginx, and so to the site's error_page
+  log_level = "error",    -- of the line that each denial writes to the error log: "error", "warn", "notice", "info" or "off"
   connections_max = 64,   -- idle connections that each worker keeps open
   idle_ms = 60000,
 }
@@ -63,6 +64,7 @@ local warning_pause_s = 60
 local second_try_ms = 100 -- the node's pause for Starling-Ask-Twice
 local second_try_timeout_ms_min = 250 -- with a shorter timeout, that pause would look like a slow or hung node
 local client_has_left = 499 -- the status that nginx logs
+local log_levels = { error = ngx.ERR, warn = ngx.WARN, notice = ngx.NOTICE, info = ngx.INFO, off = false }
 
 -- Why connecting fails if no node is there. The list is of these, because nginx has no fixed text for running out of connections.
 local signs_of_absence = {
@@ -313,15 +315,28 @@ local function consult(node, request, options, keep_turn)
   return answer, problem
 end
 
+-- A second try holds its turn for 100 ms. A quarter of the turns stays free of them, so that denied callers make nobody wait.
+-- One question gets only half, so that other callers keep their second tries. Returns false if there is no room.
+local function begin_pause(turns, turn, caller)
+  local own_count = turns.pauses_of[caller] or 0
+  if turns.pauses_count >= turns_max * 3 / 4 or own_count >= turns_max / 2 then return false end
+  turn.caller, turns.pauses_count, turns.pauses_of[caller] = caller, turns.pauses_count + 1, own_count + 1
+  return true
+end
+
 local function end_turn(turns, turn)
-  if turns.ends_at[turn] then turns.free:post(1) end
+  if not turns.ends_at[turn] then return end
+  turns.free:post(1)
   turns.ends_at[turn] = nil
+  if not turn.caller then return end
+  local left = turns.pauses_of[turn.caller] - 1
+  turns.pauses_count, turns.pauses_of[turn.caller] = turns.pauses_count - 1, left > 0 and left or nil
 end
 
 -- As `consult`, but checks take turns. With a connection for each check of a flood, the node would only accept connections, and so seem
 -- to hang. If it does hang, the open checks find that out within one timeout, and the waiting ones follow at once.
-local function consult_in_turn(node, request, options)
-  node.turns = node.turns or { free = semaphore.new(turns_max), ends_at = {} }
+local function consult_in_turn(node, request, of_body, options)
+  node.turns = node.turns or { free = semaphore.new(turns_max), ends_at = {}, pauses_count = 0, pauses_of = {} }
   local turns, turn, timeout_s = node.turns, {}, options.timeout_ms / 1000
   if turns.free:count() <= 0 then -- a request that nginx has aborted cannot end its own turn
     local now = ngx.now()
@@ -332,8 +347,8 @@ local function consult_in_turn(node, request, options)
   if turns.free:count() <= -waiting_max or not turns.free:wait(wait_s_max(options)) then return nil, "overload" end
   turns.ends_at[turn] = ngx.now() + 2 * timeout_s
   -- Another worker may be about to report the caller's previous call, so the node pauses before it denies for running calls.
-  -- That holds a turn, and the denied flood of one caller must not hold them all.
-  local asks_twice = options.timeout_ms >= second_try_timeout_ms_min and turns.free:count() > turns_max / 4
+  local asks_twice = options.timeout_ms >= second_try_timeout_ms_min and begin_pause(turns, turn, request)
+  if of_body then request = with_parameters(request, of_body) end
   local answer, problem = consult(node, request .. (asks_twice and "Starling-Ask-Twice: 1\r\n\r\n" or "\r\n"), options, function()
     turns.ends_at[turn] = turns.ends_at[turn] and ngx.now() + 2 * timeout_s
   end)
@@ -515,10 +530,24 @@ local function note_denial(answer)
   end
 end
 
+local function log_in_timer(_, level, text) ngx.log(level, text) end
+
+local function log_denial(verdict, level, entries, secret)
+  local text = ('starling: limiting requests%s by rule "%s", reason: %s'):format(verdict.allowed and ", dry run," or "",
+    verdict.rule or "", verdict.reason or "")
+  -- nginx appends the request line and the referrer to the message, except in a timer.
+  local appended = ngx.var.request_uri .. " " .. (ngx.var.http_referer or "")
+  appended = appended .. ngx.unescape_uri(appended)
+  for _, key in ipairs(secret) do
+    if entries[key] and appended:find(tostring(entries[key]), 1, true) then return timer_at(0, log_in_timer, level, text) end
+  end
+  ngx.log(level, text)
+end
+
 local function refusal(answer)
   local headers = answer.headers
   local verdict = { allowed = false, denied = answer.status == 429, status = answer.status, headers = headers, body = answer.body }
-  headers["Content-Type"] = answer.content_type
+  headers["Content-Type"], verdict.rule, verdict.reason = answer.content_type, answer.rule, answer.reason
   if verdict.denied and ((ngx.var.content_type or "") .. ";"):find("^application/grpc[+;]") then
     -- gRPC clients take a 429 for UNAVAILABLE, and retry it. 8 is RESOURCE_EXHAUSTED.
     headers["Content-Type"], headers["grpc-status"], headers["grpc-message"] = "application/grpc", "8", "rate limit exceeded"
@@ -538,12 +567,12 @@ local function decide(address, request, of_body, options)
   end
   local node = node_at(address)
   wait_for_reports(node, request, options)
-  local answer, problem = consult_in_turn(node, of_body and with_parameters(request, of_body) or request, options)
+  local answer, problem = consult_in_turn(node, request, of_body, options)
   if answer and answer.rule then note_denial(answer) end
   if answer and answer.status == 200 then
     if answer.lease then remember_lease({ text = answer.lease, node = node, question = request, options = options }, options) end
     if options.usage and not answer.lease then warn_of_no_lease(node) end
-    return { allowed = true, headers = answer.headers }, answer.wait_ms
+    return { allowed = true, headers = answer.headers, rule = answer.rule, reason = answer.reason }, answer.wait_ms
   end
   if answer and answer.status >= 400 and answer.status < 500 then -- 429; or 400 for an invalid check, which must not pass either
     return refusal(answer)
@@ -575,22 +604,42 @@ local function decide_and_wait(address, request, of_body, options)
   return verdict
 end
 
+-- What stays of a check after an internal redirect, which can change the path, the query and the method.
+local function kind_of(entries)
+  local names = {}
+  for key, value in pairs(entries) do
+    names[#names + 1] = (key == "domain" or key == "starling-name") and key .. "=" .. tostring(value) or key
+  end
+  table.sort(names)
+  return table.concat(names, "&")
+end
+
 -- Returns { allowed = true|false, status, headers, body }. Send the headers to the client in both cases; status and body are set
 -- only if the request is refused, and are what this client understands. `denied` is true if a limit has refused it, and `unchecked` if
--- it passes because no node has answered. The same entries do not count again after an internal redirect.
+-- it passes because no node has answered. Entries with the same keys do not count again after an internal redirect.
 function starling.ask(entries, options)
   options = with_defaults(options)
   local address = options.port and options.address .. ":" .. options.port or options.address
-  local request = question(entries, options.secret or keys_with_credentials(entries), options.wait_ms, options.optional)
+  local secret, level = options.secret or keys_with_credentials(entries), log_levels[options.log_level]
+  if level == nil then error("starling: expected error, warn, notice, info or off as log_level, found " .. tostring(options.log_level)) end
+  local request = question(entries, secret, options.wait_ms, options.optional)
   local reading = options.read_request and read_request()
   local of_body = reading and ("starling-estimate=%.0f,%.0f"):format(reading.input, reading.output)
   if reading and entries.model == nil then -- optional, so that the new key lifts no `exact` rule
     of_body, request = "model=" .. ngx.escape_uri(reading.model) .. "&" .. of_body, request .. "Starling-Optional: model\r\n"
   end
-  local check = request_id() .. " " .. address .. " " .. request
-  local verdict = ngx.req.is_internal() and passed[check] or decide_and_wait(address, request, of_body, options)
+  local prefix = request_id() .. " " .. address .. " "
+  local check, kind = prefix .. request, prefix .. kind_of(entries)
+  -- One location may ask twice with the same keys, such as for a user and for its team.
+  local asked_here = ngx.ctx.starling_asked or {}
+  local verdict = ngx.req.is_internal() and (passed[check] or not asked_here[kind] and passed[kind])
+  if not verdict then
+    ngx.ctx.starling_asked, asked_here[kind] = asked_here, true
+    verdict = decide_and_wait(address, request, of_body, options)
+    if level and (verdict.denied or verdict.rule) then log_denial(verdict, level, entries, secret) end
+  end
   if verdict.allowed then
-    passed[check] = verdict
+    passed[check], passed[kind] = verdict, verdict
     ngx.ctx.starling_passed = { verdict, ngx.ctx.starling_passed }
   end
   return verdict

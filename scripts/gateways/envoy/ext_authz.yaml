@@ -7,6 +7,8 @@
 #
 # Envoy listens on 127.0.0.1:8000, the node runs on the same machine, and the service to protect is 127.0.0.1:9000.
 # Change the addresses of `app` and `starling`, and the header that identifies a caller (here X-Api-Key).
+# For your own configuration, copy the cluster `starling`, the filters `one-key` and `starling` (after your login), `access_log`,
+# `use_remote_address` and `normalize_path`. The top of docs/envoy.md says what the last two change.
 # tests/interop/test_envoy_ext_authz.py tests this file with Envoy 1.40; it replaces only addresses, times and the DNS server.
 admin:
   address: {socket_address: {address: 127.0.0.1, port_value: 9901}}
@@ -36,6 +38,20 @@ static_resources:
                       log_format:
                         text_format_source:
                           inline_string: "%START_TIME% starling: passed unchecked: %DOWNSTREAM_REMOTE_ADDRESS% %REQ(X-REQUEST-ID)%\n"
+                  # Logs why a request is denied, or would be without learning mode.
+                  - name: envoy.access_loggers.stderr
+                    filter:
+                      metadata_filter:
+                        matcher: {filter: envoy.filters.http.ext_authz, path: [{key: starling-rule}], value: {present_match: true}}
+                        match_if_key_not_found: false
+                    typed_config:
+                      "@type": type.googleapis.com/envoy.extensions.access_loggers.stream.v3.StderrAccessLog
+                      log_format:
+                        text_format_source:
+                          inline_string: >
+                            %START_TIME% starling: above the limit: %DOWNSTREAM_REMOTE_ADDRESS% %RESPONSE_CODE%
+                            rule=%DYNAMIC_METADATA(envoy.filters.http.ext_authz:starling-rule)%
+                            reason=%DYNAMIC_METADATA(envoy.filters.http.ext_authz:starling-reason)%
                 http_filters:
                   # Leaves one line of a repeated X-Api-Key. Otherwise the app could verify another one than is counted.
                   - name: one-key
@@ -47,7 +63,8 @@ static_resources:
                               header: {key: x-api-key, value: "%REQ(x-api-key)%"}
                               append_action: OVERWRITE_IF_EXISTS
                               keep_empty_value: true
-                  - name: envoy.filters.http.ext_authz
+                  # It has a name of its own, so that a route which disables your ext_authz login keeps its limit.
+                  - name: starling
                     typed_config:
                       "@type": type.googleapis.com/envoy.extensions.filters.http.ext_authz.v3.ExtAuthz
                       # While no node answers: true passes requests, with X-Envoy-Auth-Failure-Mode-Allowed: true for the
@@ -106,7 +123,7 @@ static_resources:
                         - match: {path: /healthz}
                           route: {cluster: app}
                           typed_per_filter_config:
-                            envoy.filters.http.ext_authz:
+                            starling:
                               "@type": type.googleapis.com/envoy.extensions.filters.http.ext_authz.v3.ExtAuthzPerRoute
                               disabled: true
                         - match: {prefix: /}

@@ -53,8 +53,10 @@ local nodes = {}
 local unanswered, checks_count = setmetatable({}, { __mode = "v" }), 0
 
 local function node_at(address)
-  nodes[address] = nodes[address]
-    or { address = address, kept = {}, kept_count = 0, idle = {}, cut_short = {}, answered_at = 0, slow_until = 0, hangs = false }
+  nodes[address] = nodes[address] or {
+    address = address, kept = {}, kept_count = 0, idle = {}, cut_short = {}, answered_at = 0, slow_until = 0, hangs = false,
+    pauses = { count = 0, count_of = {}, caller_on = {} },
+  }
   return nodes[address]
 end
 
@@ -87,8 +89,8 @@ local function read_answer(socket)
   end
 end
 
-local function exchange(socket, request)
-  socket:send(request.text)
+local function exchange(socket, request, asks_twice)
+  socket:send(asks_twice and request.text:sub(1, -3) .. "Starling-Ask-Twice: 1\r\n\r\n" or request.text)
   if not request.number then return read_answer(socket) end
   unanswered[request.number] = socket
   local answer = read_answer(socket)
@@ -98,20 +100,38 @@ end
 
 local function ask_once(address, request, wait_s)
   local socket = core.tcp()
-  local answer = connect(socket, address, wait_s) and exchange(socket, request)
+  local answer = connect(socket, address, wait_s) and exchange(socket, request, request.asks_twice)
   socket:close()
   return answer
 end
 
+-- A second try holds its socket for 100 ms. A quarter of the sockets stays free of them, so that denied callers make nobody wait.
+-- One caller gets only half, so that the others keep their second tries. Returns false if there is no room.
+local function begin_pause(node, socket, caller)
+  local pauses = node.pauses
+  if pauses.count >= kept_max * 3 / 4 or (pauses.count_of[caller] or 0) >= kept_max / 2 then return false end
+  pauses.caller_on[socket], pauses.count, pauses.count_of[caller] = caller, pauses.count + 1, (pauses.count_of[caller] or 0) + 1
+  return true
+end
+
+local function end_pause(node, socket)
+  local pauses, caller = node.pauses, node.pauses.caller_on[socket]
+  if not caller then return end
+  local left = (pauses.count_of[caller] or 1) - 1
+  pauses.caller_on[socket], pauses.count, pauses.count_of[caller] = nil, pauses.count - 1, left > 0 and left or nil
+end
+
 local function drop(node, socket)
   if node.kept[socket] then node.kept[socket], node.kept_count = nil, node.kept_count - 1 end
+  end_pause(node, socket)
   socket:close()
 end
 
 local function ask_and_keep(node, socket, request, wait_s)
   node.kept[socket] = node.kept[socket] and now_s()
   socket:settimeout(wait_s)
-  local answer = exchange(socket, request)
+  local answer = exchange(socket, request, request.asks_twice and begin_pause(node, socket, request.principal))
+  end_pause(node, socket)
   if answer and answer.headers.connection ~= "close" and node.kept[socket] then
     node.kept[socket] = now_s()
     table.insert(node.idle, socket)
@@ -236,12 +256,11 @@ local function question(txn, principal)
   local wait_ms = tonumber(txn:get_var("txn.starling_wait_ms") or default_wait_ms)
   local text = "GET /v1/check?principal=" .. escaped(principal) .. (wait_ms > 0 and "&starling-wait=" .. wait_ms .. "ms" or "")
     .. " HTTP/1.1\r\nHost: starling\r\n"
-    .. (txn:get_var("txn.starling_ask_twice") and "Starling-Ask-Twice: 1\r\n" or "")
     .. (secret and "Starling-Secret: principal\r\n" or "")
     .. (principal == txn.f:src() and "Starling-Address: principal\r\n" or "") .. "\r\n" -- an IPv6 network is one client
   checks_count = checks_count + 1
   txn:set_var("txn.starling_check", checks_count)
-  return { text = text, number = checks_count }
+  return { text = text, number = checks_count, principal = principal, asks_twice = txn:get_var("txn.starling_ask_twice") }
 end
 
 local function verdict_of(status)

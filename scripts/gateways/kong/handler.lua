@@ -86,6 +86,7 @@ local function ask(conf, entries, options)
   local host, port = node:match("^([^/]+):(%d+)$")
   options.address, options.port = host or node, tonumber(port)
   options.timeout_ms, options.fail_open = conf.timeout, conf.fault_tolerant
+  options.log_level = "notice" -- Kong's default `log_level` shows it, and `warn` hides it
   return starling.ask(entries, options)
 end
 

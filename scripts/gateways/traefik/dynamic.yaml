@@ -1,5 +1,7 @@
 # Traefik asks Starling about every request of the router `protected`, by ForwardAuth. Dynamic configuration for the file provider.
 # Start the node with   starling node --attributes 'principal=X-Api-Key|@client_ip' --trusted-hops 1
+# To log the rule and the reason of each denial, start Traefik with
+#     --accesslog.format=json --accesslog.fields.headers.names.Starling-Rule=keep --accesslog.fields.headers.names.Starling-Reason=keep
 #
 # Behind a load balancer, list it at the entry point (forwardedHeaders.trustedIPs), set trustForwardHeader to true, and start the node
 # with --trusted-hops 2. Otherwise all clients without a key share one limit.

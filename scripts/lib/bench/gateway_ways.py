@@ -53,7 +53,7 @@ class Ways:
     def _adapt(self, files: pathlib.Path) -> pathlib.Path:
         for path in (*files.glob("nginx*/*"), *files.glob("haproxy/*"), *files.glob("envoy/*")):
             text = path.read_text(encoding="utf-8").replace("127.0.0.1", self._address).replace("abns@", f"abns@{self._address}")
-            path.write_text(re.sub("/etc/nginx/starling|/etc/haproxy|/etc/envoy", str(path.parent), text), encoding="utf-8")
+            path.write_text(re.sub("/etc/nginx/starling|/var/log/nginx|/etc/haproxy|/etc/envoy", str(path.parent), text), encoding="utf-8")
         return files
 
     def _write(self, text: str, suffix: str = "conf") -> pathlib.Path:

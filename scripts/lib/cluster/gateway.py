@@ -85,7 +85,7 @@ class Gateway:
             text = (files / part).read_text(encoding="utf-8")
             twice = f"{cluster_ip}:{service_port} max_fails=0; server {cluster_ip}:{service_port} max_fails=0"  # as site.conf says
             said = {node: twice, backend: self._backend_at, listen: f"{self.address}:{self.port}",
-                    folder: place + "/"} if part == "site.conf" else {}
+                    folder: place + "/", "/var/log/nginx": place} if part == "site.conf" else {}
             if part == "check.conf":
                 said["proxy_read_timeout 1s"] = f"proxy_read_timeout {timeout_text}"
             for default, ours in said.items():
