@@ -3,12 +3,15 @@
 foreach theme : [
   'apisix',
   'applications',
+  'application_sites',
+  'body_keys',
   'caddy',
   'azure',
   'calls',
   'compose',
   'control_planes',
   'delays',
+  'denial_logs',
   'descriptions',
   'envoy_ext_authz',
   'envoy_ratelimit',
@@ -43,7 +46,6 @@ foreach theme : [
   'request_reader',
   'shapes',
   'shells',
-  'sites',
   'traefik',
   'usage_scanner',
   'vendor_limits',
@@ -53,8 +55,8 @@ foreach theme : [
     args: files('test_@0@.py'.format(theme)),
     env: integration_env,
     depends: starling_exe,
-    suite: ['interop'] + (theme in ['azure', 'calls', 'delays', 'generators', 'sites'] ? ['long'] : []),
-    timeout: theme in ['applications', 'azure', 'descriptions', 'fair_shares', 'generators', 'sites', 'models', 'llama', 'litellm', 'kong', 'kong_drawn'] ? 600 : 240,
+    suite: ['interop'] + (theme in ['azure', 'calls', 'delays', 'generators'] ? ['long'] : []),
+    timeout: theme in ['applications', 'azure', 'descriptions', 'fair_shares', 'generators', 'models', 'llama', 'litellm', 'kong', 'kong_drawn'] ? 600 : 240,
     is_parallel: true)
 endforeach
 
@@ -63,14 +65,21 @@ foreach theme : ['contract', 'gateway_guides', 'verify']
     suite: ['interop', 'long'], priority: 1, timeout: 600)
 endforeach
 
+# Debian's python3 finds Debian's selenium, grpc and yaml; another python3 in PATH may not.
+debian_python = find_program('/usr/bin/python3', 'python3')
+
+foreach gateway : ['Caddy', 'Envoy', 'HaProxy', 'Nginx', 'Traefik']
+  test('sites ' + gateway.to_lower(), debian_python, args: [files('test_sites.py'), '-k', gateway], env: integration_env,
+    depends: starling_exe, suite: ['interop', 'long'], priority: 1, timeout: 600)
+endforeach
+
 # One site of the whole matrix, with every way to ask.
-test('sites plain', python, args: [files('test_sites.py'), '-k', '_on_plain'], env: integration_env, depends: starling_exe,
+test('sites plain', debian_python, args: [files('test_sites.py'), '-k', '_on_plain'], env: integration_env, depends: starling_exe,
   suite: 'interop', timeout: 240)
 
-# Debian's python3 finds Debian's selenium and grpc; another python3 in PATH may not.
 foreach theme : ['page', 'xds', 'envoy_gateway', 'recipes', 'scanners']
   test(theme.replace('_', ' '),
-    find_program('/usr/bin/python3', 'python3'),
+    debian_python,
     args: files('test_@0@.py'.format(theme)),
     env: integration_env,
     depends: starling_exe,

@@ -86,6 +86,13 @@ class HaProxy(shipped.HaProxy, Case):
             guide.run_remaining()
 
 
+class Caddy(shipped.Caddy, Case):
+    def test_guide(self):
+        with Transcript(self, "docs/caddy.md", stand_ins=self.places()) as guide:
+            self.gateway(self.start_node(guide.block("yaml"), **node_flags("docs/caddy.md")))
+            guide.run_remaining()
+
+
 class Traefik(shipped.Traefik, Case):
     def test_guide(self):
         with Transcript(self, "docs/gateways.md", stand_ins=self.places()) as guide:

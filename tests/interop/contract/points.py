@@ -55,6 +55,7 @@ class Points(Verifying):
     login = password
     shop_port = 8010
     without_node = 200
+    burst_size = 450
     is_patient = True  # else the gateway has the timeouts of its file
 
     def __init_subclass__(cls):
@@ -147,6 +148,43 @@ class Points(Verifying):
         statuses = [self.post(clients[n % 3], target=f"/{n}").status for n in range(30)]
         self.assertEqual(collections.Counter(statuses), {200: 30})
         self.assertEqual(self.used(callers[0]), {"rate": 30})
+
+    def wait_beside_burst(self, flooder):
+        """How many seconds other callers need for their answers just after a burst, which is larger than any pool."""
+        began = time.monotonic()
+        burst = [self.begin(flooder) for _ in range(self.burst_size)]
+        others = [self.begin(caller) for caller in callers]
+        self.assertEqual({each.recv(12) for each in others}, {b"HTTP/1.1 200"})
+        waited_s = time.monotonic() - began
+        if flooder != "delay":
+            self.assertEqual({each.recv(12) for each in burst}, {b"HTTP/1.1 429"}, flooder)
+        for each in (*burst, *others):
+            each.close()
+        return waited_s
+
+    def test_a_caller_above_any_limit_delays_others_no_more_than_one_above_a_plain_rate(self):
+        bucket = {"requests": 1, "per": "1h", "burst": 1}
+        kinds = {
+            "strict": {"limits": per_year(1), "admission": "strict"},
+            "bucket": {"limits": [bucket]},
+            "ban": {"limits": per_year(1), "ban": "1h"},
+        }
+        if "at_once" in self.features:
+            kinds["at_once"] = {"at_once": 1, "lease": "1h"}
+            kinds["failures"] = {"limits": per_year(1), "count_statuses": [401], "lease": "1h"}
+            kinds["tokens"] = {"limits": per_year(9, "tokens"), "expected_cost": 9, "lease": "1h"}
+        if "delay" in self.features:
+            kinds["delay"] = {"limits": [{"requests": 30, "per": "1s", "burst": 1, "delay": "9s"}]}
+        rules = {"plain": {"limits": per_year(1)}, **kinds}
+        self.start_node(3, **{name: {"match": {self.caller_key: name}, **rule} for name, rule in rules.items()})
+        self.start_gateway(self.asked)
+        for name in rules:
+            self.asked.check(**{self.caller_key: name})
+        self.wait_beside_burst("plain")  # opens the connections
+        for kind in kinds:
+            # A pool that is held makes every round slow, and a busy machine only some.
+            rounds = (self.wait_beside_burst(kind) / self.wait_beside_burst("plain") for _ in range(9))
+            self.assertTrue(any(ratio < 1.5 for ratio in rounds), kind)
 
     def test_starling_verify_finds_no_fault_on_three_nodes_beside_other_traffic(self):
         rules = {"rate": {"limits": [{"requests": 999, "per": "1s"}]}, "site": {"match": {}, "limits": per_year(10**6)}}

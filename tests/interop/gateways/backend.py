@@ -2,6 +2,7 @@
 
 /socket, /stream and /crash are a WebSocket, a stream of events, and a request that gets no answer.
 A request with X-Hold is answered only after `end_stream`. X-Want-Tokens comes back as X-Tokens. What is posted to /spans is kept.
+/redirect/NAME answers with X-Want-Target in the header NAME. /session is a login service, and does not count as a request.
 """
 
 import http.server
@@ -27,6 +28,9 @@ class _Handler(http.server.BaseHTTPRequestHandler):
 
     def _answer(self):
         body = self._body()
+        if self.path.startswith("/session"):
+            self._check_session()
+            return
         with self.server.lock:
             self.server.requests_count += 1
             self.server.arrived.append(self.headers.items())
@@ -35,6 +39,12 @@ class _Handler(http.server.BaseHTTPRequestHandler):
         if "X-Hold" in self.headers:
             self.server.stream_ends.acquire(timeout=self.timeout)
         {"/socket": self._socket, "/stream": self._stream, "/crash": self._crash}.get(self.path, lambda: self._tell(body))()
+
+    def _check_session(self):
+        self.send_response(200 if "session=1" in self.headers.get("Cookie", "") else 401)
+        self.send_header("Remote-User", "ann")
+        self.send_header("Content-Length", "0")
+        self.end_headers()
 
     def _socket(self):
         """After the handshake a proxy only copies bytes, so a line does for a frame."""
@@ -56,11 +66,13 @@ class _Handler(http.server.BaseHTTPRequestHandler):
     def _tell(self, body):
         told = json.dumps({"method": self.command, "target": self.path, "headers": dict(self.headers),
                            "body_bytes": len(body), "service": self.server.server_address[0]}).encode()
-        self.send_response(int(self.headers.get("X-Want-Status", "200")))
+        self.send_response(302 if self.path == "/redirect/Location" else int(self.headers.get("X-Want-Status", "200")))
         self.send_header("Content-Type", "application/json")
         self.send_header("Content-Length", str(len(told)))
         if "X-Want-Tokens" in self.headers:
             self.send_header("X-Tokens", self.headers["X-Want-Tokens"])
+        if self.path.startswith("/redirect/"):
+            self.send_header(self.path.removeprefix("/redirect/"), self.headers["X-Want-Target"])
         self.end_headers()
         if self.command != "HEAD":
             self.wfile.write(told)

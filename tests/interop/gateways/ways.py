@@ -1,7 +1,8 @@
 """Adding Starling to a site changes nothing but 429s and rate limit headers.
 
 A way is how one adds it: a class with `NginxWay` or `HaProxyWay`, a GatewayCase, and a method `lines`. It gets a test for each
-site. That test starts the site once without Starling and three times with it, each beside one node of a cluster.
+site. That test starts the site once without Starling and three times with it, each beside one node of a cluster. It compares
+what clients and services see below the limit, and again after a node is killed.
 """
 
 import contextlib
@@ -12,19 +13,21 @@ import json
 import re
 import socket
 import subprocess
+from types import MappingProxyType
 
 from harness import patience, wait_equal, wait_until
 
 from . import spellings
+from .backend import Backend
 from .case import backend_host, backend_port, first_gateway_host, gateway_port
 from .client import Client
 from .copied import gateways
 from .nginx_conf import nginx_conf
-from .process import Process, program
+from .process import Process, lua_modules, program, tree
 from .sites import files, site_headers, sites
 
 limit, nodes_count, key = 12, 3, "alice"
-balancer_host = 120
+balancer_host, second_host = 120, 201
 grpc_client = """
 import grpc, sys
 try:
@@ -33,7 +36,8 @@ except grpc.RpcError as error:
     print(error.code().name)
 """
 # These differ between any two requests, or two gateways.
-_volatile = re.compile("date|age|x-request-id|x-envoy-upstream-service-time")
+_volatile = re.compile("date|age|x-request-id|x-envoy-expected-rq-timeout-ms|x-envoy-upstream-service-time")
+_ours = re.compile(".*ratelimit.*|starling-unchecked|x-envoy-auth-failure-mode-allowed")
 
 
 @dataclasses.dataclass
@@ -41,15 +45,21 @@ class Seen:
     status: int
     headers: list
     body: object    # of the service: the request as it has arrived
+    served_count: int   # requests that the services have got
     remaining: str | None = dataclasses.field(compare=False)
 
 
 class Way:
     kind = None             # the field of a Site that this gateway reads
     before_login = False    # failed logins count too
-    fails_closed_on = ()    # sites on which it may refuse more than the site does
-    not_for = ()            # sites that the manual excludes
+    counts_strangers_on = ()    # sites whose kind of login the gateway runs after the check
+    guide = "docs/gateways.md"
+    # The exceptions. Each maps sites to words with which the guide warns of them before its first step.
+    not_for = MappingProxyType({})
+    fails_closed_on = MappingProxyType({})  # it may refuse more than the site does
     loses_headers_on = ()       # sites whose own headers a denial lacks, as the manual says
+    status_without_node = None  # of a gateway that cannot fail open
+    has_headers_on_allowed = True
     passes_message = True   # of a rule, to the client
     grpc_code = "RESOURCE_EXHAUSTED"
     http_2_port = gateway_port  # without TLS
@@ -75,37 +85,64 @@ class Way:
         if self.is_behind_balancer:
             text = text.replace("#balancer ", "").replace("10.0.0.0/8", "OFFICE")
         places = {"BACKEND": f"{self.subnet.host(backend_host)}:{backend_port}", "OFFICE": self.client_address(1),
-                  "SCRATCH": path.parent, "WWW": self.directory / "www"}
+                  "SECOND": f"{self.subnet.host(second_host)}:{backend_port}", "SCRATCH": path.parent, "WWW": self.directory / "www"}
         path.write_text(re.sub("|".join(places), lambda found: str(places[found[0]]), text), encoding="utf-8")
         return path
 
     def compare(self, site):
         nodes = self.start_nodes()
         plain, *limited = self._start_sites(site, [None, *nodes])
+        counts_strangers = self.before_login or site.name in self.counts_strangers_on
         counted, waiting = 0, list(site.visits)
         while counted < limit:
-            visit = waiting.pop(0) if waiting else site.visits[0]
-            expected, found = self._visit(plain, visit), self._visit(limited[counted % nodes_count], visit)
-            self.assertEqual(expected.status, visit.status, expected)
-            if site.name in self.fails_closed_on and visit is not site.visits[0]:
-                self.assertIn(found.status, (401, 403))
+            visit, turn = waiting.pop(0) if waiting else site.visits[0], counted % nodes_count
+            found = self._compare_visit(site, visit, plain, limited[turn])
+            if found is None:
                 continue
-            self.assertEqual(found, expected)
-            counted += visit.logged_in or self.before_login
-            if visit.status == 200 and visit.logged_in:
+            added = nodes[turn].total(principal=key) - counted
+            self.assertIn(added, [visit.logged_in or counts_strangers] if visit.is_served or found.served_count else [0, 1], visit)
+            counted += added
+            if visit.status == 200 and visit.logged_in and self.has_headers_on_allowed:
                 self.assertEqual(found.remaining, str(limit - counted))
             self.wait_totals(nodes, counted, principal=key)
+        self.assertEqual(self._visit(limited[0], site.visits[0], None), self._visit(plain, site.visits[0], None))
+        self._assert_all_deny(site, plain, limited)
+        nodes[0].kill()
+        for visit in site.visits:
+            if self.status_without_node and visit.logged_in:
+                found = self._visit(limited[0], dataclasses.replace(visit, body=None))
+                self.assertEqual((found.status, found.served_count), (self.status_without_node, 0))
+            else:
+                self._compare_visit(site, visit, plain, limited[0])
+
+    def _compare_visit(self, site, visit, plain, limited):
+        """Returns what is seen with Starling, or None if it refuses as its guide says."""
+        expected, found = self._visit(plain, visit), self._visit(limited, visit)
+        self.assertEqual(expected.status, visit.status, expected)
+        if site.name in self.fails_closed_on and visit is not site.visits[0]:
+            self.assertIn(found.status, (401, 403))
+            return None
+        if site.name == "cache":  # each gateway has its own, which is empty at first
+            found.served_count = expected.served_count
+        self.assertEqual(found, expected)
+        return found
+
+    def _assert_all_deny(self, site, plain, limited):
         own = [each for each in self._visit(plain, site.visits[0]).headers if each[0] in site_headers]
-        served = self.backend().requests_count()
         for listen in limited:
             denied = self._visit(listen, site.visits[0])
-            self.assertEqual((denied.status, denied.remaining), (429, "0"), denied)
+            self.assertEqual((denied.status, denied.remaining, denied.served_count), (429, "0", 0), denied)
             self.assertNotIn("html", dict(denied.headers).get("content-type", ""))
             self.assertEqual([name for name, _ in denied.headers].count("retry-after"), 1)
             if site.name not in self.loses_headers_on:
                 self.assertEqual([each for each in denied.headers if each[0] in site_headers], own)
-        self.assertEqual(self.backend().requests_count(), served)
         self.assertLessEqual(self.backend().crashes_count(), 2, "a request has been sent to the service twice")
+
+    def test_the_guide_warns_of_each_exception_before_its_steps(self):
+        warnings = re.split(r"(?m)^\**1\. |^lua_package_path", (tree / self.guide).read_text(encoding="utf-8"))[0]
+        for name, words in {**self.not_for, **self.fails_closed_on}.items():
+            self.assertIn(name, [site.name for site in sites])
+            self.assertIn(words, warnings, name)
 
     def test_no_spelling_of_a_spent_key_gets_through(self):
         node, listen = self._start_plain_site(self.one_rule(1))
@@ -179,7 +216,8 @@ class Way:
         return node, self._start_sites(sites[0], [node])[0]
 
     def _start_sites(self, site, nodes):
-        self.backend()
+        self.services = [self.backend(), Backend(self.subnet.host(second_host), backend_port)]
+        self.addCleanup(self.services[1].close)
         (self.directory / "www").mkdir()
         for name, text in files.items():
             (self.directory / "www" / name).write_text(text, encoding="utf-8")
@@ -199,12 +237,18 @@ class Way:
         wait_until("the gateways to listen", all_listen)
         return list(started)
 
-    def _visit(self, listen, visit):
-        source = (self.client_address(1 if visit.from_office else 2), 0)
+    def _served_count(self):
+        return sum(service.requests_count() for service in self.services)
+
+    def _visit(self, listen, visit, api_key=key):
+        source, served_before = (self.client_address(1 if visit.from_office else 2), 0), self._served_count()
         with contextlib.closing(http.client.HTTPConnection(listen, gateway_port, 10 * patience(), source)) as client:
             client.request("GET" if visit.body is None else "POST", visit.target, visit.body,
-                           {"Host": "shop.example", "X-Api-Key": key, **visit.headers})
-            wire, answer, body = client.sock, client.getresponse(), b""
+                           {"Host": "shop.example", **({"X-Api-Key": api_key} if api_key else {}), **visit.headers})
+            try:
+                wire, answer, body = client.sock, client.getresponse(), b""
+            except ConnectionResetError:
+                return Seen(0, [], b"", self._served_count() - served_before, None)
             if answer.status == 101:
                 wire.sendall(b"ping\n")
                 self.assertEqual(answer.fp.readline(), b"PING\n")
@@ -214,13 +258,15 @@ class Way:
             body += answer.read()
         if body.startswith(b'{"method"'):
             body = json.loads(body)
+            if "Content-Length" in answer.headers:
+                answer.headers.replace_header("Content-Length", "of the echo, with our headers")
             body["headers"] = _lasting(body["headers"])
-        headers = [each for each in _lasting(answer.headers) if "ratelimit" not in each[0]]
-        return Seen(answer.status, headers, body, answer.headers["X-RateLimit-Remaining"])
+        return Seen(answer.status, _lasting(answer.headers), body, self._served_count() - served_before, answer.headers["X-RateLimit-Remaining"])
 
 
 def _lasting(headers):
-    return sorted((name.lower(), value) for name, value in headers.items() if not _volatile.fullmatch(name.lower()))
+    lowered = ((name.lower(), value) for name, value in headers.items())
+    return sorted(each for each in lowered if not _volatile.fullmatch(each[0]) and not _ours.fullmatch(each[0]))
 
 
 class NginxWay(Way):
@@ -238,11 +284,15 @@ class NginxWay(Way):
 
     def start_site(self, site, node, listen, scratch):
         ours = self.lines(site, node, scratch) if node else {}
-        http, server, location = (f"{ours.get(block, '')}\n{text}" for block, text in dataclasses.asdict(site).items())
+        http, server, location = (f"{ours.get(block, '')}\n{getattr(site, block)}" for block in ("http", "server", "location"))
+        server += "".join(f"location {name} {{ {ours.get('location', '')}\n{text} }}" for name, text in site.more.items())
+        if "_by_lua" in site.server and not lua_modules[1].exists():
+            self.skipTest("no Lua for nginx; scripts/interop --install brings it")
+        modules = dict.fromkeys([*(lua_modules if "_by_lua" in site.server else ()), *(self.modules if node else ())])
         balancer = "".join(re.findall("#balancer .*\n", (gateways / self.file).read_text(encoding="utf-8")))
         self.write(scratch / "site.conf", f"{http}\nserver {{ listen {listen}:{gateway_port}; listen {listen}:{self.http_2_port} http2;\n"
                                           f"{balancer}{server}\nlocation / {{ {location} }} }}")
-        return Process([program("nginx"), "-p", scratch, "-e", "stderr", "-c", nginx_conf(scratch, self.modules if node else ())],
+        return Process([program("nginx"), "-p", scratch, "-e", "stderr", "-c", nginx_conf(scratch, modules)],
                        scratch.with_suffix(".log"))
 
 
