@@ -140,7 +140,7 @@ class StarlingMiddleware:
         try:
             is_exempt = self.skip and await _resolved(self.skip(request))
             query = None if is_exempt else _query_of(await _resolved(self.keys(request)))
-        except (JSONDecodeError, UnicodeDecodeError) as error:
+        except (JSONDecodeError, UnicodeDecodeError, RecursionError) as error:
             if body.is_read:
                 raise HTTPException(400, "expected JSON in the body") from error
             raise

@@ -80,7 +80,7 @@ class Recipe:
 
     def test_a_wrong_body_is_no_error_of_the_server(self):
         self.start_site()
-        for body in (b"", b"{", b"[]", b"\xff", b'{"phone": {}}'):
+        for body in (b"", b"{", b"[]", b"[" * 50_000, b"\xff", b'{"phone": {}}'):
             self.assertIn(self.post(body).status, (200, 400, 429), body)
 
     def test_padding_hides_no_key_and_takes_bounded_memory(self):

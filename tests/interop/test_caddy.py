@@ -30,14 +30,16 @@ class Caddy(Contract, shipped.Caddy, GatewayCase):
         self.gateway(node, variant="closed")
         orders = {"Starling-Passed": "yes", "Starling-Fail": "open"}
         for status in (429, 503):
-            for headers in (orders, {"Connection": ", ".join([*orders, "X-Forwarded-For"])}):
-                with self.client() as client:
-                    self.assertEqual(client.get(**headers).status, status)
+            with self.client() as client:
+                self.assertEqual(client.get(**orders).status, status)
+                self.assertEqual(client.get(Connection=", ".join([*orders, "Starling-Dropped"])).status, status)
+                self.assertEqual(client.get(Connection="Starling-Dropped, x-forwarded-FOR").status, 400)
             node.kill()
 
     def test_huge_headers_do_not_look_like_a_missing_node(self):
+        self.edits = {"auto_https off": "auto_https off\nservers {\nmax_header_size 25MB\n}", "\tlog\n": ""}
         self.gateway(self.beside(0))
-        for size in (20_000, 70_000, 300_000, 1_000_000) * 10:
+        for size in (70_000, 1_000_000, 8_000_000) * 15:
             with self.client() as client:
                 answer = client.get(key="alice", X_Padding="x" * size)
             self.assertIsNone(answer.headers["Starling-Unchecked"], size)

@@ -142,7 +142,7 @@ class HaProxyLua(HaProxyWay, GatewayCase):
 
     def lines(self, site, node, scratch):
         text = replaced(shipped("haproxy/haproxy.cfg"), "/etc/haproxy", f"{gateways}/haproxy")
-        return {"global": between(text, "\nglobal", "\ndefaults"),
+        return {"global": with_starling(between(text, "\nglobal", "\ndefaults")),
                 "frontend": replaced(with_starling(between(text, ":8000", "default_backend")), NODE, f"{node.address}:8080")}
 
 

@@ -538,9 +538,9 @@ local function log_denial(verdict, level, entries, secret)
   -- nginx appends the request line and the referrer to the message, except in a timer.
   local appended = ngx.var.request_uri .. " " .. (ngx.var.http_referer or "")
   appended = appended .. ngx.unescape_uri(appended)
-  for _, key in ipairs(secret) do
-    if entries[key] and appended:find(tostring(entries[key]), 1, true) then return timer_at(0, log_in_timer, level, text) end
-  end
+  local may_leak = appended:find("?", 1, true)
+  for _, key in ipairs(secret) do may_leak = may_leak or entries[key] and appended:find(tostring(entries[key]), 1, true) end
+  if may_leak then return timer_at(0, log_in_timer, level, text) end
   ngx.log(level, text)
 end
 

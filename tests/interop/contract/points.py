@@ -167,7 +167,7 @@ class Points(Verifying):
         kinds = {
             "strict": {"limits": per_year(1), "admission": "strict"},
             "bucket": {"limits": [bucket]},
-            "ban": {"limits": per_year(1), "ban": "1h"},
+            "ban": {"limits": [bucket], "ban": "1h"},
         }
         if "at_once" in self.features:
             kinds["at_once"] = {"at_once": 1, "lease": "1h"}

@@ -130,6 +130,8 @@ sites = [
          Envoy(envoy_filter("rbac.v3.RBAC", "rules: {policies: {office: {permissions: [{any: true}], "
                             "principals: [{direct_remote_ip: {address_prefix: OFFICE, prefix_len: 32}}]}}}")),
          Traefik("office: {ipAllowList: {sourceRange: [OFFICE]}}")),
+    Site("allow_list", [Visit(200, from_office=True), Visit(403, logged_in=False, is_served=False)],
+         haproxy=HaProxy(frontend="http-request allow if { src OFFICE }\n http-request deny")),
     Site("abort", [Visit(200, from_office=True), Visit(0, logged_in=False, is_served=False)],
          Nginx(server="if ($remote_addr != OFFICE) { return 444; }"), HaProxy(frontend="http-request reject unless { src OFFICE }"),
          Caddy("@outside not remote_ip OFFICE\nabort @outside")),

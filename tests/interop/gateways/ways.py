@@ -306,6 +306,7 @@ class HaProxyWay(Way):
 
     def start_site(self, site, node, listen, scratch):
         ours = self.lines(site, node, scratch) if node else {}
+        before, allow, after = site.frontend.partition("http-request allow")  # as the guide says
         config = self.write(scratch / "haproxy.cfg", f"""
 global
     maxconn 100
@@ -318,8 +319,9 @@ defaults
 {site.sections}
 frontend gateway
     bind {listen}:{gateway_port}
-    {site.frontend}
+    {before}
     {ours.get("frontend", "")}
+    {allow}{after}
     default_backend protected
 backend protected
     {site.backend}
