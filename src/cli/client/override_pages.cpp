@@ -4,50 +4,59 @@
 
 #include <utility>
 
-#include "cli/views/override_view.hpp"
 #include "http/query.hpp"
 
 namespace starling::cli {
 namespace {
 
-tl::expected<Json, std::string> read_override_pages(const Asking& asking, const std::string& first) {
+tl::expected<void, std::string> read_override_pages(const Asking& asking, const std::string& first,
+                                                    const std::function<void(const Json&)>& visit) {
   constexpr int pages_max = 1000;
-  Json all = Json::array();
+  std::size_t count = 0;
   std::string target = first;
-  for (int i = 0; i < pages_max && all.size() < overrides_max; ++i) {
+  for (int i = 0; i < pages_max && count < overrides_max; ++i) {
     auto page = ask(asking, target);
-    if (!page) return page;
+    if (!page) return tl::unexpected(page.error());
     const Json& overrides = member_of(*page, "overrides");
-    for (const Json& entry : overrides) all.push_back(entry);
+    for (const Json& entry : overrides) visit(entry);
+    count += overrides.size();
     target = first;
     if (page->contains("next"))
       http::append_query_parameter(target, "after", text_of(*page, "next"));
     else if (!overrides.empty() && number_of(*page, "more") > 0)  // older nodes know only offsets
-      http::append_query_parameter(target, "offset", std::to_string(all.size()));
+      http::append_query_parameter(target, "offset", std::to_string(count));
     else
       break;
   }
-  return Json{{"overrides", std::move(all)}};
+  return {};
 }
 
 }  // namespace
 
-tl::expected<Json, std::string> list_overrides(const Asking& asking, const OverrideFilter& filter) {
+tl::expected<void, std::string> for_each_override(const Asking& asking, const OverrideFilter& filter,
+                                                  const std::function<void(const Json&)>& visit) {
   std::string target = overrides_target;
   if (!filter.kind.empty()) http::append_query_parameter(target, "kind", filter.kind);
   if (!filter.rule.empty()) http::append_query_parameter(target, "rule", filter.rule);
   for (const std::string& entry : filter.caller)
     http::append_query_parameter(target, "match." + entry.substr(0, entry.find('=')),
                                  entry.substr(entry.find('=') + 1));
-  auto list = read_override_pages(asking, target);
+  auto list = read_override_pages(asking, target, visit);
   if (list || list.error().find("expected no parameter except") == std::string::npos) return list;
   if (!filter.caller.empty())
     return tl::unexpected(fmt::format(
         "{} is too old to list the overrides of one caller; leave the caller out, or upgrade the node",
         asking.server));
-  list = read_override_pages(asking, overrides_target);
-  if (!list) return list;
-  return select_overrides(*list, filter.kind, filter.rule);
+  return read_override_pages(asking, overrides_target, [&](const Json& entry) {
+    if (filter.has_kind_and_rule_of(entry)) visit(entry);
+  });
+}
+
+tl::expected<Json, std::string> list_overrides(const Asking& asking, const OverrideFilter& filter) {
+  Json all = Json::array();
+  const auto listed = for_each_override(asking, filter, [&](const Json& entry) { all.push_back(entry); });
+  if (!listed) return tl::unexpected(listed.error());
+  return Json{{"overrides", std::move(all)}};
 }
 
 }  // namespace starling::cli

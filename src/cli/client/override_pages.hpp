@@ -19,8 +19,15 @@ struct OverrideFilter {
   std::string kind;
   std::string rule;
   std::vector<std::string> caller = {};  ///< KEY=VALUE
+
+  bool has_kind_and_rule_of(const Json& entry) const {
+    return (kind.empty() || member_of(entry, "kind") == kind) &&
+           (rule.empty() || member_of(entry, "rule") == rule);
+  }
 };
 
+tl::expected<void, std::string> for_each_override(const Asking& asking, const OverrideFilter& filter,
+                                                  const std::function<void(const Json&)>& visit);
 /// `{"overrides": [...]}`
 tl::expected<Json, std::string> list_overrides(const Asking& asking, const OverrideFilter& filter);
 

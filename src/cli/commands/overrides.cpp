@@ -15,6 +15,7 @@
 #include "cli/client/whoami.hpp"
 #include "cli/commands/override_load.hpp"
 #include "cli/commands/rules.hpp"
+#include "cli/terminal/standard_output.hpp"
 #include "cli/views/override_view.hpp"
 #include "cli/views/rules_view.hpp"
 #include "rules/runtime_override.hpp"
@@ -91,12 +92,17 @@ int clear_all(const OverrideCall& call) {
 }
 
 int list(const OverrideCall& call) {
+  const OverrideFilter filter{.kind = call.kind, .rule = call.flags.rule, .caller = call.flags.match};
+  if (!call.asking.watch) {
+    OverrideListView view(call.asking.format);
+    const auto listed = for_each_override(call.asking, filter, [&](const Json& entry) { view.add(entry); });
+    if (!listed) return complain(listed.error());
+    PieceWriter out(put);
+    view.write(out, call.asking.paint());
+    return out.flush() ? 0 : exit_failed;
+  }
   return run(
-      call.asking,
-      [&] {
-        return list_overrides(call.asking,
-                              {.kind = call.kind, .rule = call.flags.rule, .caller = call.flags.match});
-      },
+      call.asking, [&] { return list_overrides(call.asking, filter); },
       [&](const Json& document) {
         return render_overrides(document, call.asking.wide(), call.asking.paint());
       },

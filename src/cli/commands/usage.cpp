@@ -29,47 +29,42 @@ struct UsageFlags {
   std::string format = "table";
 };
 
-tl::expected<UsageView, std::string> read_usage(const UsageFlags& flags) {
-  std::string first = "/v1/usage";
-  if (!flags.rule.empty()) http::append_query_parameter(first, "rule", flags.rule);
-  if (!flags.per.empty()) http::append_query_parameter(first, "per", flags.per);
-  if (!flags.above.empty()) http::append_query_parameter(first, "above", flags.above);
-  http::append_query_parameter(first, "period", flags.period);
-  UsageView view;
-  for (std::string after;;) {
-    std::string target = first;
-    if (!after.empty()) http::append_query_parameter(target, "after", after);
-    const auto page = ask(flags.asking, target);
-    if (!page && page.error().find("/v1/top") != std::string::npos)  // the list of the node's paths
-      return tl::unexpected<std::string>(
-          "--server: expected a node that knows `usage`, found one of version 0.2.0 or older; ask a newer "
-          "one");
-    if (!page && page.error().find("per or after") != std::string::npos)  // the list of its parameters
-      return tl::unexpected<std::string>(
-          "--above: expected a node that lists limits, found one of version 0.5.0 or older; ask a newer one");
-    if (!page) return tl::unexpected(page.error());
-    const std::string next = text_of(*page, "next", "");
-    if (!member_of(*page, "rows").is_array() || (!next.empty() && next == after))
-      return tl::unexpected<std::string>(
-          "--server: expected the next page of /v1/usage, found something else; is it the admin port of a "
-          "node?");
-    view.add(*page);
-    if (next.empty()) return view;
-    after = next;
-  }
+tl::expected<Json, std::string> read_usage_page(const UsageFlags& flags, const std::string& after) {
+  std::string target = "/v1/usage";
+  if (!flags.rule.empty()) http::append_query_parameter(target, "rule", flags.rule);
+  if (!flags.per.empty()) http::append_query_parameter(target, "per", flags.per);
+  if (!flags.above.empty()) http::append_query_parameter(target, "above", flags.above);
+  http::append_query_parameter(target, "period", flags.period);
+  if (!after.empty()) http::append_query_parameter(target, "after", after);
+  auto page = ask(flags.asking, target);
+  if (!page && page.error().find("/v1/top") != std::string::npos)  // the list of the node's paths
+    return tl::unexpected<std::string>(
+        "--server: expected a node that knows `usage`, found one of version 0.2.0 or older; ask a newer one");
+  if (!page && page.error().find("per or after") != std::string::npos)  // the list of its parameters
+    return tl::unexpected<std::string>(
+        "--above: expected a node that lists limits, found one of version 0.5.0 or older; ask a newer one");
+  if (page && (!member_of(*page, "rows").is_array() || (!after.empty() && text_of(*page, "next") == after)))
+    return tl::unexpected<std::string>(
+        "--server: expected the next page of /v1/usage, found something else; is it the admin port of a "
+        "node?");
+  return page;
 }
 
 int run_usage(const UsageFlags& flags) {
-  auto view = read_usage(flags);
-  if (!view) return complain(view.error());
-  view->sort();
-  const bool is_written = flags.format == "csv"    ? view->write_csv(put)
-                          : flags.format == "json" ? view->write_json(put)
-                          : flags.format == "yaml" ? view->write_yaml(put)
-                                                   : put(view->table(flags.format == "wide"));
-  if (!is_written) return exit_failed;
-  for (const std::string& line : view->warnings()) warn(line);
-  return view->is_complete() ? 0 : exit_denied;
+  // It is read only once, because its cursor fixes the period for all rounds.
+  const auto first = read_usage_page(flags, "");
+  PieceWriter out(put);
+  UsageView view(flags.format, out);
+  for (auto page = first;;) {
+    if (!page) return complain(page.error());
+    const std::string next = text_of(*page, "next", "");
+    view.add(std::move(*page));
+    if (next.empty() && !view.write()) break;
+    page = next.empty() ? first : read_usage_page(flags, next);
+  }
+  if (!out.flush()) return exit_failed;
+  for (const std::string& line : view.warnings()) warn(line);
+  return view.is_complete() ? 0 : exit_denied;
 }
 
 }  // namespace

@@ -57,32 +57,45 @@ std::string escape_disturbing(std::string_view text,
 std::string render_table(const std::vector<std::string>& header,
                          const std::vector<std::vector<std::string>>& rows, const Paint& paint,
                          const HueOf& hue_of) {
-  std::vector<std::vector<std::string>> lines{header};
-  for (const auto& row : rows) {
-    lines.emplace_back();
-    for (const std::string& cell : row) lines.back().push_back(printable(cell));
-  }
-  std::vector<std::size_t> widths;
-  for (const auto& line : lines) {
-    widths.resize(std::max(widths.size(), line.size()));
-    for (std::size_t column = 0; column < line.size(); ++column)
-      widths[column] = std::max(widths[column], columns_of(line[column]));
-  }
-  std::string out;
-  for (std::size_t row = 0; row < lines.size(); ++row) {
-    std::size_t gap = 0;  // written only before another cell, so that lines have no trailing spaces
-    for (std::size_t column = 0; column < lines[row].size(); ++column) {
-      const std::string& cell = lines[row][column];
-      if (!cell.empty()) {
-        out.append(gap, ' ');
-        gap = 0;
-        out += row > 0 && hue_of ? paint(hue_of(column, cell), cell) : cell;
-      }
-      gap += widths[column] - columns_of(cell) + 2;
-    }
-    out += "\n";
-  }
+  TableLayout layout;
+  layout.measure(header);
+  for (const auto& row : rows) layout.measure(row);
+  std::string out = layout.line(header);
+  for (const auto& row : rows) out += layout.line(row, paint, hue_of);
   return out;
+}
+
+void TableLayout::measure(const std::vector<std::string>& cells) {
+  widths_.resize(std::max(widths_.size(), cells.size()));
+  for (std::size_t column = 0; column < cells.size(); ++column)
+    widths_[column] = std::max(widths_[column], columns_of(printable(cells[column])));
+}
+
+std::string TableLayout::line(const std::vector<std::string>& cells, const Paint& paint,
+                              const HueOf& hue_of) const {
+  std::string out;
+  std::size_t gap = 0;  // written only before another cell, so that lines have no trailing spaces
+  for (std::size_t column = 0; column < cells.size(); ++column) {
+    const std::string cell = printable(cells[column]);
+    if (!cell.empty()) {
+      out.append(std::exchange(gap, 0), ' ');
+      out += hue_of ? paint(hue_of(column, cell), cell) : cell;
+    }
+    gap += widths_[column] - std::min(widths_[column], columns_of(cell)) + 2;
+  }
+  return out + "\n";
+}
+
+bool PieceWriter::add(std::string_view text) {
+  constexpr std::size_t piece_bytes = std::size_t{64} * 1024;
+  piece_ += text;
+  return piece_.size() < piece_bytes ? is_good_ : flush();
+}
+
+bool PieceWriter::flush() {
+  is_good_ = is_good_ && write_(piece_);
+  piece_.clear();
+  return is_good_;
 }
 
 std::string render_json(const Json& document, int indent) {

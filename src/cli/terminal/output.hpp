@@ -27,6 +27,34 @@ std::string render_table(const std::vector<std::string>& header,
                          const std::vector<std::vector<std::string>>& rows, const Paint& paint = {},
                          const HueOf& hue_of = {});
 
+/// The same for rows that are too many to keep: `measure` all lines, and then render each.
+class TableLayout {
+ public:
+  void measure(const std::vector<std::string>& cells);
+  std::string line(const std::vector<std::string>& cells, const Paint& paint = {},
+                   const HueOf& hue_of = {}) const;
+
+ private:
+  std::vector<std::size_t> widths_;
+};
+
+/// Collects output, and passes it on in large pieces.
+class PieceWriter {
+ public:
+  /// False: the output cannot be written.
+  using Write = std::function<bool(std::string_view)>;
+  explicit PieceWriter(Write write) : write_(std::move(write)) {}
+
+  /// Both return false after the first error.
+  bool add(std::string_view text);
+  bool flush();
+
+ private:
+  Write write_;
+  std::string piece_;
+  bool is_good_ = true;
+};
+
 /// The text ends with a newline. Control characters are escaped, so a parser still reads the same document.
 /// `indent` < 0: all on one line.
 std::string render_json(const Json& document, int indent = 2);

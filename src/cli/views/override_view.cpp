@@ -52,45 +52,71 @@ std::string in_short(const Json& entry) {
                      until.empty() ? "" : " until " + until, text_of(entry, "set_by"));
 }
 
-}  // namespace
-
-Json select_overrides(const Json& document, std::string_view kind, std::string_view rule) {
-  Json chosen = Json::array();
-  for (const Json& entry : member_of(document, "overrides")) {
-    if (!kind.empty() && member_of(entry, "kind") != Json(kind)) continue;
-    if (!rule.empty() && member_of(entry, "rule") != Json(rule)) continue;
-    chosen.push_back(entry);
-  }
-  return {{"overrides", std::move(chosen)}};
+/// One, or two if the override covers another.
+std::vector<std::vector<std::string>> override_rows(const Json& entry, bool wide) {
+  std::vector<std::vector<std::string>> rows;
+  const auto add_row = [&](const Json& layer, const std::string& applies) {
+    rows.push_back({rule_of(layer), text_of(layer, "kind"), who_of(layer), value_of(layer),
+                    text_of(layer, "expires_at", "never"), text_of(layer, "set_by"), applies});
+    if (wide)
+      rows.back().insert(rows.back().begin() + 6, {text_of(layer, "set_on"), text_of(layer, "set_at")});
+  };
+  const std::string note = text_of(entry, "note", "");
+  add_row(entry,
+          fmt::format("{}{}{}", flag_of(entry, "applies") ? "yes" : "no", note.empty() ? "" : ": ", note));
+  if (entry.contains("lasting"))
+    add_row(member_of(entry, "lasting"), "again from " + text_of(entry, "expires_at"));
+  return rows;
 }
 
-std::string render_overrides(const Json& document, bool wide, const Paint& paint) {
-  std::vector<std::string> header{"RULE", "KIND", "WHO", "VALUE", "EXPIRES", "SET BY", "APPLIES"};
-  if (wide) header.insert(header.begin() + 6, {"SET ON", "SET AT"});
-  std::vector<std::vector<std::string>> rows;
-  const auto add_row = [&](const Json& entry, const std::string& applies) {
-    std::vector<std::string> row{rule_of(entry),
-                                 text_of(entry, "kind"),
-                                 who_of(entry),
-                                 value_of(entry),
-                                 text_of(entry, "expires_at", "never"),
-                                 text_of(entry, "set_by"),
-                                 applies};
-    if (wide) row.insert(row.begin() + 6, {text_of(entry, "set_on"), text_of(entry, "set_at")});
-    rows.push_back(std::move(row));
+}  // namespace
+
+void OverrideListView::add(const Json& entry) {
+  if (format_ == Format::table || format_ == Format::wide)
+    for (const auto& row : override_rows(entry, format_ == Format::wide)) layout_.measure(row);
+  entries_.emplace_back(entry.dump()).shrink_to_fit();
+}
+
+void OverrideListView::write(PieceWriter& out, const Paint& paint) {
+  if (format_ == Format::table || format_ == Format::wide) return write_table(out, paint);
+  const auto document_of = [this](Json list) {
+    const Json document{{"overrides", std::move(list)}};
+    return format_ == Format::json ? render_json(document) : render_yaml(document);
   };
-  for (const Json& entry : member_of(document, "overrides")) {
-    const std::string note = text_of(entry, "note", "");
-    add_row(entry,
-            fmt::format("{}{}{}", flag_of(entry, "applies") ? "yes" : "no", note.empty() ? "" : ": ", note));
-    if (entry.contains("lasting"))
-      add_row(member_of(entry, "lasting"), "again from " + text_of(entry, "expires_at"));
+  if (entries_.empty()) out.add(document_of(Json::array()));
+  // Each entry is rendered as a whole document, of which only the first keeps its head and the last its end.
+  for (std::size_t i = 0; i < entries_.size(); ++i) {
+    std::string text = document_of(Json::array({Json::parse(entries_[i])}));
+    if (i > 0) text.erase(0, text.find('\n', text.find("overrides")) + 1);
+    if (i + 1 < entries_.size() && format_ == Format::json) text.erase(text.rfind("\n  ]")).append(",\n");
+    if (!out.add(text)) return;
   }
-  if (rows.empty()) return "no overrides\n";
+}
+
+void OverrideListView::write_table(PieceWriter& out, const Paint& paint) {
+  std::vector<std::string> header{"RULE", "KIND", "WHO", "VALUE", "EXPIRES", "SET BY", "APPLIES"};
+  if (format_ == Format::wide) header.insert(header.begin() + 6, {"SET ON", "SET AT"});
+  layout_.measure(header);
+  out.add(entries_.empty() ? "no overrides\n" : layout_.line(header));
   const auto hue_of = [last = header.size() - 1](std::size_t column, std::string_view cell) {
     return column == last && cell.starts_with("no") ? Hue::warning : Hue::plain;
   };
-  return render_table(header, rows, paint, hue_of);
+  for (const std::string& entry : entries_)
+    for (const auto& row : override_rows(Json::parse(entry), format_ == Format::wide))
+      if (!out.add(layout_.line(row, paint, hue_of))) return;
+}
+
+std::string render_overrides(const Json& document, bool wide, const Paint& paint) {
+  OverrideListView view(wide ? Format::wide : Format::table);
+  for (const Json& entry : member_of(document, "overrides")) view.add(entry);
+  std::string text;
+  PieceWriter out([&](std::string_view piece) {
+    text += piece;
+    return true;
+  });
+  view.write(out, paint);
+  out.flush();
+  return text;
 }
 
 std::string what_holds(const Json& entry, std::string_view expires) {

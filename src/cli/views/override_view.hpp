@@ -9,8 +9,21 @@
 
 namespace starling::cli {
 
-/// The overrides in a document of `/v1/overrides` that have this `kind` and `rule`. Empty: any.
-Json select_overrides(const Json& document, std::string_view kind, std::string_view rule);
+/// A list of overrides in any format. It keeps them as text, because a JSON tree takes many times the memory.
+class OverrideListView {
+ public:
+  explicit OverrideListView(Format format) : format_(format) {}
+
+  void add(const Json& entry);
+  void write(PieceWriter& out, const Paint& paint);
+
+ private:
+  void write_table(PieceWriter& out, const Paint& paint);
+
+  Format format_;
+  TableLayout layout_;
+  std::vector<std::string> entries_;
+};
 
 std::string render_overrides(const Json& document, bool wide, const Paint& paint = {});
 

@@ -13,7 +13,6 @@ namespace {
 constexpr std::array<std::string_view, 15> csv_columns{
     "rule", "principal", "key",      "per",       "begins", "ends",      "unit",       "amount",
     "used", "charged",   "refunded", "corrected", "limit",  "remaining", "limit_state"};
-constexpr std::size_t usage_piece_bytes = std::size_t{64} * 1024;
 /// Longer names are cut in the table; the other formats show them whole.
 constexpr std::size_t usage_name_columns_max = 60;
 
@@ -37,8 +36,7 @@ std::string csv_line(const Json& row) {
 }
 
 std::string usage_name_cell(const Json& row, bool wide) {
-  if (!member_of(row, "principal").is_string()) return "#" + text_of(row, "key");
-  std::string text = text_of(row, "principal", "(all)");
+  std::string text = usage_name_of(row);
   if (wide || columns_of(text) <= usage_name_columns_max) return text;
   return cut_to_columns(text, usage_name_columns_max) + "...";
 }
@@ -62,27 +60,27 @@ std::string csv_text_cell(std::string_view text) {
   return cell + '"';
 }
 
-void UsageView::add(const Json& page) {
+UsageView::UsageView(std::string format, PieceWriter& out, std::size_t bytes_max)
+    : format_(std::move(format)), out_(out), rows_(bytes_max) {
+  layout_.measure(header());
+}
+
+void UsageView::add(Json page) {
   if (first_.empty())
     for (const char* key : {"node", "rule", "period", "per", "above", "at"})
       first_[key] = member_of(page, key);
   is_complete_ = is_complete_ && flag_of(page, "complete");
   for (const Json& gap : member_of(page, "incomplete"))
     if (std::find(gaps_.begin(), gaps_.end(), gap) == gaps_.end()) gaps_.push_back(gap);
-  for (const Json& row : member_of(page, "rows")) {
-    if (!member_of(row, "principal").is_string()) ++unnamed_;
-    if (member_of(row, "limit").is_null()) ++without_limit_;
-    rows_.push_back({.order = fmt::format("{}\n{}\n{}", text_of(row, "rule", ""), text_of(row, "per"),
-                                          usage_name_cell(row, true)),
-                     .json = row.dump()});
-    rows_.back().json.shrink_to_fit();
+  for (Json& row : page["rows"]) {
+    if (written_count_ == 0) {
+      has_rows_ = true;
+      if (!member_of(row, "principal").is_string()) ++unnamed_;
+      if (member_of(row, "limit").is_null()) ++without_limit_;
+      if (is_table()) layout_.measure(cells_of(row));
+    }
+    rows_.add(std::move(row));
   }
-}
-
-void UsageView::sort() {
-  std::sort(rows_.begin(), rows_.end(), [](const Row& a, const Row& b) {
-    return a.order != b.order ? a.order < b.order : a.json < b.json;
-  });
 }
 
 std::vector<std::string> UsageView::warnings() const {
@@ -99,64 +97,65 @@ std::vector<std::string> UsageView::warnings() const {
   return lines;
 }
 
-Json UsageView::head() const {
+std::vector<std::string> UsageView::header() const {
+  std::vector<std::string> header{"PRINCIPAL", "RULE", "PER", "BEGINS", "ENDS", "USED"};
+  if (format_ == "wide") header.insert(header.end(), {"CHARGED", "REFUNDED", "KEY"});
+  header.insert(header.end(), {"LIMIT", "REMAINING"});
+  return header;
+}
+
+std::vector<std::string> UsageView::cells_of(const Json& row) const {
+  const bool wide = format_ == "wide";
+  std::vector<std::string> cells{
+      usage_name_cell(row, wide),
+      text_of(row, "rule"),
+      text_of(row, "per"),
+      text_of(row, "begins"),
+      text_of(row, "ends"),
+      text_of(row, "amount", text_of(row, "used")) + " " + text_of(row, "unit", "hits")};
+  if (wide)
+    cells.insert(cells.end(), {amount_of(row, "charged"), amount_of(row, "refunded"), text_of(row, "key")});
+  cells.insert(cells.end(), {usage_limit_cell(row), amount_of(row, "remaining")});
+  return cells;
+}
+
+std::string UsageView::beginning() const {
+  if (is_table()) return layout_.line(header());
+  if (format_ == "csv") return fmt::format("{}\n", fmt::join(csv_columns, ","));
   Json head = first_;
   head["complete"] = is_complete_;
   head["incomplete"] = gaps_;
   head["unnamed"] = unnamed_;
-  return head;
+  if (format_ == "yaml") return render_yaml(head) + (has_rows_ ? "rows:\n" : "rows: []\n");
+  const std::string text = render_json(head);
+  return text.substr(0, text.rfind("\n}")) + ",\n  \"rows\": [";
 }
 
-std::string UsageView::table(bool wide) const {
-  std::vector<std::string> header{"PRINCIPAL", "RULE", "PER", "BEGINS", "ENDS", "USED"};
-  if (wide) header.insert(header.end(), {"CHARGED", "REFUNDED", "KEY"});
-  header.insert(header.end(), {"LIMIT", "REMAINING"});
-  std::vector<std::vector<std::string>> lines;
-  lines.reserve(rows_.size());
-  for (const Row& each : rows_) {
-    const Json row = Json::parse(each.json, nullptr, false);
-    lines.push_back({usage_name_cell(row, wide), text_of(row, "rule"), text_of(row, "per"),
-                     text_of(row, "begins"), text_of(row, "ends"),
-                     text_of(row, "amount", text_of(row, "used")) + " " + text_of(row, "unit", "hits")});
-    if (wide)
-      lines.back().insert(lines.back().end(),
-                          {amount_of(row, "charged"), amount_of(row, "refunded"), text_of(row, "key")});
-    lines.back().insert(lines.back().end(), {usage_limit_cell(row), amount_of(row, "remaining")});
-  }
-  return render_table(header, lines) + fmt::format("{} {} of the {} period, as seen by {}{}\n", rows_.size(),
-                                                   rows_.size() == 1 ? "row" : "rows",
-                                                   text_of(first_, "period"), text_of(first_, "node"),
-                                                   is_complete_ ? "" : "; the list is incomplete");
+std::string UsageView::line_of(const Json& row) const {
+  if (is_table()) return layout_.line(cells_of(row));
+  if (format_ == "csv") return csv_line(row);
+  if (format_ == "yaml") return render_yaml(Json::array({row}));
+  std::string line = (written_count_ == 0 ? "\n    " : ",\n    ") + render_json(row, -1);
+  line.pop_back();  // the line end follows the comma
+  return line;
 }
 
-bool UsageView::write_rows(std::string piece, const std::function<std::string(const Json&)>& render,
-                           const Write& write) const {
-  for (const Row& row : rows_) {
-    piece += render(Json::parse(row.json, nullptr, false));
-    if (piece.size() >= usage_piece_bytes && !write(std::exchange(piece, {}))) return false;
-  }
-  return write(piece);
+std::string UsageView::ending() const {
+  if (!is_table()) return format_ == "json" ? "\n  ]\n}\n" : "";
+  return fmt::format("{} {} of the {} period, as seen by {}{}\n", written_count_,
+                     written_count_ == 1 ? "row" : "rows", text_of(first_, "period"), text_of(first_, "node"),
+                     is_complete_ ? "" : "; the list is incomplete");
 }
 
-bool UsageView::write_csv(const Write& write) const {
-  return write_rows(fmt::format("{}\n", fmt::join(csv_columns, ",")), csv_line, write);
-}
-
-bool UsageView::write_json(const Write& write) const {
-  std::string text = render_json(head());
-  text.erase(text.rfind("\n}"));
-  bool is_first = true;
-  const auto render = [&](const Json& row) {
-    std::string line = (std::exchange(is_first, false) ? "\n    " : ",\n    ") + render_json(row, -1);
-    line.pop_back();  // the line end follows the comma
-    return line;
-  };
-  return write_rows(text + ",\n  \"rows\": [", render, write) && write("\n  ]\n}\n");
-}
-
-bool UsageView::write_yaml(const Write& write) const {
-  const auto render = [](const Json& row) { return render_yaml(Json::array({row})); };
-  return write_rows(render_yaml(head()) + (rows_.empty() ? "rows: []\n" : "rows:\n"), render, write);
+bool UsageView::write() {
+  if (written_count_ == 0) out_.add(beginning());
+  const bool has_more = rows_.take([this](const Json& row) {
+    const bool is_written = out_.add(line_of(row));
+    ++written_count_;
+    return is_written;
+  });
+  if (!has_more) out_.add(ending());
+  return has_more;
 }
 
 }  // namespace starling::cli

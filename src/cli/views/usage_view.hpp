@@ -1,7 +1,4 @@
 /// Joins the pages of `/v1/usage` into one list, and renders it as table, JSON, YAML or CSV.
-///
-/// Rows are kept as text and written in pieces. The command often runs in the container of a node, and as a
-/// JSON tree they would take several times the memory.
 #pragma once
 
 #include <functional>
@@ -10,6 +7,7 @@
 #include <vector>
 
 #include "cli/terminal/output.hpp"
+#include "cli/views/usage_rows.hpp"
 
 namespace starling::cli {
 
@@ -18,38 +16,36 @@ std::string csv_text_cell(std::string_view text);
 
 class UsageView {
  public:
-  /// Takes the next piece of the output. False: stop.
-  using Write = std::function<bool(std::string_view)>;
+  /// `format`: table, wide, json, yaml or csv.
+  UsageView(std::string format, PieceWriter& out, std::size_t bytes_max = UsageRows::default_bytes_max);
 
-  void add(const Json& page);
-  /// By rule, kind of period and name.
-  void sort();
+  void add(Json page);
+  /// Call after the last page. Returns true if rows are left, for which all pages must be added again.
+  bool write();
 
   bool is_complete() const { return is_complete_; }
   /// What the reader must know about the list, a line each.
   std::vector<std::string> warnings() const;
 
-  std::string table(bool wide) const;
-  /// These return false if `write` does.
-  bool write_csv(const Write& write) const;
-  bool write_json(const Write& write) const;
-  bool write_yaml(const Write& write) const;
-
  private:
-  Json head() const;
-  bool write_rows(std::string piece, const std::function<std::string(const Json&)>& render,
-                  const Write& write) const;
+  bool is_table() const { return format_ == "table" || format_ == "wide"; }
+  std::vector<std::string> header() const;
+  std::vector<std::string> cells_of(const Json& row) const;
+  std::string beginning() const;
+  std::string line_of(const Json& row) const;
+  std::string ending() const;
 
+  std::string format_;
+  PieceWriter& out_;
+  UsageRows rows_;
+  TableLayout layout_;
   Json first_ = Json::object();  // what all pages have in common
   Json gaps_ = Json::array();
   bool is_complete_ = true;
+  bool has_rows_ = false;
   std::int64_t unnamed_ = 0;
   std::int64_t without_limit_ = 0;
-  struct Row {
-    std::string order;
-    std::string json;
-  };
-  std::vector<Row> rows_;
+  std::size_t written_count_ = 0;
 };
 
 }  // namespace starling::cli

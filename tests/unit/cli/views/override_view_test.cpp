@@ -2,6 +2,8 @@
 
 #include <doctest/doctest.h>
 
+#include "cli/client/override_pages.hpp"
+
 #include <string>
 
 #include "../support.hpp"
@@ -46,10 +48,30 @@ TEST_SUITE("cli.override_view") {
   }
 
   TEST_CASE("overrides are selected by kind and rule") {
-    CHECK(select_overrides(overrides_document, "", "") == overrides_document);
-    CHECK(select_overrides(overrides_document, "limits", "")["overrides"].size() == 1);
-    CHECK(select_overrides(overrides_document, "", "gone")["overrides"][0]["kind"] == "enforcing");
-    CHECK(select_overrides(overrides_document, "limits", "gone")["overrides"].empty());
+    const Json& all = overrides_document["overrides"];
+    const auto count = [&](const OverrideFilter& filter) {
+      return std::count_if(all.begin(), all.end(),
+                           [&](const Json& each) { return filter.has_kind_and_rule_of(each); });
+    };
+    CHECK(count({}) == all.size());
+    CHECK(count({"limits", ""}) == 1);
+    CHECK(count({"", "gone"}) == 1);
+    CHECK(count({"enforcing", "gone"}) == 1);
+    CHECK(count({"limits", "gone"}) == 0);
+  }
+
+  TEST_CASE("a list that is written entry by entry equals the whole document") {
+    for (const Json& document : {overrides_document, Json{{"overrides", Json::array()}}}) {
+      for (const Format format : {Format::json, Format::yaml}) {
+        OverrideListView view(format);
+        for (const Json& entry : document["overrides"]) view.add(entry);
+        std::string text;
+        PieceWriter out([&](std::string_view piece) { return !text.append(piece).empty(); });
+        view.write(out, {});
+        REQUIRE(out.flush());
+        CHECK(text == (format == Format::json ? render_json(document) : render_yaml(document)));
+      }
+    }
   }
 
   TEST_CASE("the effect of a change, and how long it lasts") {
