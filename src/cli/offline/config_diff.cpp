@@ -85,6 +85,7 @@ class ConfigDiff {
 
   Json document() && {
     compare_values({}, {values_of_file(change_.before.file), values_of_file(change_.after.file)});
+    note_losses_by_settings();
     if (before_.domain != after_.domain)
       stops_.push_back({{"rule", nullptr},
                         {"text", fmt::format("checks that name no domain get the rules of {} instead of {}",
@@ -175,6 +176,27 @@ class ConfigDiff {
 
   Json& note_loss(const Rule& was, const char* cause, const std::string& text) {
     return lost_.emplace_back(Json{{"rule", was.name}, {"cause", cause}, {"text", text}});
+  }
+
+  void note_losses_by_settings() {
+    const Settings& was = change_.before.settings;
+    const Settings& is = change_.after.settings;
+    const auto note = [&](bool loses, const char* text) {
+      if (loses) lost_.push_back({{"rule", nullptr}, {"cause", "setting"}, {"text", text}});
+    };
+    note(was.cluster != is.cluster,
+         "all counts and runtime overrides, because the setting `cluster` changes");
+    note(!std::ranges::is_permutation(was.address_keys, is.address_keys),
+         "the counts of addresses, because the setting `address-keys` changes");
+    note(was.client_prefixes != is.client_prefixes,
+         "the counts of addresses, because a `client-prefix` setting changes");
+    note(!was.state_dir.empty() && was.state_dir != is.state_dir,
+         "all that is saved and that no running peer has, because the setting `state-dir` changes");
+    note(was.state_names && !is.state_names,
+         "the names in bills when all nodes stop, because the setting `state-names` is now off");
+    note(is.max_counters < was.max_counters, "the counts that do not fit into the lower `max-counters`");
+    note(is.max_overrides < was.max_overrides,
+         "the runtime overrides that do not fit into the lower `max-overrides`");
   }
 
   void note_removed(const Rule& rule) {

@@ -38,11 +38,12 @@ std::optional<LoadedConfig> load_config(const std::string& path) {
   const std::vector<std::string> errors = file ? setting_faults(file->settings) : file.error().lines;
   for (const std::string& line : errors) fmt::print(stderr, "{}\n", line);
   if (!errors.empty()) return std::nullopt;
-  // Other settings may be incomplete without the node's flags, and no rule depends on them.
+  // Other settings may be incomplete without the node's flags, and neither rules nor counts depend on them.
   std::vector<ConfigSetting> naming;
   for (const ConfigSetting& each : file->settings)
     if (each.key == "attributes" || each.key == "secret-keys" || each.key == "address-keys" ||
-        each.key.starts_with("client-prefix-"))
+        each.key.starts_with("client-prefix-") || each.key == "cluster" || each.key == "state-dir" ||
+        each.key == "state-names" || each.key == "max-counters" || each.key == "max-overrides")
       naming.push_back(each);
   auto loaded = load_settings(
       {}, [](const char*) -> const char* { return nullptr; }, naming, path);
