@@ -8,7 +8,7 @@ import subprocess
 from rig import images, programs
 
 tree = pathlib.Path(__file__).resolve().parents[2]
-releases = ("9b64ce2", "bc24cb8", "7d07853", "a5cb1a5")  # 0.2.0 to 0.5.0
+releases = (tree / "tests/releases/list").read_text(encoding="ascii").split()[3::2]  # the commits from 0.2.0 on
 patient_timeout = "10s"
 envoy_timeout = r"(?m)(^ +timeout: |max_interval: )[\d.]+s"  # not connect_timeout, which the retries must fit into
 timeout_patterns = {"check.conf": r"(proxy_(?:connect|send|read)_timeout )\w+", "envoy.yaml": envoy_timeout, "gateway.yaml": envoy_timeout}

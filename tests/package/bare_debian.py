@@ -23,7 +23,7 @@ from harness import long_window, wait_until
 from harness.certificates import Authority
 
 tree = pathlib.Path(__file__).resolve().parents[2]
-released = "7d07853"
+released = (tree / "tests/releases/list").read_text(encoding="ascii").split()[-1]
 conffiles = {"/etc/default/starling", "/etc/starling/rules.yaml"}
 # What dpkg, apt and systemd write with every package, or now and then.
 busy = ("/var/lib/dpkg", "/var/lib/apt", "/var/cache", "/var/log", "/root", "/tmp", "/var/tmp", "/var/lib/systemd/timers",

@@ -1,0 +1,109 @@
+#!/usr/bin/env python3
+"""Usage: tests/releases/record.py BINARY
+
+Lets a released binary save every kind of row, override and lease that it has, into the folder of its version.
+`unit/host/node/released_state_test.cpp` restores these folders. Add the release to `list` too, and never record an
+old one again.
+"""
+
+import pathlib
+import re
+import subprocess
+import sys
+import time
+
+here = pathlib.Path(__file__).resolve().parent
+sys.path.insert(0, str(here.parents[1] / "scripts/lib"))
+
+from launch.waiting import wait_until
+from launch.web import request
+
+address = "127.0.99.1"
+# By the minor version that has brought them. Each matches the key of its own name.
+rules = [
+    (2, "plan", "limits: [{requests: 100, per: month}]"),
+    (2, "fixed", "limits: [{requests: 100, per: 1d}]"),
+    (2, "sliding", "limits: [{requests: 100, per: 1d}], algorithm: sliding_window"),
+    (2, "budget", "limits: [{tokens: 1000, per: month}], expected_cost: 100, lease: 1h"),
+    (2, "calls", "at_once: 5, lease: 1h"),
+    (2, "trial", "limits: [{requests: 0, per: 1d}]"),
+    (3, "api_key", "limits: [{requests: 100, per: month}]"),
+    (4, "bucket", "limits: [{requests: 10, per: 1h, burst: 100}]"),
+    (4, "banned", "limits: [{requests: 1, per: 1s, burst: 1}], ban: 12h"),
+    (4, "login", "limits: [{requests: 3, per: 1d}], count_statuses: [401], lease: 1h"),
+    (4, "tries", "limits: [{requests: 1, per: 1h, burst: 3}], count_statuses: [401], lease: 1h"),
+]
+commands = [
+    (2, "override set --rule plan --match plan=paid --limit 500/month"),
+    (2, "override set --rule plan --match plan=free --unlimited"),
+    (2, "override set --rule plan --match plan=cancelled --limit 500/month"),
+    (2, "override delete --rule plan --match plan=cancelled"),
+    (2, "override set --rule plan --match plan=10.0.0.0/8 --limit 300/month --expires 1h"),
+    (2, "learning on --rule trial"),
+    (2, "enforce add --rule trial enforced"),
+    (2, "ignore add --rule fixed ignored"),
+    (2, "counters set --rule plan plan=corrected --used 4"),
+    (3, "override set --rule api_key --match api_key=secret --limit 200/month"),
+    (5, "override set --rule plan --match plan=layered --limit 600/month"),
+    (5, "override set --rule plan --match plan=layered --limit 700/month --expires 1h"),
+    (6, "override set --rule plan --match plan=billed --limit 800/month --starts-on 17 --time-zone Asia/Tokyo"),
+    (6, "override set --rule bucket --match bucket=wide --limit 20/1h --burst 200"),
+    (6, "override set --rule calls --match calls=many --at-once 9"),
+]
+
+
+def check(query):
+    answer = request(address, 8080, f"/v1/check?{query}")
+    assert answer.status in (200, 429), answer
+    return answer.headers["Starling-Lease"]
+
+
+def report(query):
+    answer = request(address, 8080, f"/v1/report?{query}", "POST")
+    assert answer.status == 200, answer
+
+
+def play(binary, minor):
+    """Returns leases by their names."""
+    for query in ("plan=a", "plan=corrected", "fixed=a", "sliding=a", "api_key=secret", "bucket=a"):
+        check(f"{query}&hits=10")
+    report("plan=a&hits=-3")
+    for since, command in commands:
+        if minor >= since:
+            subprocess.run([binary, *command.split(), "--server", address, "--as", "test"], check=True)
+    leases = {"ended": check("budget=a"), "open": check("budget=b"), "call": check("calls=a")}
+    report(f"starling-lease={leases['ended']}&tokens=30")
+    report(f"starling-lease={check('calls=a')}")
+    if minor >= 4:
+        report("bucket=a&hits=-3")
+        check("sent=a&starling-name=sent&starling-limit=100/month&hits=10")
+        for query in ("login=a", "tries=a"):
+            for status in (200, 401, 401):
+                report(f"starling-lease={check(query)}&status={status}")
+        leases["login"] = check("login=a")
+        wait_until("a ban", lambda: check("banned=a") or request(address, 9090, "/v1/bans").json()["bans"])
+    if minor >= 6:
+        check("plan=billed&hits=10")
+        leases["estimate"] = check("budget=c&starling-estimate=200,50")
+    return leases
+
+
+def main(binary):
+    version = re.search(r"\d+\.\d+\.\d+", subprocess.check_output([binary, "version"], text=True))[0]
+    minor, folder = int(version.split(".")[1]), here / version
+    folder.mkdir()
+    lines = [f'  - {{name: {name}, match: {{{name}: "*"}}, {rest}}}\n' for since, name, rest in rules if minor >= since]
+    (folder / "rules.yaml").write_text("rules:\n" + "".join(lines))
+    flags = ["--config", folder / "rules.yaml", "--state-dir", folder, *["--state-names", "on"] * (minor >= 3)]
+    with subprocess.Popen([binary, "node", "--bind", address, "--node-name", "node", *flags]) as node:
+        try:
+            wait_until("the node", lambda: request(address, 9090, "/readyz").status == 200)
+            facts = play(binary, minor)
+        finally:
+            node.terminate()
+    facts["stopped_ms"] = int(time.time() * 1000)
+    (folder / "facts").write_text("".join(f"{name} {value}\n" for name, value in facts.items()))
+
+
+if __name__ == "__main__":
+    main(sys.argv[1])
