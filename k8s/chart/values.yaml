@@ -28,12 +28,14 @@ rulesConfigMap: ""
 # A value can also be {valueFrom: {secretKeyRef: {name: mine, key: a}}}, or any other valueFrom of Kubernetes.
 env: {}
 envFrom: []                 # such as {configMapRef: {name: mine}}. A variable of the same name in `env` or in the chart wins
+startEmptyAs: ""            # a new env.STARLING_CLUSTER loses all counts and overrides; repeat the name here to confirm that
 
 # Names of Secrets that you create; k8s/README.md and k8s/reference.md say how.
 keysSecret: ""              # encrypts gossip with the key `keys` of this Secret
 adminTokenSecret: ""        # lets clients with the key `token` of this Secret change limits from other machines
 
 # A StatefulSet with a volume for each pod, so that budgets per day or month survive when all pods are gone (docs/saved-counts.md).
+# For bills with names, also set env.STARLING_STATE_NAMES to "on".
 savedCounts:
   enabled: false
   moving: false             # runs the Deployment and the StatefulSet, to switch a running release; k8s/changes.md says how

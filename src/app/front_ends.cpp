@@ -181,7 +181,7 @@ void FrontEnds::on_http2(Handle<ClientStream> stream, std::string_view received)
 }
 
 void FrontEnds::drain(std::chrono::milliseconds silence_max) {
-  admin_.refuse_checks();
+  admin_.refuse_changes();
   tls_.drain(silence_max);
   http_server_.drain(silence_max);
   grpc_health_.leave();

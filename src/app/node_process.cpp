@@ -21,7 +21,9 @@
 #include "app/service_reports.hpp"
 #include "app/xds_rules.hpp"
 #include "config/config_source.hpp"
+#include "health/advice/table_advice.hpp"
 #include "io/loop_meter.hpp"
+#include "io/memory_limit.hpp"
 #include "log/log.hpp"
 #include "node/engine_driver.hpp"
 #include "node/open_log.hpp"
@@ -66,12 +68,14 @@ class NodeProcess {
     node_.health().facts().unread_files = inputs.file.unread;
     node_.health().facts().learning_spread = inputs.file.learning_spread;
     node_.health().facts().unused_key_file = inputs.unused_key_file;
+    node_.health().facts().memory_limit_bytes = memory_limit_bytes();
     node_.health().edits().dispose_by(
         [&loop](std::shared_ptr<const void> old) { delete_in_background(loop, std::move(old)); });
   }
 
   /// Error: one line.
   tl::expected<void, std::string> start();
+  int exit_code() const { return exit_code_; }
 
  private:
   void watch_signal(Handle<uv_signal_t>& handle, int number);
@@ -102,6 +106,7 @@ class NodeProcess {
   Handle<uv_timer_t> drain_timer_;
   Instant drain_deadline_ = never;
   bool leaving_ = false;
+  int exit_code_ = 0;
 };
 
 void NodeProcess::watch_signal(Handle<uv_signal_t>& handle, int number) {
@@ -119,6 +124,7 @@ void NodeProcess::watch_signal(Handle<uv_signal_t>& handle, int number) {
 tl::expected<void, std::string> NodeProcess::start() {
   if (auto started = node_.start(); !started) return started;
   if (auto listening = front_ends_.start(); !listening) return listening;
+  if (const std::string warning = memory_warning(node_.status()); !warning.empty()) log_->warn("{}", warning);
   reports_.emplace(loop_, node_);
   reload_.on_settled = [this] { on_reloaded(rules_awaited_); };
   reload_.prepare = front_ends_.prepare_rules();
@@ -163,6 +169,7 @@ void NodeProcess::on_reloaded(bool& awaited) {
 void NodeProcess::on_stop() {
   if (leaving_) {  // a second signal
     log_->warn("second stop signal: exiting immediately");
+    if (node_.has_records()) exit_code_ = 1;  // nothing has confirmed them yet
     loop_.stop();
     return;
   }
@@ -182,7 +189,7 @@ void NodeProcess::on_drain_poll() {
   // The clients finish first, so that no hit is counted after the LEAVE message to the peers.
   if (front_ends_.drained() || Loop::now() >= drain_deadline_) node_.finish_leave(drain_deadline_);
   if (node_.state() != EngineState::left) return;
-  node_.finish_saving();
+  if (!node_.finish_saving()) exit_code_ = 1;
   log_->info("shutdown complete");
   loop_.stop();
 }
@@ -214,6 +221,7 @@ int run_node(const std::map<std::string, std::string>& flags, bool as_reference)
   // page makes the kernel find and clear 2 MiB in one piece, which can delay a request by 6 ms.
   prctl(PR_SET_THP_DISABLE, 1, 0, 0, 0);
   std::signal(SIGPIPE, SIG_IGN);  // a closed connection is an error code, it does not end the process
+  std::signal(SIGXFSZ, SIG_IGN);  // nor does a limit on the size of files
   const auto opened = open_log(inputs->loaded.settings);
   if (!opened) return fail_with(1, opened.error());
   const Log& log = *opened;
@@ -225,6 +233,7 @@ int run_node(const std::map<std::string, std::string>& flags, bool as_reference)
     if (const auto started = process.start()) {
       release_free_memory();
       loop.run();
+      code = process.exit_code();
     } else {
       log->close();  // so that the reason is the last line, after all log lines
       code = fail_with(1, started.error());

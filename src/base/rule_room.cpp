@@ -13,7 +13,7 @@ void RuleRoom::set_rules_count(std::size_t count, std::span<const RuleTag> sent)
   reserve_ = size_ / 4 / (count + 1);
   sent_reserve_ = reserve_ / (sent.size() + 1);
   reserves_max_ = (count + 3) * reserve_;  // with the three tags that are no rules
-  shared_ = size_ - sent_reserve_;
+  shared_ = size_ - sent_reserve_ + on_top_;
   shared_used_ = 0;
   last_rule_ = no_tag;
   for (const auto& [rule, used] : used_) shared_used_ += above(reserve_of(RuleTag{rule}), used);

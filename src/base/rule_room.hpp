@@ -33,6 +33,12 @@ class RuleRoom {
   /// `sent`: the tags of those among the `count` rules that requests send.
   void set_rules_count(std::size_t count, std::span<const RuleTag> sent = {});
 
+  /// Makes the shared part larger by this much, for rows that come on top of the size.
+  void set_on_top(std::size_t amount) {
+    shared_ = shared_ - on_top_ + amount;
+    on_top_ = amount;
+  }
+
   /// True if the rule may take more.
   bool fits(RuleTag rule) const { return has_shared_room() || has_reserve(rule); }
   /// `extra`: as if the shared part were that much larger.
@@ -57,7 +63,9 @@ class RuleRoom {
   /// The rule that holds the most. O(tags in use).
   RuleTag fullest() const;
   /// How much of the size that rule cannot take any more. O(1) if any rule is above its reserve.
-  std::size_t filled() const { return shared_used_ > 0 ? sent_reserve_ + shared_used_ : used_by(fullest()); }
+  std::size_t filled() const {
+    return above(on_top_, shared_used_ > 0 ? sent_reserve_ + shared_used_ : used_by(fullest()));
+  }
   std::size_t shared_left() const { return shared_ > shared_used_ ? shared_ - shared_used_ : 0; }
   std::size_t total() const { return total_; }
   std::size_t size() const { return size_; }
@@ -77,6 +85,7 @@ class RuleRoom {
   std::size_t sent_reserve_ = 0;
   std::vector<RuleTag> sent_;  // sorted
   std::size_t reserves_max_ = 0;
+  std::size_t on_top_ = 0;
   std::size_t shared_ = 0;
   std::size_t shared_used_ = 0;
   std::size_t total_ = 0;

@@ -15,6 +15,7 @@ import traceback
 from collections.abc import Callable
 
 import guide_scenarios
+import key_scenarios
 import pod_scenarios
 import saved_counts_scenarios
 import setup_scenarios
@@ -55,6 +56,8 @@ scenarios = {
     "reused-address": Scenario(setup_scenarios.reused_address, ("deployment",), installs=True, spoils=True, only_native=True),
     "reused-next-door": Scenario(setup_scenarios.reused_address_next_door, ("deployment",), installs=True, spoils=True, only_native=True),
     "name-prefix": Scenario(setup_scenarios.name_prefix, ("deployment", "sidecar", "envoy"), installs=True, spoils=True),
+    "change-keys": Scenario(key_scenarios.change_keys, ("deployment", "chart"), installs=True, spoils=True),
+    "cluster-name": Scenario(key_scenarios.change_cluster_name, ("chart",), installs=True, spoils=True),
     "sealed": Scenario(setup_scenarios.sealed, ("sidecar",), installs=True, spoils=True),
 }
 

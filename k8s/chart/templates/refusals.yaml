@@ -57,3 +57,17 @@
 {{- fail (printf "savedCounts: expected ready pods of the %s before the %s is deleted, found none; all counts would be lost. Upgrade with savedCounts.moving=true and --wait, then with savedCounts.moving=false" $kind $other) }}
 {{- end }}
 {{- end }}
+
+{{- /* Pods with another cluster name start empty and become ready, and ignore saved counts. */}}
+{{- $kind := include "starling.kind" . }}
+{{- $running := lookup "apps/v1" $kind .Release.Namespace (include "starling.workload-name" (list . $kind)) }}
+{{- $is := (.Values.env).STARLING_CLUSTER | default "starling" }}
+{{- range dig "spec" "template" "spec" "containers" list $running | concat (dig "spec" "template" "spec" "initContainers" list $running) }}
+{{- if and (eq .name "starling") (not (kindIs "map" $is)) }}
+{{- $was := "starling" }}
+{{- range .env }}{{ if eq .name "STARLING_CLUSTER" }}{{ $was = .value | default $is | toString }}{{ end }}{{ end }}
+{{- if and (ne $was (toString $is)) (ne (toString $.Values.startEmptyAs) (toString $is)) }}
+{{- fail (printf "env.STARLING_CLUSTER: expected %q as in the running pods, found %q; all counts and overrides would be lost. To start empty, also set startEmptyAs=%v" $was (toString $is) $is) }}
+{{- end }}
+{{- end }}
+{{- end }}

@@ -48,20 +48,20 @@ std::size_t AdminApi::body_bytes_max(const http::RequestView& request) const {
 }
 
 void AdminApi::on_request(const http::RequestView& request, http::Response& response) {
-  route(request, response);
-  const bool can_change = OverridesApi::serves(request.path) || CountersApi::serves(request.path) ||
-                          request.path == BansApi::path;
-  if (can_change && !only_reads(request.method) && response.status() >= 400)
+  const bool changes =
+      !only_reads(request.method) && (OverridesApi::serves(request.path) ||
+                                      CountersApi::serves(request.path) || request.path == BansApi::path);
+  if (is_stopping_ && (changes || check::CheckApi::serves(request.path)))
+    response.set_message(503, "this node is shutting down; ask another one");
+  else
+    route(request, response);
+  if (changes && response.status() >= 400)
     service_.on_refused(fmt::format("{} {}", request.method, request.path), response.status(), request.from);
 }
 
 void AdminApi::route(const http::RequestView& request, http::Response& response) {
-  if (check::CheckApi::serves(request.path)) {
-    if (!refuses_checks_)
-      return check_.on_question_by_hand(request, response, access_.refusal(request).value_or(""));
-    response.set_message(503, "this node is shutting down; ask another one");
-    return;
-  }
+  if (check::CheckApi::serves(request.path))
+    return check_.on_question_by_hand(request, response, access_.refusal(request).value_or(""));
   if (OverridesApi::serves(request.path)) return overrides_.on_request(request, response);
   if (CountersApi::serves(request.path)) return counters_.on_request(request, response);
   if (request.path == BansApi::path) return bans_.on_request(request, response);

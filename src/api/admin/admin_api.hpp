@@ -47,9 +47,9 @@ class AdminApi final : public http::Handler {
   /// force now.
   void keep(ShortRules rules);
 
-  /// From now on checks are refused. A node that shuts down calls this before it sends its last counts,
-  /// because a later hit would be lost. Everything else is still answered.
-  void refuse_checks() { refuses_checks_ = true; }
+  /// From now on checks and changes are refused. A node that shuts down calls this before it sends its last
+  /// counts, because a later hit or override would be lost. Everything else is still answered.
+  void refuse_changes() { is_stopping_ = true; }
 
  private:
   void route(const http::RequestView& request, http::Response& response);
@@ -69,7 +69,7 @@ class AdminApi final : public http::Handler {
   PageApi page_;
   http::QueryScratch scratch_;
   PageApi::Clock clock_;
-  bool refuses_checks_ = false;
+  bool is_stopping_ = false;
 
   struct KeptMetrics {
     std::string text;

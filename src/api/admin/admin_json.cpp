@@ -254,7 +254,7 @@ Json status_document(const NodeStatus& status, const std::vector<FrontEndStatus>
                           {"fill_percent", static_cast<int>(100 * table.fill)},
                           {"fullest_rule", status.counts.fullest_rule},
                           {"reserve", table.reserve},
-                          {"full_bytes", table.bytes_when_full()},
+                          {"full_bytes", status.counts.memory.full_table_bytes(table.counters_max)},
                           {"marks", table.marks},
                           {"marks_max", table.marks_max}};
   const SavedCounts& saved = status.saved;

@@ -91,7 +91,7 @@ void add_table(const EngineCounts& engine, FamilyList& out) {
   out.add({{"rule", label_text(engine.fullest_rule)}}, table.fullest_counters);
   out.gauge("starling_counters_full_bytes",
             "Estimated memory of the table when it is full. It grows with --max-counters.",
-            static_cast<double>(table.bytes_when_full()));
+            static_cast<double>(engine.memory.full_table_bytes(table.counters_max)));
   out.gauge("starling_call_marks", "Marks of ended calls, one for 16 calls. They take no counters.",
             static_cast<double>(table.marks));
   out.counter("starling_call_marks_evicted_total",

@@ -107,6 +107,7 @@ class Roster {
   /// Equal in rosters with the same rows, apart from held ones.
   std::uint64_t digest() const { return digest_ - held_.digest; }
   const Terms& terms() const { return terms_; }
+  std::size_t size() const { return rows_.size(); }
   std::size_t bytes() const { return room_.total(); }
 
  private:

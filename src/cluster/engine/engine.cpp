@@ -31,6 +31,27 @@ Instant earliest(Instant first, Others... others) {
   return first;
 }
 
+MemoryModel memory_model_of(const TableUse& table, const Roster& roster, bool keeps_roster) {
+  static_assert(MemoryModel::recent_names_max == names_max_default);
+  const auto ratio = [](std::size_t part, std::size_t whole) {
+    return static_cast<double>(part) / static_cast<double>(whole);
+  };
+  MemoryModel model;
+  if (!keeps_roster) model.roster_bytes = 0;
+  if (table.counters == 0) return model;
+  model.numbers = ratio(table.numbers, table.counters);
+  model.roster_bytes = std::min<double>(ratio(roster.bytes(), table.counters), Roster::bytes_per_counter);
+  if (roster.size() > 0) model.name_bytes = ratio(roster.bytes(), roster.size()) - Roster::row_bytes;
+  const std::size_t on_top = std::min(table.period_outcomes, TableRoom::on_top_max_of(table.counters));
+  model.rows = std::min(1 + ratio(on_top, table.counters),
+                        ratio(table.numbers_max, table.counters_max) / model.numbers);
+  return model;
+}
+
+bool is_about_keys(ErrorCode code) {
+  return code == ErrorCode::not_sealed || code == ErrorCode::sealed || code == ErrorCode::unknown_key;
+}
+
 }  // namespace
 
 Engine::Engine(EngineOptions options, RuleSet rules, Instant now)
@@ -130,12 +151,24 @@ Result<void> Engine::on_datagram(const Endpoint& from, Port port, std::span<cons
     ++counts_.datagrams_accepted;
   } else {
     ++counts_.dropped[static_cast<std::size_t>(outcome.error().code)];
+    if (port == Port::heartbeat && is_about_keys(outcome.error().code))
+      on_unreadable(from, now, wall, effects);
+    if (outcome.error().code == ErrorCode::wrong_cluster) lifecycle_.on_other_cluster(from);
     // Overrides have a table of their own, and `table_full_` is not about it.
     const bool is_about_overrides = kind && *kind == wire::Kind::overrides;
     if (outcome.error().code == ErrorCode::table_full && !is_about_overrides) table_full_ = true;
   }
   if (limiter_.has_news()) settle(now, wall);
   return outcome;
+}
+
+void Engine::on_unreadable(const Endpoint& from, Instant now, WallTime wall, Effects& effects) {
+  lifecycle_.on_other_keys(from, now);
+  // A starting node must learn of this one before its join times out, and silent addresses get few
+  // heartbeats.
+  const Candidate* at = membership_.addresses().find(from);
+  if (at != nullptr && at->in_dns && state() == EngineState::ready && now - at->last_heartbeat >= seconds(1))
+    send_heartbeat(from, wire::datagram_bytes_max, now, wall, effects);
 }
 
 Result<void> Engine::dispatch(const Endpoint& from, wire::Kind kind, std::size_t bytes_count, Instant now,
@@ -227,6 +260,10 @@ Result<void> Engine::on_heartbeat(const Endpoint& from, std::size_t bytes_count,
                                               seal ? wire::Form::sealed : wire::Form::plain);
   if (!heard) return tl::unexpected(heard.error());
   if (heard->peer != nullptr) heard->peer->key = seal ? std::optional(seal->key) : std::nullopt;
+  // This node can read the sender, but the sender may lack the key with which this node seals.
+  const bool seals = counts_.keys.plain != wire::PlainPackets::sent && !counts_.keys.ids.empty();
+  if (heard->peer == nullptr && (seal ? !seals || seal->key != counts_.keys.ids.front() : seals))
+    lifecycle_.on_other_keys(from, now);
   gossip_.on_heartbeat(*heard, **heartbeat, now, effects);
   for (OverrideSync* sync : overrides_.syncs()) sync->on_heartbeat(*heard, **heartbeat, now, effects);
   // Without a peer the address is not proven and may be forged.
@@ -479,6 +516,8 @@ EngineCounts Engine::counts() const {
   counts.counters_refused += counters_.refused_count();
   counts.counters_expired = upkeep_.removed_count();
   counts.table = counters_.use();
+  counts.memory = memory_model_of(counts.table, roster_, keeps_roster());
+  counts.counters_needed = upkeep_.period_rows().counters_needed(counts.table, wall_);
   counts.counters_used = counts.table.counters;
   counts.counters_max = counts.table.counters_max;
   if (const auto rule = limiter_.finder().rules().index.find_rule(counts.table.fullest))

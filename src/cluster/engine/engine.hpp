@@ -145,9 +145,12 @@ class Engine {
 
   /// Restarts `join_timeout`. Call it when the node can receive packets: on an overloaded machine, creating
   /// the tables alone may take longer than the timeout.
-  void begin_join(Instant now) { lifecycle_.begin_join(now); }
+  void begin_join(Instant now) {
+    lifecycle_.begin_join(now, counters_.counters_count() > 0 || !overrides_.empty());
+  }
   /// True while the node joins, reaches no peer and is not listed. DNS may then answer from a cache that is
   /// older than all nodes that run.
+  const Lifecycle& lifecycle() const { return lifecycle_; }
   bool waits_for_dns() const { return lifecycle_.waits_for_dns(); }
 
   /// Handles a datagram that arrived on one of this node's two UDP ports.
@@ -213,6 +216,7 @@ class Engine {
                         WallTime wall, Effects& effects);
   Result<void> on_heartbeat(const Endpoint& from, std::size_t bytes_count, Instant now, WallTime wall,
                             Effects& effects);
+  void on_unreadable(const Endpoint& from, Instant now, WallTime wall, Effects& effects);
   Result<void> on_inquiry(const Endpoint& from, Instant now, Effects& effects);
   /// Sends nothing if the heartbeat would be larger than `bytes_max`.
   void send_heartbeat(const Endpoint& to, std::size_t bytes_max, Instant now, WallTime wall,

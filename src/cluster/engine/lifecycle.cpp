@@ -35,6 +35,22 @@ bool is_cut_off(const Membership& membership) {
                               [](const auto& item) { return item.second.live() && item.second.hears_us; });
 }
 
+/// Three times the longest pause between heartbeats to a silent address.
+constexpr Duration other_keys_last = std::chrono::seconds(15);
+
+bool has_joined_peer(const Membership& membership) {
+  return std::ranges::any_of(membership.peers(), [](const auto& item) {
+    return item.second.live() && item.second.node_state != wire::NodeState::joining;
+  });
+}
+
+bool lists_silent_address(const Membership& membership) {
+  return std::ranges::any_of(membership.addresses().all(), [](const auto& item) {
+    const Candidate& candidate = item.second;
+    return candidate.in_dns && !candidate.is_own() && !candidate.was_heard() && !candidate.absence.refuses();
+  });
+}
+
 }  // namespace
 
 Lifecycle::Lifecycle(Options options, Parts parts, Instant now) : options_(options), parts_(parts) {
@@ -42,9 +58,37 @@ Lifecycle::Lifecycle(Options options, Parts parts, Instant now) : options_(optio
   if (!options_.has_neighborhood) become_ready();
 }
 
-void Lifecycle::begin_join(Instant now) {
+void Lifecycle::begin_join(Instant now, bool has_saved_state) {
+  has_saved_state_ = has_saved_state;
   waits_for_dns_ = options_.has_neighborhood && options_.unlisted_timeout > options_.join_timeout;
   join_deadline_ = now + (waits_for_dns_ ? options_.unlisted_timeout : options_.join_timeout);
+}
+
+bool Lifecycle::is_listed(const Endpoint& endpoint) const {
+  const Candidate* at = parts_.membership.addresses().find(endpoint);
+  return at != nullptr && at->in_dns;
+}
+
+void Lifecycle::on_other_keys(const Endpoint& from, Instant now) {
+  if (!is_listed(from)) return;
+  other_keys_from_ = from;
+  other_keys_at_ = now;
+}
+
+Instant Lifecycle::hold_for_neighbors(Instant now) {
+  if (now < join_deadline_ || options_.is_join_timeout_hard || has_saved_state_ ||
+      has_joined_peer(parts_.membership))
+    return {};
+  if (now - other_keys_at_ >= other_keys_last) other_keys_from_.reset();
+  if (other_keys_from_) return other_keys_at_ + other_keys_last;
+  // Nodes with other keys send nothing until their own DNS lists this node.
+  return !lists_other_cluster_ && lists_silent_address(parts_.membership)
+             ? join_deadline_ + options_.unlisted_timeout
+             : Instant{};
+}
+
+bool Lifecycle::has_records() const {
+  return parts_.roster.size() > 0 || parts_.overrides.overrides().table.counts().used > 0;
 }
 
 void Lifecycle::follow_join(Instant now, Effects& effects) {
@@ -57,6 +101,7 @@ void Lifecycle::follow_join(Instant now, Effects& effects) {
   const bool complete = has_all && parts_.membership.everybody_listed_is_here();
   const bool may_begin = complete && !lacks_voter(parts_.membership, parts_.limiter.rules()) &&
                          !awaits_node_of_this_machine(parts_.membership, now);
+  held_until_ = hold_for_neighbors(now);
   if (!may_begin && now < deadline()) return;
   become_ready();
   parts_.gossip.finish_join();
@@ -118,6 +163,8 @@ void Lifecycle::follow_leave(Instant now, Effects& effects) {
     effects.notify(Notice{.kind = Notice::Kind::left_during_join});
   else if (!has_handed_on || is_cut_off(parts_.membership))
     effects.notify(Notice{.kind = Notice::Kind::left_unacknowledged});
+  has_successor_ =
+      has_handed_on && !is_needed && !is_cut_off(parts_.membership) && has_joined_peer(parts_.membership);
   parts_.clue_exchange.push(now, effects);
   parts_.roster_exchange.push(now, effects);
   state_ = EngineState::left;

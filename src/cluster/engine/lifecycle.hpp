@@ -1,8 +1,12 @@
 /// The state of a node from joining to having left: when each step is complete, and how long it may take.
+///
+/// The hard case is a rollout that changes the gossip key. If the new, empty nodes became ready, the old ones
+/// would be stopped, and with them the only copy of all counts and overrides. So that join has no timeout.
 #pragma once
 
 #include <algorithm>
 #include <cstdint>
+#include <optional>
 
 #include "base/effects.hpp"
 #include "base/time.hpp"
@@ -47,11 +51,26 @@ class Lifecycle {
   bool waits_for_dns() const { return waits_for_dns_ && state_ == EngineState::joining; }
   /// When the present step ends, complete or not; `never` if it has no end yet.
   Instant deadline() const {
-    if (state_ == EngineState::joining) return std::max(join_deadline_, transfer_deadline_);
+    if (state_ == EngineState::joining) return std::max({join_deadline_, transfer_deadline_, held_until_});
     return state_ == EngineState::leaving ? leave_deadline_ : never;
   }
 
-  void begin_join(Instant now);
+  /// The listed neighbor whose keys keep this node from becoming ready.
+  std::optional<Endpoint> held_by() const {
+    return state_ == EngineState::joining && held_until_ != Instant{} ? other_keys_from_ : std::nullopt;
+  }
+  /// True if there are bills or overrides.
+  bool has_records() const;
+  /// After the leave: true if a peer has confirmed all that this node had.
+  bool has_successor() const { return has_successor_; }
+
+  void begin_join(Instant now, bool has_saved_state = false);
+  /// Another cluster name separates nodes on purpose.
+  void on_other_cluster(const Endpoint& from) {
+    lists_other_cluster_ = lists_other_cluster_ || is_listed(from);
+  }
+  /// A node that is no peer has sent a heartbeat with another key than ours.
+  void on_other_keys(const Endpoint& from, Instant now);
   /// Does nothing if the leave has begun before.
   void begin_leave(Instant now, Effects& effects);
   void finish_leave(Instant deadline) { leave_deadline_ = deadline; }
@@ -64,10 +83,13 @@ class Lifecycle {
   }
 
  private:
+  bool is_listed(const Endpoint& endpoint) const;
   void follow_join(Instant now, Effects& effects);
   /// Returns true if this node has all that its live peers hold. Else the join goes on while that keeps
   /// arriving.
   bool follow_transfers(Instant now);
+  /// Until when an empty node waits for neighbors that may have the only copy; zero if it need not.
+  Instant hold_for_neighbors(Instant now);
   void become_ready();
   void follow_leave(Instant now, Effects& effects);
   /// True if this node holds something that a joining peer must fetch, and that no ack covers.
@@ -77,6 +99,12 @@ class Lifecycle {
   Parts parts_;
   EngineState state_ = EngineState::joining;
   bool waits_for_dns_ = false;
+  bool has_saved_state_ = false;
+  bool lists_other_cluster_ = false;
+  bool has_successor_ = false;
+  std::optional<Endpoint> other_keys_from_;
+  Instant other_keys_at_{};
+  Instant held_until_{};
   Instant join_deadline_{};
   Instant transfer_deadline_{};
   std::uint64_t steps_count_ = 0;

@@ -9,6 +9,7 @@ engine_lib = static_library('starling_engine', overrides_sources, callers_source
   'live_origins.cpp',
   'override_list.cpp',
   'peer_views.cpp',
+  'period_rows.cpp',
   'rules_exchange.cpp',
   'runtime_overrides.cpp',
   'secret_overrides.cpp',

@@ -56,9 +56,9 @@ RuntimeOverrides::RuntimeOverrides(const OverrideTable::Options& options, std::s
       membership_(membership),
       secrets_(secrets),
       overrides_{{options, hash}, {self_, overrides_.table, membership, outbox}},
-      corrections_{{{.self = self_, .entries_max = corrections_max}, hash},
+      corrections_{{{.self = self_, .entries_max = corrections_max, .keeps_old = false}, hash},
                    {self_, corrections_.table, membership, outbox, wire::Topic::corrections}},
-      sent_limits_{{{.self = self_, .entries_max = sent_names_max}, hash},
+      sent_limits_{{{.self = self_, .entries_max = sent_names_max, .keeps_old = false}, hash},
                    {self_, sent_limits_.table, membership, outbox, wire::Topic::sent_limits}},
       applied_(overrides_.table, limiter, secrets) {
   for (Shared* shared : tables())
@@ -292,6 +292,7 @@ void RuntimeOverrides::save_entries(const Shared& shared, const std::vector<Over
 
 Result<void> RuntimeOverrides::restore(const wire::Overrides& saved, WallTime wall) {
   OverrideTable& table = table_of(saved.topic).table;
+  table.count_unknown(saved.unknown_count);
   Result<void> outcome;
   for (const wire::OverrideEntry& entry : saved.entries)
     if (const auto joined = table.restore(from_wire(entry), wall); !joined)

@@ -27,10 +27,20 @@ CounterTable::Forget TableUpkeep::forgetter() {
   };
 }
 
+bool TableUpkeep::sweep_periods(WallTime ended_by) {
+  const std::size_t before = parts_.counters.counters_count();
+  const bool is_done = period_rows_.sweep(ended_by, expire_per_tick_max, forgetter());
+  removed_count_ += before - parts_.counters.counters_count();
+  return is_done;
+}
+
 void TableUpkeep::drop_spare_counters(Instant now, WallTime wall) {
   if (parts_.counters.room().has_many_marks()) parts_.counters.evict_marks(forgetter());
   if (!parts_.counters.room().is_crowded()) return;
   const WallTime ended_by = ExpiryClock(expiry_clock_).at(now, wall);
+  // Ticks usually have done this. If not, a pause does less harm than a lost bill.
+  while (!sweep_periods(ended_by))
+    if (!parts_.counters.room().is_crowded()) return;
   const std::size_t gone = spare_windows_.give_way(parts_.counters, parts_.overrides.overrides().table,
                                                    parts_.membership, parts_.roster, ended_by, forgetter());
   if (gone == 0) return;
@@ -44,7 +54,7 @@ void TableUpkeep::drop_spare_counters(Instant now, WallTime wall) {
 
 bool TableUpkeep::expire(WallTime ended_by) {
   removed_count_ += parts_.counters.expire(ended_by, expire_per_tick_max, forgetter());
-  return parts_.counters.next_expiry_ms() > ms_since_epoch(ended_by);
+  return sweep_periods(ended_by) && parts_.counters.next_expiry_ms() > ms_since_epoch(ended_by);
 }
 
 }  // namespace starling

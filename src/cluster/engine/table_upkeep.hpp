@@ -6,6 +6,7 @@
 
 #include "engine/counter_store.hpp"
 #include "engine/expiry_clock.hpp"
+#include "engine/period_rows.hpp"
 #include "engine/runtime_overrides.hpp"
 #include "engine/spare_windows.hpp"
 #include "gossip/gossip.hpp"
@@ -24,7 +25,7 @@ class TableUpkeep {
     RuntimeOverrides& overrides;
     const Roster& roster;
   };
-  explicit TableUpkeep(Parts parts) : parts_(parts) {}
+  explicit TableUpkeep(Parts parts) : parts_(parts), period_rows_(parts.counters, parts.roster) {}
 
   void publish(std::span<const Charge> charges, Instant now);
   /// Call before counters may be added, while no row of an ended window is held.
@@ -39,15 +40,19 @@ class TableUpkeep {
   void on_rules() { spare_windows_.on_rules(parts_.limiter.rules()); }
 
   const SpareWindows& spare_windows() const { return spare_windows_; }
+  const PeriodRows& period_rows() const { return period_rows_; }
   std::uint64_t removed_count() const { return removed_count_; }
 
  private:
   void drop_spare_counters(Instant now, WallTime wall);
+  /// False if there is more to do.
+  bool sweep_periods(WallTime ended_by);
   CounterTable::Forget forgetter();
 
   Parts parts_;
   ExpiryClock expiry_clock_;
   SpareWindows spare_windows_;
+  PeriodRows period_rows_;
   std::uint64_t removed_count_ = 0;
 };
 

@@ -10,6 +10,7 @@
 
 #include "base/endpoint.hpp"
 #include "base/ids.hpp"
+#include "base/memory_model.hpp"
 #include "base/result.hpp"
 #include "base/time.hpp"
 #include "counter/table_room.hpp"
@@ -215,6 +216,8 @@ struct EngineCounts {
   std::size_t counters_used = 0;
   std::size_t counters_max = 0;
   TableUse table;
+  MemoryModel memory;
+  std::size_t counters_needed = 0;  ///< as in `PeriodRows`
   std::string fullest_rule;       ///< the name of `table.fullest`; empty: this node has no such rule
   std::uint32_t nodes_count = 1;  ///< live nodes, this one included
   std::uint32_t known_count = 1;  ///< nodes of the neighborhood, reachable or not
@@ -230,6 +233,9 @@ struct EngineCounts {
   StrictCounts strict;
   CallTotals calls;
   std::size_t calls_open = 0;  ///< leases of this node that hold something and have not come back
+
+  /// Evictions begin up to an eighth before the maximum.
+  bool do_periods_fit(std::uint64_t table_max) const { return counters_needed <= table_max - table_max / 8; }
 };
 
 }  // namespace starling

@@ -3,8 +3,8 @@
 ///
 /// A deleted override is not removed but marked (a tombstone). Otherwise a node that has not received the
 /// deletion would send the old value to its peers again. An expired override is a tombstone as well, because
-/// it replaced an older value that some node may still hold. Both are kept for 24 hours after their end. A
-/// node that was cut off for longer may bring an old value back.
+/// it replaced an older value that some node may still hold. Both are kept until their room is needed,
+/// because a disk with the old value may return at any time.
 ///
 /// A temporary override carries the lasting one that it covers. So one stamp decides about both, and nodes of
 /// 0.4.0 and before, which drop that part, still apply the temporary one.
@@ -48,7 +48,8 @@ struct OverrideEntry {
     return what.has_details() || (!lasting.empty() && lasting.front().what.has_details());
   }
   bool holds_at(WallTime wall) const { return in_force_at(wall) != nullptr; }
-  /// From then on nodes keep only what it covers, in ms since the epoch. nullopt: it stays forever.
+  /// From then on it is *old*, or replaced by what it covers, in ms since the epoch. nullopt: it stays
+  /// forever.
   std::optional<std::uint64_t> gone_ms() const {
     if (deleted) return stamp.wall_ms + grace_ms;
     if (!expires_at) return std::nullopt;

@@ -43,6 +43,12 @@ bool can_read(const Peer& peer, const OverrideEntry& entry) {
 
 }  // namespace
 
+OverrideTable::Scope OverrideSync::scope_for(OriginId origin) const {
+  const Peer* peer = table_.size() == 0 ? nullptr : membership_.find(origin);
+  return peer == nullptr || peer->can(wire::Feature::old_deletions) ? OverrideTable::Scope::all
+                                                                    : OverrideTable::Scope::recent;
+}
+
 bool OverrideSync::keeps_table(const Peer& peer) const {
   return peer.live() && peer.can(features_by_topic[static_cast<std::size_t>(topic_)]);
 }
@@ -77,6 +83,11 @@ Result<OverrideSync::Taken> OverrideSync::on_overrides(const wire::Overrides& ov
       outcome = tl::unexpected(joined.error());
     } else if (*joined) {
       taken.changed.push_back(place);
+    } else if (const OverrideEntry* held = table_.find(place);
+               held != nullptr && !held->holds_at(wall) && held->stamp.wall_ms > entry.wall_ms &&
+               scope_for(overrides.sender) == OverrideTable::Scope::recent) {
+      // An older node has come back with an old disk. It does not ask a peer whose table looks empty.
+      push(place, now, effects);
     }
   }
   // The sender may be leaving, and satisfied that this node knows the entry. Then this node must pass it on.
@@ -121,7 +132,7 @@ void OverrideSync::finish(Instant now) {
   told.heard_out = true;
   told.ask_at = Instant{};
   told.pause = Duration::zero();
-  const bool taught = table_.digest() != walk_->ours;
+  const bool taught = digest_for(walk_->peer) != walk_->ours;
   if (!taught) remember_futile(walk_->ours, walk_->theirs, now);
   walk_.reset();
 }
@@ -178,7 +189,8 @@ Result<void> OverrideSync::on_query(const wire::OverridesQuery& query, const Add
   };
   OverrideTable::Place reached = query.after;
   table_.visit_differing(
-      query.after, query.buckets, [&](OverrideTable::Place place, const OverrideEntry& entry) {
+      query.after, query.buckets,
+      [&](OverrideTable::Place place, const OverrideEntry& entry) {
         if (!may_go_on) return false;
         if (!can_read(*asker, entry)) return true;
         wire::OverrideEntry written = to_wire(entry);
@@ -193,7 +205,8 @@ Result<void> OverrideSync::on_query(const wire::OverridesQuery& query, const Add
         bytes += more;
         reached = place;
         return true;
-      });
+      },
+      scope_for(query.sender));
   if (may_go_on) send_page(last_place, true);
   return {};
 }
@@ -205,7 +218,7 @@ void OverrideSync::on_heartbeat(const Membership::Heard& heard, const wire::Hear
   if (heard.became_alive) told = Told{};
   const bool is_first = std::exchange(told.digest, heartbeat.*digest_field()) == 0;
   const bool has_nothing_more = told.digest == 0 || told.digest == OverrideTable::empty_digest;
-  const bool is_equal = told.digest == table_.digest();
+  const bool is_equal = told.digest == digest_for(heard.peer->origin);
   if (is_equal) told.confirmed = changes_count_;
   if (has_nothing_more || is_equal) {
     told.heard_out = true;
@@ -217,14 +230,14 @@ void OverrideSync::on_heartbeat(const Membership::Heard& heard, const wire::Hear
 
 void OverrideSync::consider(const Peer& peer, Instant now, Effects& effects) {
   Told& told = told_[peer.origin];
-  const Futile* futile = find_futile(table_.digest(), told.digest);
+  const Futile* futile = find_futile(digest_for(peer.origin), told.digest);
   // Another peer with the same table has answered to the end.
   if (futile != nullptr) told.heard_out = true;
   if (walk_ || told.ask_at > now) return;
   if (futile != nullptr && futile->until > now) return;
   walk_ = Walk{.peer = peer.origin,
                .question = ++last_question_,
-               .ours = table_.digest(),
+               .ours = digest_for(peer.origin),
                .theirs = told.digest,
                .deadline = now};
   ask(now, effects);
@@ -244,7 +257,7 @@ void OverrideSync::ask(Instant now, Effects& effects) {
                                     .recipient = walk_->peer,
                                     .question = walk_->question,
                                     .after = walk_->reached,
-                                    .buckets = table_.buckets(),
+                                    .buckets = table_.buckets(scope_for(walk_->peer)),
                                     .topic = topic_},
                peer->sync, Purpose::overrides, effects);
 }

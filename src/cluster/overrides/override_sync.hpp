@@ -78,7 +78,8 @@ class OverrideSync {
                     Effects& effects);
   void compose(wire::Heartbeat& heartbeat) const {
     // Older versions know by the first two digests that this one has those tables.
-    heartbeat.*digest_field() = topic_ == Topic::sent_limits && table_.size() == 0 ? 0 : table_.digest();
+    heartbeat.*digest_field() =
+        topic_ == Topic::sent_limits && table_.size() == 0 ? 0 : digest_for(heartbeat.recipient);
   }
 
   void on_tick(Instant now, Effects& effects);
@@ -133,6 +134,8 @@ class OverrideSync {
     Duration pause{};
   };
 
+  OverrideTable::Scope scope_for(OriginId origin) const;
+  std::uint64_t digest_for(OriginId peer) const { return table_.digest(scope_for(peer)); }
   bool keeps_table(const Peer& peer) const;
   void consider(const Peer& peer, Instant now, Effects& effects);
   void ask(Instant now, Effects& effects);

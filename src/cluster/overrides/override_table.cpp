@@ -27,9 +27,11 @@ OverrideEntry uncovered(const OverrideEntry& temporary) {
 void OverrideTable::count(Place place, const Row& row, Counting counting) {
   const OverrideEntry& entry = row.entry;
   buckets_[bucket(place)] ^= row.digest;
+  if (!row.is_old) recent_buckets_[bucket(place)] ^= row.digest;
   Room& room = rooms_[room_of(entry.what)];
   adjust(row.in_force != nullptr ? room.in_force : room.tombstones, {entry.stamp, place}, counting);
-  if (const auto gone_ms = entry.gone_ms()) adjust(ending_, {*gone_ms, place}, counting);
+  if (const auto gone_ms = entry.gone_ms(); gone_ms && !row.is_old)
+    adjust(ending_, {*gone_ms, place}, counting);
   if (entry.expires_at && !entry.deleted)
     adjust(row.in_force == &entry ? running_ : expired_, {*entry.expires_at, place}, counting);
   last_expired_ = expired_.empty() ? WallTime::min() : expired_.rbegin()->first;
@@ -57,6 +59,7 @@ void OverrideTable::put(Place place, OverrideEntry entry, WallTime wall) {
   row.digest = digest_of(entry, hash_);
   row.entry = std::move(entry);
   row.in_force = row.entry.in_force_at(wall);
+  row.is_old = false;
   count(place, row, Counting::in);
   observer_(place, Change::written);
 }
@@ -75,6 +78,7 @@ void OverrideTable::step_towards(WallTime wall) {
   Row& row = rows_.at(place);
   count(place, row, Counting::out);
   row.in_force = row.entry.in_force_at(wall);
+  row.is_old = false;
   count(place, row, Counting::in);
   observer_(place, is_revived ? Change::revived : Change::expired);
 }
@@ -150,7 +154,8 @@ Result<bool> OverrideTable::join(OverrideEntry entry, WallTime wall) {
   const auto row = rows_.find(place);
   // A saved file may have an override and, behind it, its deletion of long ago.
   const bool ends_held = row != rows_.end() && entry.stamp > row->second.entry.stamp;
-  if (gone_ms && *gone_ms <= ms_since_epoch(wall) && !ends_held && entry.lasting.empty()) return false;
+  const bool is_old = gone_ms && *gone_ms <= ms_since_epoch(wall) && entry.lasting.empty();
+  if (is_old && !ends_held && !options_.keeps_old) return false;
   if (row != rows_.end()) {
     const OverrideEntry& held = row->second.entry;
     if (!same_subject(held.what, entry.what)) {
@@ -164,6 +169,7 @@ Result<bool> OverrideTable::join(OverrideEntry entry, WallTime wall) {
                             std::tuple(held.lasting.size(), held.has_details(), row->second.digest));
     if (!later && !HybridClock::is_too_far_ahead(held.stamp, wall)) return false;
   } else if (!make_room(entry, false, wall)) {
+    if (is_old) return false;
     return fail(ErrorCode::table_full);
   }
   clock_.hear(entry.stamp, wall);
@@ -202,10 +208,15 @@ bool OverrideTable::tend(Instant now, WallTime wall, WallTime ended_by) {
   for (std::size_t done = 0; !ending_.empty() && ending_.begin()->first <= ms_since_epoch(ended_by); ++done) {
     if (done == entries_per_tending) return false;
     const auto row = rows_.find(ending_.begin()->second);
-    if (row->second.entry.lasting.empty())
-      erase(row);
-    else
+    if (!row->second.entry.lasting.empty()) {
       put(row->first, uncovered(row->second.entry), wall);
+    } else if (options_.keeps_old) {
+      count(row->first, row->second, Counting::out);
+      row->second.is_old = true;
+      count(row->first, row->second, Counting::in);
+    } else {
+      erase(row);
+    }
   }
   return !lags_behind(wall);
 }
@@ -220,11 +231,10 @@ const OverrideEntry* OverrideTable::find(Place place) const {
   return row == rows_.end() ? nullptr : &row->second.entry;
 }
 
-std::uint64_t OverrideTable::digest() const {
-  if (rows_.empty()) return empty_digest;
+std::uint64_t OverrideTable::digest(Scope scope) const {
   std::uint64_t all = 0;
-  for (const std::uint64_t joined : buckets_) all ^= joined;
-  return std::max(all, empty_digest + 1);
+  for (const std::uint64_t joined : buckets(scope)) all ^= joined;
+  return all == 0 ? empty_digest : std::max(all, empty_digest + 1);
 }
 
 OverrideTable::Holding OverrideTable::holding(WallTime wall) const {

@@ -42,7 +42,7 @@ struct OverrideCounts {
   std::size_t used = 0;                                           ///< overrides in force
   std::array<std::size_t, override_kind_names.size()> by_kind{};  ///< the same, by RuntimeOverride::Kind
   std::uint64_t digest = 0;    ///< changes whenever an override is set or deleted
-  std::size_t tombstones = 0;  ///< deleted or expired less than a day ago
+  std::size_t tombstones = 0;  ///< deleted or expired
   std::size_t max = 0;
   std::uint64_t refused_full = 0;     ///< set here or received, but the table was full
   std::uint64_t refused_clock = 0;    ///< received with a stamp more than 24 hours ahead
@@ -64,7 +64,10 @@ class OverrideTable {
   struct Options {
     OriginId self;
     std::size_t entries_max = runtime_overrides_max;  ///< of each of the two kinds
+    bool keeps_old = true;                            ///< false: tombstones go a day after their end
   };
+  /// Nodes up to 0.6.0 drop a tombstone after a day, so they are compared with the rest of the table.
+  enum class Scope : std::uint8_t { all, recent };
   OverrideTable(Options options, KeyedHash hash) : options_(options), hash_(hash), clock_(options.self) {}
   OverrideTable(const OverrideTable&) = delete;  // the catalog has pointers to rows
   OverrideTable& operator=(const OverrideTable&) = delete;
@@ -98,7 +101,7 @@ class OverrideTable {
   void follow_clock(WallTime wall, std::size_t steps_max) {
     for (; steps_max > 0 && lags_behind(wall); --steps_max) step_towards(wall);
   }
-  /// Follows the clock, removes what ended a day before `ended_by`, and gives a new stamp to entries that are
+  /// Follows the clock, retires what ended a day before `ended_by`, and gives a new stamp to entries that are
   /// still too far ahead. Returns false if it has left work for another call.
   bool tend(Instant now, WallTime wall, WallTime ended_by);
 
@@ -109,8 +112,10 @@ class OverrideTable {
   Place place(const RuntimeOverride& subject) const { return place_of(subject, hash_); }
   std::size_t size() const { return rows_.size(); }
   /// Never 0; `empty_digest` for an empty table.
-  std::uint64_t digest() const;
-  const Buckets& buckets() const { return buckets_; }
+  std::uint64_t digest(Scope scope = Scope::all) const;
+  const Buckets& buckets(Scope scope = Scope::all) const {
+    return scope == Scope::all ? buckets_ : recent_buckets_;
+  }
   static std::size_t bucket(Place place) { return place >> 58; }
   static Place last_in_bucket(Place place) { return place | ((Place{1} << 58U) - 1); }
 
@@ -124,9 +129,10 @@ class OverrideTable {
 
   /// The same without the buckets that are equal to those of another table.
   template <class Visit>
-  void visit_differing(Place after, const Buckets& theirs, const Visit& visit) const {
+  void visit_differing(Place after, const Buckets& theirs, const Visit& visit,
+                       Scope scope = Scope::all) const {
     for (auto row = rows_.upper_bound(after); row != rows_.end();) {
-      if (buckets_[bucket(row->first)] == theirs[bucket(row->first)])
+      if (buckets(scope)[bucket(row->first)] == theirs[bucket(row->first)])
         row = rows_.upper_bound(last_in_bucket(row->first));
       else if (visit(row->first, row->second.entry))
         ++row;
@@ -150,6 +156,7 @@ class OverrideTable {
     OverrideEntry entry;
     std::uint64_t digest = 0;
     const OverrideEntry* in_force = nullptr;
+    bool is_old = false;
   };
   using Rows = std::map<Place, Row>;
   template <class Key>
@@ -186,6 +193,7 @@ class OverrideTable {
   PlacesBy<std::uint64_t> ending_;  // by `OverrideEntry::gone_ms`
   Observer observer_ = [](Place, Change) {};
   Buckets buckets_{};
+  Buckets recent_buckets_{};
   OverrideCounts counts_;
   Instant ahead_since_ = never;
 };

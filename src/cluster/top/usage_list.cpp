@@ -151,6 +151,13 @@ tl::expected<UsagePage, UsageRefusal> UsageList::page(const UsageQuery& query, W
   if (!query.rule.empty() && !has_limits_)
     return tl::unexpected(rule == nullptr ? UsageRefusal::unknown_rule : UsageRefusal::no_calendar);
 
+  // The next period has ended since the first page, so rows of this list may be gone.
+  const auto is_over = [&](const auto& item) {
+    return item.first.next_ends_s <= now_s && selection.has(item.first);
+  };
+  if (counters_.has_swept() && std::ranges::any_of(roster_.terms(), is_over))
+    return tl::unexpected(UsageRefusal::too_late);
+
   UsagePage page{.at_s = cursor.at_s};
   std::size_t lookups = 0;
   const auto visit = [&](const CounterId& id, Hits) {

@@ -28,6 +28,7 @@ enum class Feature : std::uint32_t {
   outcomes = 1U << 14U,          ///< it books failures, reads leases of format 5, keeps covered overrides
   held_buckets = 1U << 15U,      ///< it allows for hits of buckets that wait under watchers
   override_details = 1U << 16U,  ///< it applies the calendar, `burst` and `at_once` of a runtime override
+  old_deletions = 1U << 17U,     ///< it keeps deleted and expired overrides for more than a day
 };
 
 template <class... Features>
@@ -40,7 +41,7 @@ inline constexpr std::uint32_t features_of_0_3 = bits_of(
 inline constexpr std::uint32_t own_features =
     bits_of(Feature::overrides, Feature::corrections, Feature::vitals, Feature::regions, Feature::labels,
             Feature::long_pulls, Feature::relayed_claims, Feature::large_clusters, Feature::sent_limits,
-            Feature::outcomes, Feature::held_buckets, Feature::override_details) |
+            Feature::outcomes, Feature::held_buckets, Feature::override_details, Feature::old_deletions) |
     features_of_0_3;
 
 /// Versions up to 0.3.0 do not have the field. What they can do follows from the fields that they send.

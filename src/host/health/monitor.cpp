@@ -218,6 +218,8 @@ NodeStatus Monitor::status(const SavedCounts& saved) const {
   status.lifted = lifted_rules(engine_->admin().override_table(), status.wall);
   status.unlisted = unlisted_.lasting(now);
   status.waits_for_dns = engine_->waits_for_dns();
+  status.held_by = engine_->lifecycle().held_by();
+  status.saves_names = settings_.state_names;
   status.is_waking = standstill_.is_waking(now);
   status.figures.requests = sample_.requests();
   status.last_request = sample_.last(now);

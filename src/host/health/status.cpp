@@ -47,6 +47,10 @@ std::string not_ready_reason(const NodeStatus& status) {
     return fmt::format("joining: waiting for rules from {}", status.xds.server);
   if (!status.neighborhood.resolved_ms_ago)
     return fmt::format("joining: {} is not resolved yet", status.neighborhood.host);
+  if (status.held_by)
+    return fmt::format(
+        "joining: the neighbor at {} uses other gossip keys; `starling status` says how to go on",
+        status.held_by->address.to_string());
   if (status.waits_for_dns)
     return fmt::format("joining: no peer answers, and {} does not list this node yet",
                        status.neighborhood.host);

@@ -122,6 +122,9 @@ struct NodeStatus {
   std::vector<OriginId> unlisted;  ///< live peers that DNS has not listed for minutes; sorted
   std::string long_rule;           ///< one with a window of more than a day
   bool waits_for_dns = false;      ///< it joins, reaches no peer and is not listed
+  std::optional<Endpoint> held_by;       ///< as in `Lifecycle`
+  std::uint64_t memory_limit_bytes = 0;  ///< 0: not known, as in an embedded node
+  bool saves_names = false;
   std::vector<std::string> unpriced_models;  ///< as in `CostWatch`
   std::optional<SilenceWatch::Silence> silence;
   struct TightBudget {

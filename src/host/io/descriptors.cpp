@@ -4,6 +4,8 @@
 
 #include <algorithm>
 
+#include "base/memory_model.hpp"
+
 namespace starling {
 namespace {
 
@@ -16,8 +18,6 @@ constexpr std::uint64_t connections_min = 4;
 constexpr std::size_t reserve_parts = 6;
 constexpr std::size_t reserve_min = 1000;  // or an equal share, if that is less
 
-constexpr std::uint64_t own_memory_bytes = std::uint64_t{32} << 20;
-constexpr std::uint64_t bytes_per_counter = 190;  // docs/sizing.md
 /// By gRPC, which takes the most. Measured after reconnections: 21 and 43 KiB, and 4 KiB in the kernel.
 constexpr std::uint64_t plain_connection_bytes = std::uint64_t{32} << 10;
 constexpr std::uint64_t tls_connection_bytes = std::uint64_t{56} << 10;
@@ -55,7 +55,8 @@ ConnectionBounds connection_bounds(const ConnectionResources& resources) {
   const std::uint64_t descriptors = left_of(resources.descriptors, own_descriptors);
   const std::uint64_t admin = std::clamp(descriptors / 8, connections_min, admin_max);
   const std::uint64_t bytes =
-      left_of(resources.memory_bytes, own_memory_bytes + resources.counters_max * bytes_per_counter);
+      left_of(resources.memory_bytes,
+              MemoryModel::empty_node_bytes + MemoryModel().full_table_bytes(resources.counters_max));
   const std::uint64_t bytes_each = resources.has_tls ? tls_connection_bytes : plain_connection_bytes;
   return {.gateways = static_cast<std::size_t>(left_of(descriptors, admin)),
           .in_memory = static_cast<std::size_t>(std::min(bytes / bytes_each, in_memory_max)),

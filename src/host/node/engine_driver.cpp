@@ -376,9 +376,19 @@ void EngineDriver::finish_leave(Instant deadline) {
   engine_->finish_leave(deadline);
 }
 
-void EngineDriver::finish_saving() {
-  if (keeper_) keeper_->finish();
-  keeper_.reset();
+bool EngineDriver::finish_saving() {
+  const std::unique_ptr<StateKeeper> keeper = std::move(keeper_);
+  const Lifecycle& lifecycle = engine_->lifecycle();
+  if ((keeper && keeper->finish()) || lifecycle.has_successor() || !lifecycle.has_records()) return true;
+  // A single node without --state-dir has never promised to keep anything.
+  const bool is_expected = !keeper && options_.settings.neighbors.empty();
+  log_->log(
+      is_expected ? LogLevel::warn : LogLevel::error, {},
+      "counts of calendar periods and overrides are lost, because neither a file nor a peer has confirmed "
+      "them all; {}",
+      keeper ? "repair --state-dir, and check `starling usage` and `starling override list`"
+             : "to keep them when the last node stops, set --state-dir");
+  return is_expected;
 }
 
 bool EngineDriver::hides(std::string_view rule, std::string_view key, std::string_view value) const {

@@ -185,7 +185,9 @@ class EngineDriver final : private Effects,
   void finish_leave(Instant deadline);
 
   /// Writes the last counts to --state-dir. Call it when the state is `left`.
-  void finish_saving();
+  /// Returns false, and logs why, if records are lost that a file or a peer should have kept.
+  bool finish_saving();
+  bool has_records() const { return engine_->lifecycle().has_records(); }
 
   /// What peers get if they have older rules by xDS.
   void set_rules_subject(std::uint64_t subject) { engine_->rules_exchange().set_subject(subject); }

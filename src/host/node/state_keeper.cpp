@@ -95,8 +95,16 @@ void StateKeeper::read_file(const std::string& path) {
 
 void StateKeeper::restore(std::span<const std::byte> record) {
   const WallTime wall = Loop::wall();
+  const OverrideTable& overrides = engine_.admin().override_table();
+  const OverrideCounts before = overrides.counts();
   const Result<void> taken = engine_.saver().restore(record, Loop::now(), wall);
-  if (taken) return;
+  // An override that takes the place of another one is no error, but the file is then the only copy of that.
+  const OverrideCounts after = overrides.counts();
+  if (after.refused_clock != before.refused_clock) refused_.ahead = true;
+  if (after.refused_flawed + after.refused_unknown != before.refused_flawed + before.refused_unknown)
+    refused_.overrides_unread = true;
+  if (after.refused_full != before.refused_full) refused_.overrides_full = true;
+  if (taken || after.refused_full != before.refused_full) return;
   if (taken.error().code == ErrorCode::wrong_cluster) refused_.foreign = true;
   if (taken.error().code == ErrorCode::table_full) refused_.full = true;
   if (engine_.saver().is_from_the_future(record, wall)) refused_.ahead = true;
@@ -130,6 +138,9 @@ SavedFolder::Outcome StateKeeper::conclude(const std::string& path, const SavedR
   if (refused.ahead)
     return problem("has counts from the future: set this machine's clock, and start the node again");
   if (refused.full) return problem("has more counters than --max-counters allows", Fate::waits_for_room);
+  if (refused.overrides_full) return problem("has more overrides than --max-overrides allows");
+  if (refused.overrides_unread)
+    return problem("has overrides that this version cannot apply; it is left alone");
   return {read.end == SavedRead::End::damaged ? Fate::damaged : Fate::superseded};
 }
 
@@ -251,10 +262,10 @@ void StateKeeper::on_timer() {
   run_in_background(loop_, [job = job_] { job->run(); });
 }
 
-void StateKeeper::finish() {
-  if (!timer_) return;
+bool StateKeeper::finish() {
+  if (!timer_) return false;
   uv_timer_stop(timer_.get());
-  if (job_ && !await_job()) return;
+  if (job_ && !await_job()) return false;
   // A pass that has begun does not return to the origins that it has written, so another one follows.
   while (is_collecting_ && !collect(entries_per_turn)) {
   }
@@ -271,7 +282,7 @@ void StateKeeper::finish() {
   } catch (const std::system_error&) {
     job_->run();
   }
-  await_job();
+  return await_job() && counts_.error.empty() && !counts_.is_temporary;
 }
 
 bool StateKeeper::await_job() {

@@ -53,7 +53,8 @@ class StateKeeper {
   /// Begins to write.
   void start();
   /// Writes the rest. Call it when the engine has left. Waits at most a few seconds for the disk.
-  void finish();
+  /// Returns true if everything is saved.
+  bool finish();
 
   SavedCounts status(Instant now) const;
 
@@ -80,6 +81,8 @@ class StateKeeper {
     bool foreign = false;
     bool ahead = false;
     bool full = false;
+    bool overrides_full = false;
+    bool overrides_unread = false;
   };
 
   /// Nodes of a cluster may run on clones of one volume. A single node keeps its origin when its machine

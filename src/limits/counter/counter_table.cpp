@@ -84,6 +84,8 @@ void CounterTable::relabel(std::uint32_t row, RowLabel label) {
   counters_[row].shelf = shelf_for(old.window, label);
   ++shelves_[counters_[row].shelf].rows_count;
   --shelves_[before].rows_count;
+  count_outcome(old, Counting::out);
+  count_outcome(shelves_[counters_[row].shelf], Counting::in);
   drop_if_empty(before);
 }
 
@@ -104,6 +106,7 @@ CounterRow CounterTable::insert(const CounterId& id, WallTime wall) {
   (shelf.first == none ? shelf.first : counters_[shelf.last].next) = row;
   shelf.last = row;
   ++shelf.rows_count;
+  count_outcome(shelf, Counting::in);
   index_.insert(
       hash_of(id), row, [this](std::uint32_t each) { return hash_of(id_of(each)); },
       [this](std::uint32_t each) { counters_.prefetch(each); });
@@ -244,10 +247,15 @@ void CounterTable::release(std::uint32_t row, const Forget& forget) {
   --counters_count_;
 }
 
-void CounterTable::release_first(std::uint32_t shelf, const Forget& forget) {
-  const std::uint32_t row = shelves_[shelf].first;
+void CounterTable::release_after(std::uint32_t shelf, CounterRow before, const Forget& forget) {
+  Shelf& list = shelves_[shelf];
+  std::uint32_t& link = before.value == none ? list.first : counters_[before.value].next;
+  const std::uint32_t row = link;
   const std::uint32_t own_shelf = counters_[row].shelf;
-  shelves_[shelf].first = counters_[row].next;
+  link = counters_[row].next;
+  if (list.last == row) list.last = before.value;
+  if (list.swept == row) list.swept = before.value;
+  count_outcome(shelves_[own_shelf], Counting::out);
   release(row, forget);
   --shelves_[own_shelf].rows_count;
   drop_if_empty(own_shelf);
@@ -288,16 +296,34 @@ void CounterTable::evict_marks(const Forget& forget) {
   }
 }
 
-std::size_t CounterTable::give_way(const IsSpare& is_spare, const Forget& forget) {
-  const std::size_t counters_before = counters_count_;
-  std::optional<RuleTag> fullest;
+bool CounterTable::sweep(const IsNeedless& is_needless, std::size_t budget, const Forget& forget) {
+  for (auto bucket = buckets_.begin(); bucket != buckets_.end() && room_.is_half_full();) {
+    const auto [key, index] = *bucket;
+    Shelf& shelf = shelves_[index];
+    if (shelf.swept == shelf.last || !is_kept_longer(shelf.window.length_s)) {
+      ++bucket;
+      continue;
+    }
+    if (budget-- == 0) return false;
+    const std::uint32_t row = shelf.swept == none ? shelf.first : counters_[shelf.swept].next;
+    if (!is_needless(id_of(row))) {
+      shelf.swept = row;
+      continue;
+    }
+    has_swept_ = true;
+    release_after(index, CounterRow{shelf.swept}, forget);
+    bucket = buckets_.lower_bound(key);
+  }
+  return true;
+}
+
+void CounterTable::evict(std::optional<RuleTag> of_periods, const IsSpare& is_spare, const Forget& forget) {
   for (auto bucket = buckets_.begin(); bucket != buckets_.end() && room_.is_crowded();) {
     const auto [key, index] = *bucket;
     const Shelf shelf = shelves_[index];
     const bool is_period = is_kept_longer(shelf.window.length_s);
-    if (is_period && !fullest) fullest = room_.use().fullest;
-    if (shelf.first == none || !room_.needs_shared_room(shelf.label.rule()) ||
-        (is_period && shelf.label.rule() != fullest) || !is_spare(shelf.window, shelf.label)) {
+    if (shelf.first == none || (is_period ? shelf.label.rule() != of_periods : of_periods.has_value()) ||
+        !room_.needs_shared_room(shelf.label.rule()) || !is_spare(shelf.window, shelf.label)) {
       ++bucket;
       continue;
     }
@@ -305,12 +331,23 @@ std::size_t CounterTable::give_way(const IsSpare& is_spare, const Forget& forget
     release_first(index, forget);
     bucket = buckets_.lower_bound(key);
   }
+}
+
+std::size_t CounterTable::give_way(const IsSpare& is_spare, const Forget& forget) {
+  const std::size_t counters_before = counters_count_;
+  evict(std::nullopt, is_spare, forget);
+  if (room_.is_crowded()) evict(room_.use().fullest, is_spare, forget);
   return counters_before - counters_count_;
 }
 
 TableUse CounterTable::use() const {
   TableUse use = room_.use();
   use.marks_evicted = marks_evicted_;
+  for (const Shelf& shelf : shelves_) {
+    if (!is_kept_longer(shelf.window.length_s)) continue;
+    if (shelf.label.kind() == RowKind::hits) use.period_hits += shelf.rows_count;
+    if (shelf.label.kind() == RowKind::refunds) use.period_refunds += shelf.rows_count;
+  }
   return use;
 }
 

@@ -32,6 +32,7 @@
 #include <functional>
 #include <limits>
 #include <map>
+#include <optional>
 #include <set>
 #include <span>
 #include <tuple>
@@ -58,7 +59,7 @@ struct Component {
   Version version;  ///< at which its origin last published it; 0: never
 };
 
-/// A `CounterRow` is valid until the next `expire`, `give_way` or `evict_marks`.
+/// A `CounterRow` is valid until the next `expire`, `sweep`, `give_way` or `evict_marks`.
 class CounterTable {
  public:
   struct Options {
@@ -178,7 +179,7 @@ class CounterTable {
   void set_rules_count(std::size_t count, std::span<const RuleTag> sent = {}) {
     room_.set_rules_count(count, sent);
   }
-  /// O(rules).
+  /// O(shelves).
   TableUse use() const;
 
   /// The component of `origin`, which must exist. For this node it has the current count, not the published
@@ -265,10 +266,19 @@ class CounterTable {
   /// counts again. To refuse new marks instead would keep ended calls running, under all rules.
   void evict_marks(const Forget& forget);
   /// Removes counters of the windows that `is_spare` selects, as `expire` does, but only while the table is
-  /// crowded, and none from the reserve of a rule. Bills are made of calendar periods, so only those of the
-  /// fullest rule go. O(shelves + removed components).
+  /// crowded, and none from the reserve of a rule. Bills are made of calendar periods, so those go last, and
+  /// only of the fullest rule. Refunds go after their charges. O(shelves + removed components).
   using IsSpare = std::function<bool(const Window&, RowLabel)>;
   std::size_t give_way(const IsSpare& is_spare, const Forget& forget);
+  /// Removes the counters of calendar periods that `is_needless` selects, while the table is half full. It
+  /// looks at up to `budget` counters, and at each only once until `sweep_anew`. Returns false if there are
+  /// more.
+  using IsNeedless = std::function<bool(const CounterId&)>;
+  bool sweep(const IsNeedless& is_needless, std::size_t budget, const Forget& forget);
+  void sweep_anew() {
+    for (Shelf& shelf : shelves_) shelf.swept = none;
+  }
+  bool has_swept() const { return has_swept_; }
   /// Windows with `is_kept_longer` in which counts of a rule are missing for lack of room.
   struct Losses {
     std::set<std::pair<Window, RuleTag>> given_way;
@@ -320,6 +330,7 @@ class CounterTable {
     std::uint32_t rows_count = 0;
     std::uint32_t first = none;  // of its list, the oldest row; in a free shelf: the next free one
     std::uint32_t last = none;
+    std::uint32_t swept = none;  // the last row of its list that `sweep` has kept
   };
 
   // By (expiry in ms, window, label).
@@ -370,7 +381,16 @@ class CounterTable {
   }
   Result<CounterRow> refuse_own(const CounterId& id);
   /// Removes the oldest counter in the list of a shelf.
-  void release_first(std::uint32_t shelf, const Forget& forget);
+  void release_first(std::uint32_t shelf, const Forget& forget) {
+    release_after(shelf, CounterRow{none}, forget);
+  }
+  void release_after(std::uint32_t shelf, CounterRow before, const Forget& forget);
+  /// `of_periods`: the calendar periods of this rule; none: other windows.
+  void evict(std::optional<RuleTag> of_periods, const IsSpare& is_spare, const Forget& forget);
+  void count_outcome(const Shelf& shelf, Counting counting) {
+    if (shelf.label.kind() == RowKind::outcomes && is_kept_longer(shelf.window.length_s)) [[unlikely]]
+      room_.count_period_outcome(counting);
+  }
   void release(std::uint32_t row, const Forget& forget);
 
   Options options_;
@@ -391,6 +411,7 @@ class CounterTable {
   std::size_t counters_crowded_;
   std::size_t components_crowded_;
   Losses losses_;
+  bool has_swept_ = false;
   bool has_had_floors_ = false;
   bool has_had_provisional_floors_ = false;
 };

@@ -21,16 +21,6 @@ double fill_of(const RuleRoom& room) {
 
 }  // namespace
 
-std::uint64_t TableUse::bytes_when_full() const {
-  // As `scripts/bench memory` measures them. A row has places for three numbers.
-  constexpr double counter_bytes = 100;
-  constexpr double further_number_bytes = 35;
-  const double each =
-      counters == 0 ? 1 : std::max(1.0, static_cast<double>(numbers) / static_cast<double>(counters));
-  const double rows = std::min(static_cast<double>(counters_max), static_cast<double>(numbers_max) / each);
-  return static_cast<std::uint64_t>(rows * (counter_bytes + further_number_bytes * std::max(0.0, each - 3)));
-}
-
 TableRoom::TableRoom(std::size_t counters_max, std::size_t numbers_max)
     : counters_(counters_max),
       numbers_(numbers_max),
@@ -74,6 +64,11 @@ void TableRoom::give_back(RowLabel label, std::size_t numbers) {
   numbers_.give_back(label.rule(), numbers);
 }
 
+void TableRoom::count_period_outcome(Counting counting) {
+  adjust(period_outcomes_, counting);
+  counters_.set_on_top(std::min(period_outcomes_, on_top_max_of(counters_.size())));
+}
+
 bool TableRoom::is_crowded() const {
   return counters_.shared_left() <= headroom_of(counters_.size()) ||
          numbers_.shared_left() <= headroom_of(numbers_.size());
@@ -112,7 +107,8 @@ TableUse TableRoom::use() const {
           .fullest_counters = counters_.used_by(fullest),
           .reserve = counters_.reserve(),
           .marks = marks_,
-          .marks_max = marks_max_};
+          .marks_max = marks_max_,
+          .period_outcomes = period_outcomes_};
 }
 
 }  // namespace starling

@@ -6,6 +6,9 @@
 ///   calls and this node's own numbers always fit. The numbers of further nodes may take an eighth more.
 /// - Marks of calls grow with the rate of calls, not with callers, and have a bound of their own. The table
 ///   evicts the oldest before it is reached.
+/// - Outcomes of calendar periods may take a quarter more. Under `count_statuses: [2xx]` every customer has
+/// one,
+///   and they must not push out the last period's bill.
 /// - Bans stay for up to two days, so a slow flood would fill the table with them. They may take an eighth of
 /// it.
 ///
@@ -18,6 +21,7 @@
 #include <cstdint>
 #include <span>
 
+#include "base/key_counts.hpp"
 #include "base/row_label.hpp"
 #include "base/rule_room.hpp"
 
@@ -36,9 +40,9 @@ struct TableUse {
   std::size_t marks = 0;
   std::size_t marks_max = 0;
   std::uint64_t marks_evicted = 0;  ///< since the start
-
-  /// About the memory of a full table whose counters have as many numbers as now.
-  std::uint64_t bytes_when_full() const;
+  std::size_t period_hits = 0;      ///< counters of calendar periods, by their kind
+  std::size_t period_refunds = 0;
+  std::size_t period_outcomes = 0;
 };
 
 class TableRoom {
@@ -70,6 +74,9 @@ class TableRoom {
       bans_.take(label.rule(), counters);
     numbers_.take(label.rule(), numbers);
   }
+  /// Call for each such counter that comes or goes, beside `take` and `give_back`.
+  void count_period_outcome(Counting counting);
+  static constexpr std::size_t on_top_max_of(std::size_t counters_max) { return counters_max / 4; }
   /// For one counter.
   void give_back(RowLabel label, std::size_t numbers);
 
@@ -78,6 +85,9 @@ class TableRoom {
   bool has_reserve(RuleTag rule) const { return counters_.has_reserve(rule) && numbers_.has_reserve(rule); }
   /// True if the next requests or packets may make it `full`.
   bool is_crowded() const;
+  bool is_half_full() const {
+    return 2 * counters_.total() > counters_.size() || 2 * numbers_.total() > numbers_.size();
+  }
   /// True if the rule holds most of its reserve, or more.
   bool needs_shared_room(RuleTag rule) const;
   /// True if the next requests or packets, or `more` marks, may use up the room for marks.
@@ -98,6 +108,7 @@ class TableRoom {
   std::size_t marks_max_;
   std::size_t mark_numbers_max_;
   std::size_t caller_rows_max_;
+  std::size_t period_outcomes_ = 0;
   std::size_t marks_ = 0;
   std::size_t mark_numbers_ = 0;
 };

@@ -46,6 +46,7 @@ class Adviser {
                   .remedy = std::move(remedy)});
   }
 
+  void on_join();
   void on_decisions();
   void on_standstill();
   void on_configuration();
@@ -61,6 +62,16 @@ class Adviser {
   const NodeStatus& status_;
   AdviceList out_;
 };
+
+void Adviser::on_join() {
+  if (status_.held_by)
+    out_.add(
+        "join_needs_keys",
+        "This node stays unready, because it has no counts and the neighbor at {} uses other gossip keys. To "
+        "replace that node would lose all counts and overrides. Undo the rollout, and change keys in three "
+        "steps (docs/securing.md). To start empty on purpose, set --join-timeout 2s.",
+        status_.held_by->address.to_string());
+}
 
 void Adviser::on_decisions() {
   if (const auto count = recent(Incident::decisions_failed); count != 0)
@@ -232,6 +243,12 @@ void Adviser::on_overrides() {
              "Delete some with `starling override delete`, move them to the rules file, or raise "
              "--max-overrides on all nodes.",
              count, lately, overrides.used, overrides.max);
+  else if (10 * overrides.of_callers > 9 * overrides.max)
+    out_.note(
+        "overrides_nearly_full",
+        "{} of {} overrides are in use. At the maximum, new ones are refused, and deletions are forgotten. "
+        "Raise --max-overrides on all nodes.",
+        overrides.of_callers, overrides.max);
   if (overrides.large != 0 && status_.older_peer)
     out_.add("overrides_too_large",
              "{} override(s) have a limit above {} hits, which the older version on node {} cannot apply; it "
@@ -282,6 +299,10 @@ void Adviser::on_saving() {
     out_.add("counts_not_saved",
              "systemd deletes --state-dir {} when the service stops. Use /var/lib/starling instead.",
              saved.directory);
+  if (!saved.directory.empty() && !status_.saves_names && status_.counts.table.period_hits > 0)
+    out_.note("names_not_saved",
+              "Counts are saved without the callers' names. If all nodes stop, `starling usage` lists only "
+              "hashes. If you bill from it, set --state-names on.");
   const auto first_damaged = saved.problems.end() - static_cast<std::ptrdiff_t>(saved.damaged_count);
   if (saved.damaged_count > 0)
     out_.add(damaged_file_code,
@@ -320,6 +341,7 @@ void Adviser::on_notes() {
 }
 
 std::vector<Advice> Adviser::all() && {
+  on_join();
   on_decisions();
   on_standstill();
   // What a node knows about its peers is old when it wakes up.

@@ -30,10 +30,50 @@ std::string fullest_text(const EngineCounts& counts) {
   return "a rule that this node does not have (any more)";
 }
 
-std::string larger_table_text(const TableUse& table) {
-  constexpr std::uint64_t mib = 1U << 20U;
-  return fmt::format("raise --max-counters on all nodes and restart: {} take about {} MiB on each",
-                     2 * table.counters_max, std::max<std::uint64_t>(1, 2 * table.bytes_when_full() / mib));
+std::uint64_t in_mib(std::uint64_t bytes) {
+  return std::max<std::uint64_t>(1, bytes >> 20U);
+}
+
+/// Of the whole node. The resident size has what the model lacks, such as rules, calls and connections.
+std::uint64_t node_bytes_with(const NodeStatus& status, std::uint64_t counters_max) {
+  const MemoryModel& model = status.counts.memory;
+  const std::uint64_t rest =
+      saturating_sub(status.figures.memory_bytes, model.table_bytes(status.counts.table.counters));
+  return std::max(rest, MemoryModel::empty_node_bytes) + model.full_table_bytes(counters_max);
+}
+
+std::string larger_table_text(const NodeStatus& status) {
+  std::uint64_t larger = 2 * std::max<std::uint64_t>(1, status.counts.table.counters_max);
+  while (!status.counts.do_periods_fit(larger)) larger += larger / 2;
+  return fmt::format("raise --max-counters on all nodes and restart: {} take about {} MiB on each", larger,
+                     in_mib(node_bytes_with(status, larger)));
+}
+
+void advise_on_periods(const NodeStatus& status, AdviceList& out) {
+  const EngineCounts& counts = status.counts;
+  // A table that other limits fill has its own advice.
+  if (counts.do_periods_fit(counts.table.counters_max) ||
+      (counts.table.fill >= nearly_full_from && counts.table.period_hits <= counts.table.reserve))
+    return;
+  out.add(
+      "periods_do_not_fit",
+      "Two calendar periods need about {} counters, and --max-counters is {}. A new period can then evict "
+      "the last one's bill. To keep it, {}.",
+      counts.counters_needed, counts.table.counters_max, larger_table_text(status));
+}
+
+void advise_on_memory_limit(const NodeStatus& status, AdviceList& out) {
+  const std::uint64_t limit = status.memory_limit_bytes;
+  if (limit == 0) return;
+  if (status.figures.memory_bytes >= limit / 5 * 4)
+    out.add("memory_nearly_full",
+            "This node uses {} of the {} MiB that it may. At that limit it is killed, and all nodes hold the "
+            "same "
+            "counts. Raise the memory limit of all nodes; a full table needs about {} MiB.",
+            in_mib(status.figures.memory_bytes), in_mib(limit),
+            in_mib(node_bytes_with(status, status.counts.table.counters_max)));
+  else if (const std::string warning = memory_warning(status); !warning.empty())
+    out.note("memory_too_small", "{}", warning);
 }
 
 void advise_on_fill(const NodeStatus& status, AdviceList& out) {
@@ -44,7 +84,7 @@ void advise_on_fill(const NodeStatus& status, AdviceList& out) {
   const std::string remedy = fmt::format(
       "The largest part, {} counters, is for {}. Other rules keep a reserve of {} counters each. If these "
       "callers are real, {}. If they are invented, limit them by their address too.",
-      table.fullest_counters, fullest_text(status.counts), table.reserve, larger_table_text(table));
+      table.fullest_counters, fullest_text(status.counts), table.reserve, larger_table_text(status));
   if (uncounted.recent != 0)
     out.event({.code = "uncounted",
                .quiet_for = uncounted.quiet_for,
@@ -64,8 +104,23 @@ void advise_on_fill(const NodeStatus& status, AdviceList& out) {
 
 }  // namespace
 
+std::string memory_warning(const NodeStatus& status) {
+  const OverrideCounts& overrides = status.counts.overrides;
+  const std::uint64_t needed =
+      node_bytes_with(status, status.counts.table.counters_max) +
+      saturating_sub(overrides.max, overrides.used + overrides.tombstones) * MemoryModel::override_bytes;
+  if (status.memory_limit_bytes == 0 || needed <= status.memory_limit_bytes) return {};
+  return fmt::format(
+      "With --max-counters {} and --max-overrides {}, this node can grow to about {} MiB, but it is killed "
+      "at {} "
+      "MiB. Raise its memory limit, or lower these settings.",
+      status.counts.table.counters_max, overrides.max, in_mib(needed), in_mib(status.memory_limit_bytes));
+}
+
 void advise_on_table(const NodeStatus& status, AdviceList& out) {
   advise_on_fill(status, out);
+  advise_on_periods(status, out);
+  advise_on_memory_limit(status, out);
   if (const Incidents::View& evicted = status[Incident::marks_evicted]; evicted.recent != 0)
     out.event({.code = "leases_forgotten",
                .quiet_for = evicted.quiet_for,

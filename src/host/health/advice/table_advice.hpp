@@ -7,5 +7,7 @@
 namespace starling {
 
 void advise_on_table(const NodeStatus& status, AdviceList& out);
+/// Empty unless the settings let the node grow beyond its memory limit.
+std::string memory_warning(const NodeStatus& status);
 
 }  // namespace starling

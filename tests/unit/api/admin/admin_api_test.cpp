@@ -300,7 +300,7 @@ TEST_SUITE("admin.admin_api") {
 
   TEST_CASE("a node that shuts down refuses checks and answers the rest") {
     ApiFixture f;
-    f.admin.refuse_checks();
+    f.admin.refuse_changes();
     CHECK(f.get("/v1/check", "principal=alice") == 503);
     CHECK(f.get("/v1/status") == 200);
   }

@@ -3,6 +3,7 @@ unit_sources = files(
   'advice/key_advice_test.cpp',
   'advice/rule_advice_test.cpp',
   'advice/setup_advice_test.cpp',
+  'advice/table_advice_test.cpp',
   'logs/denial_log_test.cpp',
   'logs/override_texts_test.cpp',
   'logs/peer_log_test.cpp',
