@@ -180,6 +180,7 @@ enum class Denial : std::uint8_t {
   unproved,   ///< hits may be left, but the peers have not confirmed it in time (`admission: strict`)
   banned,     ///< the caller has broken the limit before, and its ban has not ended
   crowded,    ///< a shared limit is running out, and the caller has used its share of it (`shrinks_with`)
+  blocked,    ///< an operator has put the caller on the block list
 };
 
 /// The text for JSON and logs.
@@ -207,6 +208,8 @@ constexpr std::string_view name(Denial denial) {
       return "banned";
     case Denial::crowded:
       return "crowded";
+    case Denial::blocked:
+      return "blocked";
   }
   return "unknown";
 }

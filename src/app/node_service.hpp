@@ -109,6 +109,8 @@ class NodeService final : public CheckService, public admin::AdminService {
   std::vector<FrontEndStatus> front_ends() const override { return views_.front_ends(); }
   std::string metrics() override;
   std::vector<CounterView> counters(const Request& request) override { return node_.counters(request); }
+  std::vector<OverrideView> blocks(const Request& request) override { return node_.blocks(request); }
+  OverrideCounts override_counts() const override { return node_.override_counts(); }
   std::vector<LimitView> limits(const Request& request) override { return node_.limits(request); }
   tl::expected<std::size_t, std::string> correct(const Request& request, std::string_view rule, Hits used,
                                                  std::string_view by,

@@ -60,7 +60,7 @@ cli_lib = static_library('starling_cli',
   'views/simulation_view.cpp',
   'views/suggest_view.cpp',
   'views/top_view.cpp',
-  'views/usage_rows.cpp', 'views/usage_view.cpp',
+  'views/load_report.cpp', 'views/usage_rows.cpp', 'views/usage_view.cpp',
   'views/views.cpp',
   dependencies: [admin_dep, import_dep, sim_dep, cli11_dep, json_dep, yaml_cpp_dep], override_options: lightly_optimised)
 cli_dep = declare_dependency(link_with: cli_lib, dependencies: [admin_dep, import_dep, sim_dep, cli11_dep, json_dep])

@@ -166,16 +166,22 @@ void try_set(Api& api, std::string_view body) {
   api.ask("PUT", body);
 }
 
-void try_file(Api& api, const std::string& text) {
+void try_file(Api& api, std::string text) {
   const std::uint64_t before = api.admin.digest();
-  const auto entries = cli::read_override_file(text, WallTime{});
+  const auto entries = cli::split_override_file(text);
   REQUIRE_THAT(entries || (!entries.error().empty() && entries.error().find('\n') == std::string::npos));
   if (!entries) return;
-  cli::Json batch = {{"dry_run", true}, {"overrides", cli::Json::array()}};
-  for (const cli::FileOverride& entry : *entries) batch["overrides"].push_back(entry.body);
-  api.ask("PUT", batch.dump(-1, ' ', false, cli::Json::error_handler_t::replace), "", false,
-          "/v1/overrides/batch");
-  REQUIRE_THAT(api.response.status() == 200 || api.response.status() == 400);
+  std::string list;
+  for (const std::string_view entry : *entries) {
+    REQUIRE_THAT(cli::Json::accept(entry));
+    list.append(list.empty() ? "" : ",").append(entry);
+  }
+  const std::string load = R"({"mode":"sync","set_by":"a","began_ms":0,"details":["added"],"step":)";
+  for (const std::string& head : {std::string("{"), load + R"("check",)", load + R"("set",)"}) {
+    api.ask("PUT", std::string(head).append(R"("dry_run":true,"overrides":[)").append(list).append("]}"), "",
+            false, head == "{" ? "/v1/overrides/batch" : "/v1/overrides/load");
+    REQUIRE_THAT(api.response.status() == 200 || api.response.status() == 400);
+  }
   REQUIRE_THAT(api.admin.digest() == before);
 }
 

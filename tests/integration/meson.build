@@ -10,6 +10,7 @@ foreach theme : [
   'discovery',
   'one_limit',
   'restart',
+  'billing',
   'records',
   'saved_counts',
   'counters',

@@ -58,11 +58,12 @@ class Guides(GuideCase):
     def test_overrides(self):
         with Transcript(self, "docs/overrides.md") as guide:
             (node,) = self.start(guide)
-            self.rules(guide.block("yaml", "overrides:"), "overrides.yaml")
             node.hit(60, user="alice")
+            guide.run_remaining(columns=["ENDS IN"])
+        with Transcript(self, "docs/loading.md") as guide:
+            self.rules(guide.block("yaml", "overrides:"), "overrides.yaml")
             guide.run("sed")
             guide.run("load bad.yaml", code=1)
-            guide.run_remaining(columns=["ENDS IN"])
 
     @repeat_if_window_ends(day_s)
     def test_a_backup_of_a_running_node_has_its_counts(self):

@@ -12,7 +12,7 @@ from types import MappingProxyType
 import test_applications
 import test_kong
 from contract.applications import Application
-from contract.points import Points, callers
+from contract.points import Points, callers, flooders
 from gateways import BACKEND, GATEWAY, GatewayCase, gateways, main, shipped, sites
 from gateways.case import backend_port, first_gateway_host, gateway_port
 from gateways.kong import RealKong, StandInKong, consumer, real_kong
@@ -176,7 +176,7 @@ class Kong(Points):
         self.node_address = node.address
         declared = {
             "services": [self.service("staff", {}, test_kong.login), self.service("shop", {"hosts": ["shop"]})],
-            "consumers": [consumer(name, username=name) for name in callers],
+            "consumers": [consumer(name, username=name) for name in (*callers, *flooders)],
         }
         folder = shutil.copytree(gateways / "kong", self.directory / f"kong-{number}")
         addresses = self.subnet.host(first_gateway_host + number), f"{node.address}:{HTTP_PORT}"

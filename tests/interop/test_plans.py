@@ -7,16 +7,20 @@ import os
 import pathlib
 import random
 import re
+import shutil
+import signal
 import subprocess
+import tempfile
 
 from gateways import main, wait_equal, wait_until
 from gateways.printed import printed
-from gateways.process import program
 from harness import patience
 from harness.case import binary, free_of_settings
 from test_nginx_module import ModuleCase
 
 customers_count = int(os.environ.get("STARLING_CUSTOMERS", "3100"))
+postgres_host = 60
+postgres = max(pathlib.Path("/usr/lib/postgresql").glob("*/bin/postgres"), default=None)
 free_plan = "Start with the free plan"
 
 
@@ -56,6 +60,7 @@ class Plans(ModuleCase):
         command = command.replace("127.0.0.1", node.address).replace("/var/lib/starling", "state2")
         path = f"{pathlib.Path(binary()).parent}:{os.environ['PATH']}"
         environment = free_of_settings() | {"PATH": path, "STARLING_SERVER": node.address, "no_proxy": "*"}
+        environment |= {"PGHOST": self.subnet.host(postgres_host), "PGUSER": "postgres", "PSQLRC": "/dev/null"}
         done = subprocess.run(
             ["sh", "-c", command],
             cwd=self.directory,
@@ -86,22 +91,41 @@ class Plans(ModuleCase):
         code, text = self.shell("starling usage --rule plan --above 80% -o json 2>warnings", node)
         return code or sorted((row["principal"], row["limit"], row["remaining"]) for row in json.loads(text)["rows"])
 
+    def start_database(self):
+        folder, user = self.enterContext(tempfile.TemporaryDirectory()), "nobody" if os.geteuid() == 0 else None
+        if user:  # it refuses to run as root
+            shutil.chown(folder, user)
+        how = {"user": user, "cwd": folder, "stdout": subprocess.DEVNULL, "stderr": subprocess.DEVNULL}
+        subprocess.run([postgres.with_name("initdb"), "-N", "--no-locale", "-U", "postgres", "data"], check=True, **how)
+        (pathlib.Path(folder) / "data/pg_hba.conf").write_text("host all all 127.0.0.0/8 trust\n")
+        command = [postgres, "-D", "data", "-F", "-k", "", "-h", self.subnet.host(postgres_host)]
+        self.addCleanup(self.enterContext(subprocess.Popen(command, **how)).send_signal, signal.SIGINT)
+        self.rules(printed("plans", "Describe the plans in SQL", "sql"), "plans.sql")
+        wait_equal("the view", lambda: self.shell("psql -qf plans.sql", self.nodes[0]), (0, ""))
+
     def test_the_guide_runs_as_printed(self):
-        program("jq")
+        if not postgres:
+            self.skipTest("no PostgreSQL; scripts/interop --install brings it")
         self.start()
+        self.start_database()
         for number, node in enumerate(self.nodes, 1):
             self.gateway(node, number)
         first, second, third = self.nodes
+        self.rules(printed("plans", "Set a plan from a webhook", "sh").replace("127.0.0.1", first.address), "send-plan.sh")
         self.follow("Set a plan from a webhook", first)
-        self.wait_quota(500, 0)
-        self.assertEqual((self.requests(1, 300), self.requests(2, 20, 500)), ({200}, {500}))
+        self.wait_quota(300, 0)
+        self.assertEqual((self.requests(1, 300), self.requests(1, 1)), ({200}, {429}))
+        self.follow("Buy a plan", first)
+        self.wait_quota(500, 300)
+        self.assertEqual(self.requests(2, 20, 500), {500})
         self.wait_quota(500, 300)
         self.assertEqual((self.requests(3, 200), self.requests(3, 1)), ({200}, {429}))
-        self.follow("Upgrade in mid-month", second)
-        self.wait_quota(1000, 500)
-        self.assertEqual(self.requests(2, 350), {200})
-        self.rules(printed("plans", "Repair missed webhooks", "json"), "plans.json")
         self.follow("Repair missed webhooks", third)
+        self.wait_quota(1000, 500)
+        self.follow("Block a customer", second)
+        self.assertEqual(self.requests(2, 5), {429})
+        self.assertEqual(self.shell("starling block remove customer=c1", second)[0], 0)
+        self.assertEqual(self.requests(2, 350), {200})
         self.wait_quota(1000, 850)
         for node in self.nodes:
             wait_equal("the list", lambda node=node: self.near_limit(node), [("customer=c1", 1000, 150)])
@@ -121,6 +145,8 @@ class Plans(ModuleCase):
         self.nodes = [self.start_node(1, "backup"), self.start_node(2, "empty2"), self.start_node(3, "empty3")]
         self.wait_together(self.nodes)
         wait_equal("the restored list", lambda: self.near_limit(self.nodes[2]), [("customer=c1", 1000, 150)])
+        self.follow("Cancel", self.nodes[0])
+        self.wait_quota(100, 850)
 
     def test_a_plan_by_key_keeps_the_count_and_is_listed_as_unknown(self):
         self.start("If the gateway knows the plan")

@@ -65,6 +65,8 @@ class AdminService {
   virtual std::vector<CounterView> counters(const Request& request) = 0;
   /// The same for its limits, also those under which nothing is counted.
   virtual std::vector<LimitView> limits(const Request& /*request*/) { return {}; }
+  virtual std::vector<OverrideView> blocks(const Request& /*request*/) { return {}; }
+  virtual OverrideCounts override_counts() const { return status().counts.overrides; }
   /// Sets what a caller has used of the limits of `rule`, on all nodes. Returns the number of limits. Error:
   /// one line for the client; nothing has changed.
   virtual tl::expected<std::size_t, std::string> correct(const Request& request, std::string_view rule,

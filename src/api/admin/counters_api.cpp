@@ -197,6 +197,7 @@ void CountersApi::show(const http::RequestView& request, http::Response& respons
   Json missing = Json::array();
   Json counted_as = Json::object();
   std::string refusal;
+  Json blocks = Json::array();
   for (const std::string_view domain : domains_to_show(*query, *rules)) {
     const auto resolved = service_.resolve(domain, query->entries, {});
     if (!resolved) {
@@ -211,19 +212,25 @@ void CountersApi::show(const http::RequestView& request, http::Response& respons
     for (const LimitView& limit : service_.limits(about))
       if (limit.source != LimitSource::request || !found.empty() || limit.denial != Denial::none)
         limits.push_back(limit_view_document(limit));
+    for (const OverrideView& block : service_.blocks(about))
+      if (Json item = override_entry_document(block, OverrideReach(*rules, {}));
+          std::find(blocks.begin(), blocks.end(), item) == blocks.end())
+        blocks.push_back(std::move(item));
     if (domain == query->domain) missing = missing_keys_document(*rules, domain, descriptor, service_);
     for (const Entry& entry : *resolved)
       if (!entry.counted_as.empty() && !entry.is_secret)
         counted_as[std::string(entry.key)] = entry.counted_as;
   }
   const auto denies = [](const Json& limit) { return limit["denial"] != "none"; };
-  if (views.empty() && !refusal.empty() && std::none_of(limits.begin(), limits.end(), denies)) {
+  if (views.empty() && blocks.empty() && !refusal.empty() &&
+      std::none_of(limits.begin(), limits.end(), denies)) {
     response.set_message(404, refusal);
     return;
   }
   const NodeStatus status = service_.status();
   Json document = counters_document(status, views);
   document["limits"] = std::move(limits);
+  if (!blocks.empty()) document["blocks"] = std::move(blocks);
   if (const auto resolved = service_.resolve(query->domain, query->entries, {}))
     mark_unknown_limits(*rules, {.entries = *resolved}, service_, document);
   for (Json& item : missing)

@@ -53,11 +53,13 @@ CalendarId former_calendar(const OverrideView& planned, std::uint32_t window_s) 
 
 /// The reader of rules files reads the details, so that both accept and refuse the same.
 tl::expected<Limit, std::string> with_details(const Limit& limit, const OverrideChange::Details& details,
-                                              const Rule& rule) {
-  JsonBody written = {{std::string(name(rule.unit)), format_amount(limit.requests, rule.unit)},
-                      {"per", format_limit_window(limit.window_s)}};
+                                              const Rule& rule, ReadCalendars& calendars) {
   const CalendarId usual =
       limit.calendar != no_calendar ? limit.calendar : rule.calendar_for(period_of_window(limit.window_s));
+  if (const auto known = calendars.find(std::tie(limit.window_s, usual, details)); known != calendars.end())
+    return Limit{.requests = limit.requests, .window_s = limit.window_s, .calendar = known->second};
+  JsonBody written = {{std::string(name(rule.unit)), format_amount(limit.requests, rule.unit)},
+                      {"per", format_limit_window(limit.window_s)}};
   if (usual != no_calendar) {
     written["time_zone"] = calendar_of(usual).time_zone;
     if (const std::string day = first_day_text(calendar_of(usual)); !day.empty()) written["starts_on"] = day;
@@ -68,12 +70,16 @@ tl::expected<Limit, std::string> with_details(const Limit& limit, const Override
     return tl::unexpected(
         fmt::format("limit: burst: rule {} has {}, which does not work with a bucket; leave the burst out",
                     in_quotes(rule.name), rule.burst_obstacle()));
+  constexpr std::size_t calendars_max = 10'000;
+  if (read && read->burst == 0 && calendars.size() < calendars_max)
+    calendars[{limit.window_s, usual, details}] = read->calendar;
   return read;
 }
 
 }  // namespace
 
-tl::expected<void, std::string> complete_change(OverrideChange& change, const AdminService& service) {
+tl::expected<OverrideView, std::string> complete_change(OverrideChange& change, const AdminService& service,
+                                                        ReadCalendars& calendars) {
   const auto rules = service.rules();
   const auto hint = compare_units(change, *rules);
   if (!hint) return tl::unexpected(hint.error());
@@ -90,20 +96,15 @@ tl::expected<void, std::string> complete_change(OverrideChange& change, const Ad
         "at_once: rule {} does not count running calls; first give it `at_once` or `lease` in the rules "
         "file, and let the gateway report the end of each call",
         in_quotes(rule->name)));
-  const auto planned = service.preview_override(change);
+  auto planned = service.preview_override(change);
   if (!planned) return tl::unexpected(planned.error());
   for (Limit& limit : what.limits) limit.calendar = former_calendar(*planned, limit.window_s);
   for (const auto& [position, details] : change.details) {
-    const auto limit = with_details(what.limits[position], details, *rule);
+    const auto limit = with_details(what.limits[position], details, *rule, calendars);
     if (!limit) return tl::unexpected(limit.error());
     what.limits[position] = *limit;
   }
-  // A temporary raise of the limits must not take away the `at_once` of the caller's plan, nor the reverse.
-  if (what.unlimited || planned->lasting.empty()) return {};
-  const RuntimeOverride& permanent = planned->lasting.front().what;
-  if (!what.at_once) what.at_once = permanent.at_once;
-  if (what.limits.empty()) what.limits = permanent.limits;
-  return {};
+  return planned;
 }
 
 }  // namespace starling::admin

@@ -12,7 +12,13 @@
 
 namespace starling::admin {
 
+/// By window, former calendar and details. To read them takes longer than all else that a plan needs.
+using ReadCalendars =
+    std::map<std::tuple<std::uint32_t, CalendarId, OverrideChange::Details>, CalendarId, std::less<>>;
+
 /// Completes `change.what`, and may add to its warning. Error: one line for the client.
-tl::expected<void, std::string> complete_change(OverrideChange& change, const AdminService& service);
+/// Returns the preview of the change before it was completed, which has the subject and what is in force.
+tl::expected<OverrideView, std::string> complete_change(OverrideChange& change, const AdminService& service,
+                                                        ReadCalendars& calendars);
 
 }  // namespace starling::admin

@@ -5,6 +5,8 @@
 
 #include <algorithm>
 #include <array>
+#include <charconv>
+#include <cmath>
 #include <nlohmann/json.hpp>
 #include <optional>
 #include <set>
@@ -32,10 +34,32 @@ bool has_control(std::string_view text) {
                      [](char c) { return (static_cast<unsigned char>(c) < ' ') || c == '\x7f'; });
 }
 
+/// Also "1000" and 1000.0, as text and decimal columns are exported.
+std::optional<Hits> whole_number_in(const JsonBody& value) {
+  if (value.is_number_unsigned()) return value.get<Hits>();
+  const std::string text = value.is_string()   ? value.get<std::string>()
+                           : value.is_number() ? value.dump()
+                                               : "";
+  Hits number = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
+  const std::string_view rest(end, text.data() + text.size());
+  const bool is_whole =
+      rest.empty() || (rest.front() == '.' && rest.find_first_not_of('0', 1) == std::string_view::npos);
+  return error == std::errc{} && is_whole ? std::optional(number) : std::nullopt;
+}
+
+/// What a list says about an override, and what a client cannot set.
+bool is_only_listed(std::string_view key) {
+  return key == "set_on" || key == "set_at" || key == "applies" || key == "note" || key == "with_bursts" ||
+         key == "lasting";
+}
+
 /// Reads one document. Only the first error is reported.
 class Reader {
  public:
-  explicit Reader(bool is_listed = false) : is_listed_(is_listed) {}
+  Reader() = default;
+  /// For an entry of a batch. It needs no value if it has ended at `now`.
+  explicit Reader(WallTime now) : is_listed_(true), now_(now) {}
   tl::expected<OverrideChange, std::string> read(const JsonBody& document, bool with_value);
 
  private:
@@ -59,17 +83,21 @@ class Reader {
   void read_at_once(const JsonBody& value);
   void read_expires(const JsonBody& value);
 
-  bool is_listed_;
+  bool is_listed_ = false;
+  WallTime now_ = WallTime::min();
   OverrideChange change_;
-  bool with_value_ = false;
   bool has_kind_ = false;
   bool has_learning_ = false;
   std::string error_;
 };
 
 tl::expected<OverrideChange, std::string> Reader::read(const JsonBody& document, bool with_value) {
-  with_value_ = with_value;
-  for (const auto& [key, value] : document.items()) read_member(key, value);
+  for (const auto& [key, value] : document.get_ref<const JsonBody::object_t&>()) read_member(key, value);
+  if (change_.expires_at && *change_.expires_at <= now_) with_value = false;
+  // Deleting accepts every text, so that any existing override can be deleted.
+  for (const Matcher& matcher : change_.what.match)
+    if (const std::string advice = with_value ? network_advice(matcher) : ""; !advice.empty())
+      fail(fmt::format("match: {}: {}", shown(matcher.key), advice));
   if (!has_kind_)
     fail(fmt::format("kind: expected one of {}, found none", fmt::join(override_kind_names, ", ")));
   if (with_value && change_.what.kind == Kind::learning && !has_learning_)
@@ -83,6 +111,10 @@ tl::expected<OverrideChange, std::string> Reader::read(const JsonBody& document,
 
 void Reader::read_member(const std::string& key, const JsonBody& value) {
   RuntimeOverride& what = change_.what;
+  // A database writes null for an empty column. Without a rule or a match, an entry would reach too many.
+  const bool is_optional = key == "limits" || key == "unlimited" || key == "learning" || key == "at_once" ||
+                           key == "expires" || key == "set_by" || key == "principal";
+  if ((is_optional && value.is_null()) || (is_listed_ && is_only_listed(key))) return;
   if (key == "kind") {
     read_kind(value);
   } else if (key == "rule") {
@@ -100,7 +132,7 @@ void Reader::read_member(const std::string& key, const JsonBody& value) {
     what.learning = read_flag(key, value);
   } else if (key == "at_once") {
     read_at_once(value);
-  } else if (key == "expires") {
+  } else if (key == "expires" || (is_listed_ && key == "expires_at")) {
     read_expires(value);
   } else if (key == "set_by") {
     change_.set_by = read_text(key, value);
@@ -115,14 +147,15 @@ void Reader::read_member(const std::string& key, const JsonBody& value) {
 void Reader::read_kind(const JsonBody& value) {
   has_kind_ = true;
   const auto& names = override_kind_names;
-  const auto name = std::find_if(names.begin(), names.end(),
-                                 [&](std::string_view each) { return value == JsonBody(std::string(each)); });
+  const auto name = std::find_if(names.begin(), names.end(), [&](std::string_view each) {
+    return value.is_string() && value.get_ref<const std::string&>() == each;
+  });
   if (name == names.end()) return expected("kind", fmt::format("one of {}", fmt::join(names, ", ")), value);
   change_.what.kind = static_cast<Kind>(name - names.begin());
 }
 
 std::string Reader::read_text(std::string_view what, const JsonBody& value) {
-  const std::string wanted = fmt::format("a text of at most {} bytes", override_text_bytes_max);
+  static const std::string wanted = fmt::format("a text of at most {} bytes", override_text_bytes_max);
   if (!value.is_string()) {
     expected(what, wanted, value);
     return {};
@@ -136,8 +169,10 @@ std::string Reader::read_text(std::string_view what, const JsonBody& value) {
 }
 
 bool Reader::read_flag(std::string_view what, const JsonBody& value) {
-  if (!value.is_boolean()) expected(what, "true or false", value);
-  return value == JsonBody(true);
+  // MariaDB and SQLite have no other booleans than 0 and 1.
+  if (value == true || value == 1 || value == "true") return true;
+  if (value != false && value != 0 && value != "false") expected(what, "true or false", value);
+  return false;
 }
 
 void Reader::read_match(const JsonBody& value) {
@@ -148,11 +183,9 @@ void Reader::read_match(const JsonBody& value) {
       return fail(
           fmt::format("match: a key: expected a text of 1 to {} bytes without control characters, found {}",
                       override_text_bytes_max, in_quotes(key)));
-    const std::string what = fmt::format("match: {}", shown(key));
-    match.push_back(Matcher::read(key, read_text(what, text)));  // as in the rules file
-    // Deleting accepts every text, so that any existing override can be deleted.
-    const std::string advice = with_value_ ? network_advice(match.back()) : "";
-    if (!advice.empty()) fail(fmt::format("{}: {}", what, advice));
+    // A database writes the number of a customer without quotes.
+    const bool is_bare = text.is_number_integer() || text.is_boolean();
+    match.push_back(Matcher::read(key, is_bare ? text.dump() : read_text("match: " + shown(key), text)));
   }
   std::sort(match.begin(), match.end(), [](const Matcher& a, const Matcher& b) { return a.key < b.key; });
 }
@@ -210,7 +243,7 @@ Limit Reader::read_limit(const JsonBody& value) {
 Hits Reader::read_amount(const std::string& key, const JsonBody& value) {
   std::optional<LimitUnit>& unit = change_.units.emplace_back();
   if (key == "requests") {
-    if (value.is_number_unsigned() && value.get<Hits>() <= limit_requests_max) return value.get<Hits>();
+    if (const auto number = whole_number_in(value); number && *number <= limit_requests_max) return *number;
     expected("limits: requests", fmt::format("a whole number from 0 to {}", limit_requests_max), value);
     return 0;
   }
@@ -231,8 +264,10 @@ Hits Reader::read_amount(const std::string& key, const JsonBody& value) {
 // Null counts as absent, because a database writes it for an empty column.
 void Reader::read_detail(const std::string& key, const JsonBody& value) {
   if (value.is_null()) return;
-  change_.details[change_.what.limits.size()][key] =
-      value.is_number() ? value.dump() : read_text("limits: " + key, value);
+  const auto whole = value.is_number() ? whole_number_in(value) : std::nullopt;
+  change_.details[change_.what.limits.size()][key] = whole               ? std::to_string(*whole)
+                                                     : value.is_number() ? value.dump()
+                                                                         : read_text("limits: " + key, value);
 }
 
 void Reader::compare_amounts(const JsonBody& limit) {
@@ -245,17 +280,29 @@ void Reader::compare_amounts(const JsonBody& limit) {
 }
 
 void Reader::read_at_once(const JsonBody& value) {
-  if (value.is_null()) return;
-  if (!value.is_number_unsigned() || value.get<Hits>() > limit_requests_max)
-    return expected("at_once", "a whole number of calls, such as 10", value);
-  change_.what.at_once = value.get<Hits>();
+  change_.what.at_once = whole_number_in(value);
+  if (!change_.what.at_once || change_.what.at_once > limit_requests_max)
+    expected("at_once", "a whole number of calls, such as 10", value);
 }
 
 void Reader::read_expires(const JsonBody& value) {
-  if (value.is_string()) change_.expires_at = parse_date(value.get_ref<const std::string&>());
+  if (value.is_null() || value == "") return;
+  if (const auto seconds = value.is_number_float() ? whole_number_in(std::floor(value.get<double>()))
+                                                   : whole_number_in(value)) {
+    // From 2001 to 2286. A smaller number may be a duration, and a larger one milliseconds.
+    if (*seconds < 1'000'000'000 || *seconds >= 10'000'000'000)
+      return expected("expires", "a Unix time in seconds, or a duration with its unit, such as 1h", value);
+    change_.expires_at = WallTime(std::chrono::seconds(*seconds));
+    return;
+  }
+  std::string text = value.is_string() ? value.get<std::string>() : "";
+  constexpr std::size_t date_size = sizeof "2027-01-17" - 1;
+  if (text.size() > date_size && text[date_size] == ' ') text[date_size] = 'T';  // as SQL writes it
+  change_.expires_at = parse_date(text);
   if (change_.expires_at) return;
-  const auto duration =
-      value.is_string() ? parse_duration(value.get_ref<const std::string&>()) : std::nullopt;
+  if (parse_date(text + "Z"))
+    return expected("expires", "a time with its zone, such as Z or +01:00 at the end", value);
+  const auto duration = parse_duration(text);
   if (!duration || *duration < expires_min || *duration > expires_max)
     return expected("expires",
                     "a duration from 1s to 366d, such as 30m, 1h or 7d, or a date such as 2027-01-17", value);
@@ -274,9 +321,9 @@ tl::expected<OverrideChange, std::string> parse_override_change(std::string_view
   return parse(body, true);
 }
 
-tl::expected<OverrideChange, std::string> read_listed_override(const JsonBody& entry) {
+tl::expected<OverrideChange, std::string> read_listed_override(const JsonBody& entry, WallTime now) {
   if (!entry.is_object()) return tl::unexpected(fmt::format("expected an object, found {}", found(entry)));
-  return Reader(true).read(entry, true);
+  return Reader(now).read(entry, true);
 }
 
 tl::expected<OverrideChange, std::string> parse_override_subject(std::string_view body) {

@@ -23,7 +23,7 @@ inline constexpr std::size_t override_text_bytes_max = 256;  ///< a name, a key,
 /// found.
 tl::expected<OverrideChange, std::string> parse_override_change(std::string_view body);
 /// The same for an entry of a batch, which may be an edited copy of what the list has written.
-tl::expected<OverrideChange, std::string> read_listed_override(const JsonBody& entry);
+tl::expected<OverrideChange, std::string> read_listed_override(const JsonBody& entry, WallTime now);
 /// For deleting an override: only the subject of `what` and `set_by` are used.
 tl::expected<OverrideChange, std::string> parse_override_subject(std::string_view body);
 

@@ -118,6 +118,7 @@ std::string OverrideReach::obstacle(const RuntimeOverride& what) const {
       return rule != nullptr ? "" : learning_obstacle(what);
     case Kind::enforcing:
     case Kind::ignoring:
+    case Kind::blocking:
       return caller_obstacle(what, rule);
   }
   return {};

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <set>
 
+#include "admin/override_document.hpp"
 #include "base/endpoint.hpp"
 #include "base/shown_text.hpp"
 #include "health/logs/override_texts.hpp"
@@ -141,11 +142,24 @@ std::string odd_principal(const RuntimeOverride& what) {
 /// A warning if a limit is for one IPv6 address, because a client can choose among those of its network.
 std::string odd_address(const RuntimeOverride& what) {
   for (const Matcher& matcher : what.match)
-    if (!what.limits.empty() && matcher.text.find(':') != std::string::npos && Address::parse(matcher.text))
+    if ((!what.limits.empty() || what.kind == RuntimeOverride::Kind::blocking) &&
+        matcher.text.find(':') != std::string::npos && Address::parse(matcher.text))
       return fmt::format(
           "{} is one address, and an IPv6 client has many; to reach all of them, give its /64 network",
           in_quotes(matcher.text));
   return {};
+}
+
+/// `config import` makes the rule per-principal of Spinnaker's settings, and a pattern of this name.
+std::string odd_anonymous(const RuntimeOverride& what, const RuleSet& set) {
+  const auto is_anonymous = [](const Matcher& each) {
+    return each.kind == Matcher::Kind::equal && each.text == "anonymous";
+  };
+  if ((what.principal != "anonymous" && std::ranges::none_of(what.match, is_anonymous)) ||
+      std::ranges::none_of(set.rules, [](const Rule& rule) { return rule.is_named("per-principal"); }))
+    return {};
+  return "if your gateway sends anonymous-ADDRESS, as Spinnaker does, this matches none of these callers; "
+         "write 'principal=anonymous*'";
 }
 
 /// A warning if a rule with `ignore_case` may never see a value as it is given. It may be a secret.
@@ -178,19 +192,29 @@ std::vector<std::string> warnings_of_setting(const OverrideChange& change, const
           odd_sharing(what, set),
           odd_principal(view.what),
           odd_address(view.what),
+          odd_anonymous(what, set),
           odd_case(what, set)};
 }
 
 std::string outranked(const OverrideView& view, const AdminService& service) {
   constexpr std::size_t others_max = 20;
   const RuntimeOverride& what = view.what;
-  if (what.limits.empty() || what.match.empty()) return {};
+  using Kind = RuntimeOverride::Kind;
+  if (const std::size_t count = service.override_counts().by_kind[static_cast<std::size_t>(Kind::blocking)];
+      what.kind == Kind::learning && what.learning && count > 0)
+    return fmt::format("{} in force; `starling block list` shows who is still denied",
+                       count == 1 ? "1 block remains" : fmt::format("{} blocks remain", count));
+  if (what.kind == Kind::blocking || what.match.empty()) return {};
   const bool blocks = std::ranges::count(what.limits, Hits{0}, &Limit::requests) > 0;
   const OverridePage page =
       service.overrides({.count_max = others_max, .caller = what.match}).value_or(OverridePage{});
   for (const OverrideView& each : page.overrides) {
     const RuntimeOverride& other = each.what;
     if (!other.rule.empty() && other.rule != what.rule) continue;
+    if (other.kind == Kind::blocking && other.match.size() <= what.match.size())
+      return fmt::format("the caller is blocked ({}), and stays denied; use `starling block remove`",
+                         story_of(each));
+    if (what.limits.empty()) continue;
     if (blocks && other.kind == RuntimeOverride::Kind::ignoring)
       return "the caller is on the ignoring list, so this does not block it; use `starling ignore remove`";
     if ((other.unlimited || !other.limits.empty()) && other.match.size() > what.match.size())

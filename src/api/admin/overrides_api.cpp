@@ -8,9 +8,10 @@
 #include <utility>
 
 #include "admin/admin_json.hpp"
-#include "admin/override_batch.hpp"
+#include "admin/load_steps.hpp"
 #include "admin/override_change.hpp"
 #include "admin/override_document.hpp"
+#include "admin/override_doubts.hpp"
 #include "admin/override_json.hpp"
 #include "admin/override_warnings.hpp"
 #include "base/shown_text.hpp"
@@ -73,7 +74,7 @@ std::size_t OverridesApi::body_bytes_max(const http::RequestView& request) const
 }
 
 void OverridesApi::on_request(const http::RequestView& request, http::Response& response) {
-  if (request.path == batch_path) return set_many(request, response);
+  if (request.path == batch_path || request.path == load_path) return set_many(request, response);
   if (request.method == "GET" || request.method == "HEAD") return list(request, response);
   if (!writes(request.method)) {
     response.set_message(405, "expected GET, HEAD, PUT or DELETE")
@@ -137,8 +138,13 @@ void OverridesApi::set(const http::RequestView& request, http::Response& respons
     return;
   }
   const auto rules = service_.rules();
-  if (const auto completed = complete_change(*change, service_); !completed) {
+  if (const auto completed = complete_change(*change, service_, calendars_); !completed) {
     response.set_message(400, completed.error());
+    return;
+  }
+  const std::string doubt = doubt_about_values(change->what);
+  if (!doubt.empty() && change->what.kind == RuntimeOverride::Kind::blocking) {
+    response.set_message(400, doubt);
     return;
   }
   const auto view = service_.set_override(*change);
@@ -151,7 +157,7 @@ void OverridesApi::set(const http::RequestView& request, http::Response& respons
   const OverrideReach reach(*rules, others);
   Json document = override_entry_document(*view, reach);
   add_notes(document, warnings_of_setting(*change, *view, *rules, reach.rule_named(view->what.rule)));
-  add_notes(document, {outranked(*view, service_), service_.warning_about(change->what)});
+  add_notes(document, {doubt, outranked(*view, service_), service_.warning_about(change->what)});
   set_document(response, document);
 }
 
@@ -161,7 +167,8 @@ void OverridesApi::set_many(const http::RequestView& request, http::Response& re
     return;
   }
   if (!may_write(request, response)) return;
-  const auto answer = set_batch(request, service_);
+  const auto answer =
+      (request.path == batch_path ? set_batch : answer_load_step)(request, service_, calendars_);
   if (answer) return set_document(response, *answer);
   response.set_message(400, answer.error());
 }

@@ -8,6 +8,7 @@
 #include <string_view>
 
 #include "admin/admin_service.hpp"
+#include "admin/override_change.hpp"
 #include "admin/write_access.hpp"
 #include "http/handler.hpp"
 #include "http/query.hpp"
@@ -24,7 +25,10 @@ class OverridesApi {
   OverridesApi(AdminService& service, const WriteAccess& access) : service_(service), access_(access) {}
 
   static constexpr std::string_view batch_path = "/v1/overrides/batch";
-  static bool serves(std::string_view path) { return path == "/v1/overrides" || path == batch_path; }
+  static constexpr std::string_view load_path = "/v1/overrides/load";
+  static bool serves(std::string_view path) {
+    return path == "/v1/overrides" || path == batch_path || path == load_path;
+  }
 
   /// Maximum size of the body in bytes; 0 if the request is refused because of its headers.
   std::size_t body_bytes_max(const http::RequestView& request) const;
@@ -41,6 +45,7 @@ class OverridesApi {
   AdminService& service_;
   const WriteAccess& access_;
   http::QueryScratch scratch_;
+  ReadCalendars calendars_;
 };
 
 }  // namespace starling::admin

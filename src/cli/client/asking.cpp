@@ -253,9 +253,14 @@ tl::expected<Json, std::string> ask_patiently(const Asking& asking, const std::s
 
 tl::expected<Json, std::string> tell(const Asking& asking, std::string_view method, const std::string& target,
                                      const Json& body) {
+  return tell_text(asking, method, target, body.dump(-1, ' ', false, Json::error_handler_t::replace));
+}
+
+tl::expected<Json, std::string> tell_text(const Asking& asking, std::string_view method,
+                                          const std::string& target, std::string body) {
   http::ClientOptions options{.method = std::string(method),
                               .headers = {{"Content-Type", "application/json"}},
-                              .body = body.dump(-1, ' ', false, Json::error_handler_t::replace)};
+                              .body = std::move(body)};
   return exchange(asking, target, std::move(options));
 }
 

@@ -34,9 +34,8 @@ Json json_of_yaml(const YamlNode& node, std::size_t& bytes_left) {
   return value;
 }
 
-/// JSON is YAML too, but its own parser is many times faster.
-tl::expected<Json, std::string> parse_override_file(const std::string& text) {
-  if (Json document = parse_shallow_json(text); !document.is_discarded()) return document;
+/// A line for each document.
+tl::expected<std::string, std::string> json_of_yaml_file(const std::string& text) {
   std::size_t bytes_left = 16 * text.size() + 1;
   YamlTree tree;
   const auto documents = tree.read(
@@ -48,58 +47,114 @@ tl::expected<Json, std::string> parse_override_file(const std::string& text) {
     return tl::unexpected(
         fmt::format("line {}, column {}: {}", error.place.line, error.place.column, error.message));
   }
-  if (documents->size() != 1)
-    return tl::unexpected(
-        fmt::format("expected one list of overrides, found {} documents", documents->size()));
-  Json document = json_of_yaml(documents->front(), bytes_left);
+  std::string lines;
+  try {
+    for (const YamlNode& document : *documents) lines += json_of_yaml(document, bytes_left).dump() + "\n";
+  } catch (const Json::type_error&) {
+    return tl::unexpected<std::string>("expected UTF-8, found another encoding");
+  }
   if (bytes_left == 0)
     return tl::unexpected<std::string>(
         "expected aliases that repeat at most 16 times the size of the file, found more; write the values "
         "out");
-  return document;
+  return lines;
 }
 
-void add_file_override(Json entry, std::size_t number, WallTime now, std::vector<FileOverride>& all) {
-  if (!member_of(entry, "expires_at").is_null()) entry["expires"] = Json(member_of(entry, "expires_at"));
-  if (const auto end = parse_date(text_of(entry, "expires")); end && *end <= now) return;
-  if (member_of(entry, "expires").is_null()) entry.erase("expires");
-  for (const char* key :
-       {"set_by", "set_on", "set_at", "expires_at", "applies", "note", "with_bursts", "lasting"})
-    entry.erase(key);
-  // A database writes the number of a customer without quotes.
-  if (member_of(entry, "match").is_object())
-    for (Json& value : entry["match"])
-      if (value.is_number_integer() || value.is_boolean()) value = value.dump();
-  all.push_back({.number = number, .body = std::move(entry)});
+/// Finds where values end, without building them: a tree of a large file takes twenty times its size. It
+/// checks nothing, so it is only for text that the library accepts.
+class JsonValues {
+ public:
+  explicit JsonValues(std::string_view text) : rest_(text) {}
+  /// The items of a list; or the keys and values of an object, in turn.
+  static JsonValues inside(std::string_view value) { return JsonValues(value.substr(1, value.size() - 2)); }
+
+  /// Empty at the end.
+  std::string_view next() {
+    rest_.remove_prefix(std::min(rest_.find_first_not_of(between), rest_.size()));
+    std::size_t end = 0;
+    for (std::ptrdiff_t depth = 0; end < rest_.size();) {
+      const char c = rest_[end];
+      if (depth == 0 && between.find(c) != std::string_view::npos) break;
+      if (c == '"')
+        for (++end; end < rest_.size() && rest_[end] != '"';) end += rest_[end] == '\\' ? 2U : 1U;
+      end = std::min(end + 1, rest_.size());
+      if (c == '{' || c == '[') ++depth;
+      if ((c == '}' || c == ']') && --depth == 0) break;
+    }
+    return std::exchange(rest_, rest_.substr(end)).substr(0, end);
+  }
+
+ private:
+  static constexpr std::string_view between = " \t\r\n,:";
+  std::string_view rest_;
+};
+
+/// Nothing if the text is no series of JSON objects or lists.
+std::optional<std::vector<std::string_view>> json_documents(std::string_view text) {
+  std::vector<std::string_view> documents;
+  JsonValues values(text.substr(text.starts_with("\xEF\xBB\xBF") ? 3 : 0));
+  for (std::string_view each = values.next(); !each.empty(); each = values.next()) {
+    if ((each.front() != '{' && each.front() != '[') || !Json::accept(each)) return std::nullopt;
+    documents.push_back(each);
+  }
+  return documents;
+}
+
+/// False for one page of a list.
+bool add_entries(std::string_view document, std::vector<std::string_view>& entries) {
+  if (document.front() == '{') {
+    JsonValues members = JsonValues::inside(document);
+    for (std::string_view key = members.next(); !key.empty(); key = members.next()) {
+      const std::string_view value = members.next();
+      if (key == R"("next")" || key == R"("more")") return false;
+      if (key == R"("overrides")") document = value;
+    }
+  }
+  if (document.front() != '[') {
+    entries.push_back(document);
+    return true;
+  }
+  JsonValues items = JsonValues::inside(document);
+  for (std::string_view item = items.next(); !item.empty(); item = items.next()) entries.push_back(item);
+  return true;
+}
+
+/// Empty unless the text begins like an export of another form.
+std::string other_export_form(std::string_view text) {
+  const std::string_view first = text.substr(0, text.find('\n'));
+  const std::string_view second = text.substr(std::min(first.size() + 1, text.size()));
+  if (first.find_first_of("{[:#") != std::string_view::npos || first.starts_with("-")) return {};
+  if (first.starts_with("+--") || second.starts_with("----") || second.starts_with('{') ||
+      second.starts_with('['))
+    return "expected only JSON, found the heading of a table; export with `psql -At` or `mariadb -N -B -r`";
+  if (first.find_first_of(",;\t") != std::string_view::npos)
+    return "expected JSON or YAML, found CSV; let the database write JSON, as docs/plans.md shows";
+  return {};
 }
 
 }  // namespace
 
-tl::expected<std::vector<FileOverride>, std::string> read_override_file(const std::string& text,
-                                                                        WallTime now) {
+tl::expected<std::vector<std::string_view>, std::string> split_override_file(std::string& text) {
   if (text.size() > override_file_bytes_max)
     return tl::unexpected(fmt::format("expected at most {} MiB, found more; write a file for each rule",
                                       override_file_bytes_max >> 20U));
-  auto document = parse_override_file(text);
-  if (!document) return tl::unexpected(document.error());
-  if (document->contains("next") || document->contains("more"))
-    return tl::unexpected<std::string>(
-        "expected a whole list, found one page of it; write it with `starling override list -o json`");
-  Json& list = document->contains("overrides") ? (*document)["overrides"] : *document;
-  if (!list.is_array())
+  auto documents = json_documents(text);
+  if (!documents) {
+    if (std::string form = other_export_form(text); !form.empty()) return tl::unexpected(std::move(form));
+    auto lines = json_of_yaml_file(text);
+    if (!lines) return tl::unexpected(lines.error());
+    text = std::move(*lines);
+    documents = json_documents(text);
+  }
+  if (!documents || documents->empty())
     return tl::unexpected<std::string>(
         "expected a list of overrides as `starling override list -o json` writes it, found none");
-  std::vector<FileOverride> all;
-  std::size_t number = 0;
-  for (Json& entry : list) {
-    ++number;
-    if (!entry.is_object() || (entry.contains("lasting") && !entry["lasting"].is_object()))
-      return tl::unexpected(fmt::format(
-          "entry {}: expected an object with kind, rule, match and limits, found another value", number));
-    if (entry.contains("lasting")) add_file_override(entry["lasting"], number, now, all);
-    add_file_override(std::move(entry), number, now, all);
-  }
-  return all;
+  std::vector<std::string_view> entries;
+  for (const std::string_view document : *documents)
+    if (!add_entries(document, entries))
+      return tl::unexpected<std::string>(
+          "expected a whole list, found one page of it; write it with `starling override list -o json`");
+  return entries;
 }
 
 }  // namespace starling::cli

@@ -2,24 +2,27 @@
 
 #include <fmt/format.h>
 
-#include <charconv>
+#include <bit>
 #include <map>
 #include <memory>
-#include <set>
 #include <span>
+#include <sstream>
 #include <string>
+#include <unordered_map>
 #include <utility>
 #include <vector>
 
-#include "admin/override_batch.hpp"
+#include "admin/load_steps.hpp"
 #include "admin/override_json.hpp"
 #include "cli/client/asking.hpp"
 #include "cli/client/input_file.hpp"
 #include "cli/client/override_file.hpp"
 #include "cli/client/override_pages.hpp"
 #include "cli/client/whoami.hpp"
+#include "cli/terminal/progress_bar.hpp"
+#include "cli/terminal/standard_output.hpp"
+#include "cli/views/load_report.hpp"
 #include "cli/views/override_view.hpp"
-#include "io/loop.hpp"
 
 namespace starling::cli {
 namespace {
@@ -30,172 +33,259 @@ struct LoadCall {
   std::string as = whoami();
   bool is_dry_run = false;
   bool prunes = false;
+  bool syncs = false;
   bool is_forced = false;
 };
 
-Json subject_of_listed(const Json& entry) {
-  Json subject;
-  for (const char* key : {"kind", "rule", "match", "principal"}) subject[key] = member_of(entry, key);
-  return subject;
-}
+using admin::Checked;
 
+constexpr std::size_t load_mistakes_max = 20;
+constexpr std::size_t load_entry_bytes_max = admin::override_body_bytes_max / 8;
+constexpr unsigned both_layers = Checked::permanent | Checked::temporary;
+
+/// Leads a node through the steps of `admin/load_steps.hpp`. Its functions throw `Json::exception` if an
+/// answer has another form.
 class OverrideLoad {
  public:
   using Outcome = tl::expected<void, std::string>;
 
   explicit OverrideLoad(const LoadCall& call) : call_(call) {}
 
-  /// Finds out what the file changes.
-  Outcome plan(std::span<const FileOverride> file);
-  Outcome apply();
-  Json report();
+  /// Call before the file is read, which may be an export that is piped in.
+  Outcome begin();
+  /// Finds out what the file changes. The error may have several lines.
+  Outcome plan(std::span<const std::string_view> file);
+  Outcome apply(LoadReport& report);
 
  private:
-  /// Sends the first batch of `rest`, and removes it there. Returns a result for each of its entries.
-  tl::expected<Json, std::string> send(std::span<const FileOverride>& rest, bool is_dry_run);
-  Outcome note(const FileOverride& entry, Json result);
-  Outcome find_missing();
+  /// What the file and the node say of one subject.
+  struct Subject {
+    unsigned flags = 0;
+    std::array<std::size_t, 2> numbers{};  ///< of its permanent and its temporary entry, from 1
+    std::array<std::uint64_t, 2> values{};
+  };
+  using Subjects = std::unordered_map<std::string, Subject>;
+
+  tl::expected<Json, std::string> ask_step(Json step, std::string_view entries = {}) const;
+  /// Checks some entries from `next` on, and moves it behind them.
+  Outcome check_some(std::size_t& next);
+  void note(std::size_t number, const Json& row);
+  void note_mistake(std::size_t number, std::string_view text);
+  Subject& subject_named(const std::string& name);
+  Outcome find_missing(const std::string& group, std::size_t kept_count);
+  bool needs_step(const Subject& subject) const;
 
   const LoadCall& call_;
-  // Subjects are the node's, in which an API key and its fingerprint are the same.
-  std::map<std::pair<std::string, bool>, std::size_t> numbers_;  // by subject, and whether it is temporary
-  std::set<std::string> new_subjects_;
-  // By kind and rule: how many entries of the file the node has already.
-  std::map<std::pair<std::string, std::string>, std::size_t> groups_;
-  std::vector<FileOverride> to_set_;
-  std::vector<Json> to_delete_;
-  Json changes_ = Json::array();
-  std::map<std::string, std::size_t> counts_;  // by result
+  std::int64_t began_ms_ = 0;
+  std::span<const std::string_view> file_;
+  Subjects subjects_;
+  std::vector<const Subjects::value_type*> in_order_;
+  // By the JSON of kind and rule: how many callers of the file the node has already.
+  std::map<std::string, std::size_t> groups_;
+  std::map<std::size_t, std::string> mistakes_;  // by entry
+  std::size_t missing_count_ = 0;
   std::size_t room_ = 0;
+  ProgressBar progress_;
 };
 
-tl::expected<Json, std::string> OverrideLoad::send(std::span<const FileOverride>& rest, bool is_dry_run) {
-  Json list = Json::array();
-  for (std::size_t bytes = 0; list.size() < std::min(rest.size(), admin::override_batch_max) &&
-                              bytes < admin::override_body_bytes_max / 2;) {
-    const FileOverride& entry = rest[list.size()];
-    list.push_back(entry.body);
-    list.back()["set_by"] = call_.as;
-    const std::string text = list.back().dump(-1, ' ', false, Json::error_handler_t::ignore);
-    bytes += text.size();
-    if (text.size() > admin::override_body_bytes_max / 4 || Json::parse(text) != list.back())
-      return tl::unexpected(
-          fmt::format("entry {}: expected a few hundred bytes of UTF-8, found far more or another encoding",
-                      entry.number));
-  }
-  const auto batch = std::exchange(rest, rest.subspan(list.size())).first(list.size());
-  auto answer = tell(call_.asking, "PUT", "/v1/overrides/batch",
-                     {{"overrides", std::move(list)}, {"dry_run", is_dry_run}});
-  if (answer && member_of(*answer, "overrides").is_array() &&
-      member_of(*answer, "overrides").size() == batch.size()) {
-    room_ = static_cast<std::size_t>(number_of(*answer, "room"));
-    return std::move((*answer)["overrides"]);
-  }
-  if (answer || answer.error().find(" answered 404") != std::string::npos)
-    return tl::unexpected(fmt::format("{} cannot load overrides; upgrade the node", call_.asking.server));
-  constexpr std::string_view mark = " answered 400: entry ";
-  const std::string& error = answer.error();
-  const std::size_t at = error.find(mark);
-  if (at == std::string::npos) return answer;
-  std::size_t position = 0;
-  const char* reason =
-      std::from_chars(error.data() + at + mark.size(), error.data() + error.size(), position).ptr;
-  if (position == 0 || position > batch.size()) return answer;
-  return tl::unexpected(fmt::format("entry {}{}{}", batch[position - 1].number,
-                                    caller_in_file(batch[position - 1].body), reason));
+tl::expected<Json, std::string> OverrideLoad::ask_step(Json step, std::string_view entries) const {
+  step["mode"] = call_.syncs ? "sync" : call_.prunes ? "prune" : "add";
+  step["set_by"] = call_.as;
+  step["began_ms"] = began_ms_;
+  std::string body = step.dump(-1, ' ', false, Json::error_handler_t::replace);
+  body.pop_back();
+  body.append(R"(,"overrides":[)").append(entries.substr(entries.empty() ? 0 : 1)).append("]}");
+  auto answer = tell_text(call_.asking, "PUT", "/v1/overrides/load", std::move(body));
+  if (answer || answer.error().find(" answered 404") == std::string::npos) return answer;
+  return tl::unexpected(
+      fmt::format("{} has an older version; ask an upgraded node, or use the command of that version",
+                  call_.asking.server));
 }
 
-OverrideLoad::Outcome OverrideLoad::note(const FileOverride& entry, Json result) {
-  const std::string subject = subject_of_listed(result).dump();
-  const auto [first, is_new] = numbers_.try_emplace({subject, entry.body.contains("expires")}, entry.number);
-  const std::string verdict = text_of(result, "result");
-  if (!is_new)
-    return tl::unexpected(fmt::format(
-        "entry {}{}: expected each caller once in a rule, found it in entry {} too; remove one of them",
-        entry.number, caller_in_file(result), first->second));
-  if (result.contains("doubt") && !call_.is_forced)
-    return tl::unexpected(fmt::format("entry {}{}: {}; correct the entry, or add --force", entry.number,
-                                      caller_in_file(result), text_of(result, "doubt")));
-  groups_[{text_of(result, "kind"), text_of(result, "rule", "")}] += flag_of(result, "needs_room") ? 0 : 1;
-  ++counts_[verdict];
-  if (verdict == "unchanged") return {};
-  if (flag_of(result, "needs_room")) new_subjects_.insert(subject);
-  to_set_.push_back(entry);
-  changes_.push_back(std::move(result));
+void OverrideLoad::note_mistake(std::size_t number, std::string_view text) {
+  const std::string_view entry = file_[number - 1];
+  const Json written = entry.size() > load_entry_bytes_max ? Json() : parse_shallow_json(std::string(entry));
+  mistakes_.try_emplace(number,
+                        fmt::format("entry {}{}: {}", number, caller_in_file(written), printable(text)));
+}
+
+OverrideLoad::Subject& OverrideLoad::subject_named(const std::string& name) {
+  const auto [item, is_new] = subjects_.try_emplace(name);
+  if (is_new) in_order_.push_back(&*item);
+  return item->second;
+}
+
+void OverrideLoad::note(std::size_t number, const Json& row) {
+  const auto& name = row.at(1).get_ref<const std::string&>();
+  if (row.size() == 2) return note_mistake(number, name);
+  const auto flags = row.at(2).get<unsigned>();
+  if (const auto& doubt = row.at(4).get_ref<const std::string&>(); !doubt.empty() && !call_.is_forced)
+    note_mistake(number, doubt + "; correct the entry, or add --force");
+  Subject& subject = subject_named(name);
+  const bool is_first = (subject.flags & both_layers) == 0;
+  const bool has_ended = (flags & both_layers) == 0;
+  subject.flags |= flags;
+  if (!has_ended || call_.syncs) {
+    const std::size_t end = std::min(name.find(R"(,"principal":)"), name.find(R"(,"match":)"));
+    groups_[name.substr(0, end) + "}"] +=
+        is_first && !has_ended && (flags & Checked::needs_room) == 0 ? 1 : 0;
+  }
+  if (has_ended) return;
+  const std::size_t layer = (flags & Checked::temporary) != 0 ? 1 : 0;
+  const auto value = row.at(3).get<std::uint64_t>();
+  if (subject.numbers[layer] == 0)
+    std::tie(subject.numbers[layer], subject.values[layer]) = std::pair(number, value);
+  else if (subject.values[layer] != value)
+    note_mistake(number, fmt::format("expected each caller once in a rule, found it in entry {} too, with "
+                                     "other values; remove one of them",
+                                     subject.numbers[layer]));
+}
+
+OverrideLoad::Outcome OverrideLoad::check_some(std::size_t& next) {
+  const std::size_t first = next;
+  std::string entries;
+  for (; next < std::min(file_.size(), first + admin::load_entries_max) &&
+         entries.size() < admin::override_body_bytes_max / 2;
+       ++next) {
+    const bool fits = file_[next].size() <= load_entry_bytes_max;
+    if (!fits) note_mistake(next + 1, "expected a few hundred bytes, found far more");
+    entries.append(",").append(fits ? file_[next] : "null");
+  }
+  const auto answer = ask_step({{"step", "check"}}, entries);
+  if (!answer && answer.error().find(" answered 400") != std::string::npos)
+    return tl::unexpected(fmt::format("entries {} to {}: {}", first + 1, next, answer.error()));
+  if (!answer) return tl::unexpected(answer.error());
+  room_ = answer->at("room").get<std::size_t>();
+  for (const Json& row : answer->at("rows"))
+    note(first + std::min(row.at(0).get<std::size_t>(), next - first - 1) + 1, row);
   return {};
 }
 
-OverrideLoad::Outcome OverrideLoad::find_missing() {
-  for (const auto& [group, kept_count] : groups_) {
-    const auto& [kind, rule] = group;
-    const std::size_t before = to_delete_.size();
-    auto list = list_overrides(call_.asking, {.kind = kind, .rule = rule});
-    if (!list) return tl::unexpected(list.error());
-    for (Json& entry : (*list)["overrides"]) {
-      Json subject = subject_of_listed(entry);
-      const bool names_caller =
-          !member_of(entry, "match").empty() || !text_of(entry, "principal", "").empty();
-      if (!names_caller || text_of(entry, "rule", "") != rule || !member_of(entry, "expires_at").is_null() ||
-          numbers_.contains({subject.dump(), false}) || numbers_.contains({subject.dump(), true}))
-        continue;
-      subject["set_by"] = call_.as;
-      to_delete_.push_back(std::move(subject));
-      entry["result"] = "deleted";
-      changes_.push_back(std::move(entry));
+OverrideLoad::Outcome OverrideLoad::find_missing(const std::string& group, std::size_t kept_count) {
+  Json step = Json::parse(group);
+  step.update({{"step", "list"}, {"after", 0}});
+  std::size_t count = 0;
+  for (std::size_t pages_count = 0; pages_count == 0 || (step["after"] != 0 && pages_count < overrides_max);
+       ++pages_count) {
+    const auto page = ask_step(step);
+    if (!page) return tl::unexpected(page.error());
+    for (const Json& name : page->at("rows")) {
+      Subject& subject = subject_named(name.get_ref<const std::string&>());
+      subject.flags |= Checked::exists;
+      if ((subject.flags & both_layers) == 0) ++count;
     }
-    if (const std::size_t count = to_delete_.size() - before; count > kept_count && !call_.is_forced)
-      return tl::unexpected(
-          fmt::format("--prune would delete {} overrides of {}, and keep only {}; check that the export is "
-                      "complete, or add --force",
-                      count, rule.empty() ? "all rules" : "rule " + rule, kept_count));
+    step["after"] = page->at("next");
   }
-  return {};
-}
-
-OverrideLoad::Outcome OverrideLoad::plan(std::span<const FileOverride> file) {
-  while (!file.empty()) {
-    const auto batch = file;
-    auto results = send(file, true);
-    if (!results) return tl::unexpected(results.error());
-    for (std::size_t i = 0; i < results->size(); ++i)
-      if (auto noted = note(batch[i], std::move((*results)[i])); !noted) return noted;
-  }
-  if (auto found = call_.prunes ? find_missing() : Outcome(); !found) return found;
-  if (new_subjects_.size() <= room_ + to_delete_.size()) return {};
+  missing_count_ += count;
+  if (count <= kept_count || call_.is_forced) return {};
+  const std::string rule = text_of(step, "rule", "");
   return tl::unexpected(fmt::format(
-      "expected room for {} more overrides, found room for {}; raise --max-overrides on all nodes",
-      new_subjects_.size(), room_ + to_delete_.size()));
+      "{} would delete {} overrides of {}, and keep only {}; check that the export is complete, or add "
+      "--force",
+      call_.syncs ? "--sync" : "--prune", count, rule.empty() ? "all rules" : "rule " + rule, kept_count));
 }
 
-OverrideLoad::Outcome OverrideLoad::apply() {
-  for (const Json& subject : to_delete_)
-    if (const auto deleted = tell(call_.asking, "DELETE", overrides_target, subject); !deleted)
-      return tl::unexpected(deleted.error());
-  for (std::span<const FileOverride> rest = to_set_; !rest.empty();)
-    if (const auto set = send(rest, false); !set) return tl::unexpected(set.error());
+OverrideLoad::Outcome OverrideLoad::begin() {
+  return ask_step({{"step", "begin"}}).map([this](const Json& answer) {
+    began_ms_ = number_of(answer, "began_ms");
+  });
+}
+
+OverrideLoad::Outcome OverrideLoad::plan(std::span<const std::string_view> file) {
+  file_ = file;
+  for (std::size_t next = 0; next < file_.size() && mistakes_.size() <= load_mistakes_max;) {
+    if (auto checked = check_some(next); !checked) return checked;
+    progress_.show(0.5 * static_cast<double>(next) / static_cast<double>(file_.size()));
+  }
+  std::vector<std::string_view> lines;
+  for (const auto& [number, line] : mistakes_)
+    if (lines.size() <= load_mistakes_max)
+      lines.push_back(lines.size() < load_mistakes_max ? std::string_view(line) : "and more");
+  if (!lines.empty()) return tl::unexpected(fmt::to_string(fmt::join(lines, "\n")));
+  for (const auto& [group, kept_count] : groups_)
+    if (auto found = call_.prunes || call_.syncs ? find_missing(group, kept_count) : Outcome(); !found)
+      return found;
+  const auto new_count = static_cast<std::size_t>(std::ranges::count_if(
+      subjects_, [](const auto& item) { return (item.second.flags & Checked::needs_room) != 0; }));
+  if (new_count <= room_ + missing_count_) return {};
+  return tl::unexpected(fmt::format(
+      "expected room for {} more overrides, found room for {}; raise --max-overrides on all nodes", new_count,
+      room_ + missing_count_));
+}
+
+bool OverrideLoad::needs_step(const Subject& subject) const {
+  const auto has = [&](unsigned flag) { return (subject.flags & flag) != 0; };
+  if (!has(both_layers)) return has(Checked::exists);
+  return has(Checked::differs) ||
+         (call_.syncs && ((has(Checked::owns_permanent) && !has(Checked::permanent)) ||
+                          (has(Checked::owns_temporary) && !has(Checked::temporary))));
+}
+
+OverrideLoad::Outcome OverrideLoad::apply(LoadReport& report) {
+  // Deletions come first, because they make room.
+  std::ranges::stable_partition(in_order_,
+                                [](const auto* item) { return (item->second.flags & both_layers) == 0; });
+  for (std::size_t next = 0; next < in_order_.size();) {
+    std::string entries;
+    for (std::size_t count = 0; next < in_order_.size() && count + 2 <= admin::load_entries_max &&
+                                entries.size() < admin::override_body_bytes_max / 2;
+         ++next) {
+      const auto& [name, subject] = *in_order_[next];
+      const auto layers_count = static_cast<std::size_t>(std::popcount(subject.flags & both_layers));
+      if (!needs_step(subject)) {
+        report.add_unchanged(layers_count);
+        continue;
+      }
+      count += std::max<std::size_t>(layers_count, 1);
+      if (layers_count == 0) entries.append(R"(,{"expires":"2000-01-01",)").append(name, 1);
+      const auto [permanent, temporary] = subject.numbers;
+      if (permanent != 0) entries.append(",").append(file_[permanent - 1]);
+      if (temporary != 0 && temporary != permanent) entries.append(",").append(file_[temporary - 1]);
+    }
+    const auto answer = ask_step(
+        {{"step", "set"}, {"dry_run", call_.is_dry_run}, {"details", report.wanted_details()}}, entries);
+    if (!answer) return tl::unexpected(answer.error());
+    for (const Json& row : answer->at("rows")) report.add(row);
+    progress_.show(0.5 + 0.5 * static_cast<double>(next) / static_cast<double>(in_order_.size()));
+  }
   return {};
 }
 
-Json OverrideLoad::report() {
-  return {{"dry_run", call_.is_dry_run},       {"added", counts_["added"]},
-          {"changed", counts_["changed"]},     {"deleted", to_delete_.size()},
-          {"unchanged", counts_["unchanged"]}, {"changes", std::move(changes_)}};
+/// The error says whether anything has changed.
+OverrideLoad::Outcome load_file(const LoadCall& call, LoadReport& report) {
+  OverrideLoad load(call);
+  const auto begun = load.begin();
+  auto text = read_input_file(call.path, override_file_bytes_max);
+  if (!text) return tl::unexpected(std::string());  // it has printed why
+  const auto unchanged = [](const std::string& error) {
+    return tl::unexpected(fmt::format("{}{} Nothing was changed.", error, error.ends_with('?') ? "" : "."));
+  };
+  const auto file = split_override_file(*text);
+  if (!file) return unchanged(file.error());
+  if (!begun) return unchanged(begun.error());
+  try {
+    if (const auto planned = load.plan(*file); !planned) return unchanged(planned.error());
+    const auto applied = load.apply(report);
+    if (applied) return {};
+    if (call.is_dry_run) return unchanged(applied.error());
+    return tl::unexpected(applied.error() + ". A part of the file may be loaded; run the command again.");
+  } catch (const Json::exception&) {
+    return tl::unexpected(fmt::format("{} answered without the overrides; is it the admin port of a node?",
+                                      call.asking.server));
+  }
 }
 
 int load_overrides(const LoadCall& call) {
-  const auto text = read_input_file(call.path, override_file_bytes_max);
-  if (!text) return exit_failed;
-  const auto file = read_override_file(*text, Loop::wall());
-  OverrideLoad load(call);
-  if (const auto planned = file ? load.plan(*file) : tl::unexpected(file.error()); !planned)
-    return complain(fmt::format("{}: {}{} Nothing was changed.", printable(call.path), planned.error(),
-                                planned.error().ends_with('?') ? "" : "."));
-  if (const auto applied = call.is_dry_run ? OverrideLoad::Outcome() : load.apply(); !applied)
-    return complain(fmt::format("{}: {}. A part of the file may be loaded; run the command again.",
-                                printable(call.path), applied.error()));
-  return show(call.asking, load.report(), [&](const Json& report) {
-    return render_load(report, call.asking.wide(), call.asking.paint());
-  });
+  LoadReport report(call.asking.format, call.is_dry_run);
+  if (const auto loaded = load_file(call, report); !loaded) {
+    std::istringstream lines(loaded.error());
+    for (std::string line; std::getline(lines, line);)
+      complain(fmt::format("{}: {}", printable(call.path), line));
+    return exit_failed;
+  }
+  PieceWriter out(put);
+  report.write(out);
+  return out.flush() ? 0 : exit_failed;
 }
 
 }  // namespace
@@ -204,7 +294,9 @@ void add_override_load(CLI::App& parent, int& exit_code) {
   const auto call = std::make_shared<LoadCall>();
   CLI::App* command = parent.add_subcommand("load", "Set the overrides of a file that are missing or differ");
   add_change_options(*command, call->asking);
-  command->add_option("file", call->path, "JSON or YAML, as `override list` writes it; - for standard input")
+  command
+      ->add_option("file", call->path,
+                   "JSON, JSON Lines or YAML, as `override list` writes it; - for standard input")
       ->type_name("FILE")
       ->required();
   command->add_flag("--dry-run", call->is_dry_run, "Only show what would change");
@@ -212,8 +304,13 @@ void add_override_load(CLI::App& parent, int& exit_code) {
                     "In the rules that the file names, also delete permanent overrides of other callers");
   command->add_option("--as", call->as, "Your name, shown with the overrides [default: $USER@HOSTNAME]")
       ->type_name("NAME");
+  command
+      ->add_flag("--sync", call->syncs,
+                 "In the rules that the file names, make it all that the author of --as has")
+      ->needs("--as")
+      ->excludes("--prune");
   command->add_flag("--force", call->is_forced,
-                    "Accept entries that seem to reach nobody, and let --prune delete more than it keeps");
+                    "Accept entries that seem to reach nobody or everybody, and delete more than is kept");
   command->callback([call, &exit_code] { exit_code = load_overrides(*call); });
 }
 

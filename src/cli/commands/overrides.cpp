@@ -203,6 +203,8 @@ void take_caller_or_value(OverrideCall& call, const char* kind, bool adding) {
     return take_caller(call);
   }
   const std::string& word = call.caller.front();
+  // A block also applies to keys that no rule uses.
+  if (std::string_view(kind) == "blocking" && looks_like_entry(word)) return take_caller(call);
   // Earlier versions have stored any such word as a value, and it must be possible to remove that.
   const auto is_listed_value = [&] {
     const Json listed =
@@ -354,7 +356,7 @@ void add_learning(CLI::App& app, int& exit_code) {
   });
 }
 
-/// Adds `enforce` or `ignore`, which differ only in the list that they change.
+/// Adds `enforce`, `ignore` or `block`, which differ only in the list that they change.
 void add_callers(CLI::App& app, int& exit_code, const char* name, const char* help, const char* kind) {
   CLI::App* parent = app.add_subcommand(name, help);
   parent->require_subcommand(1);
@@ -398,6 +400,7 @@ void add_runtime(CLI::App& app, int& exit_code) {
   add_callers(app, exit_code, "enforce", "Callers that are denied even in learning mode: add, remove, list",
               "enforcing");
   add_callers(app, exit_code, "ignore", "Callers that are never denied: add, remove, list", "ignoring");
+  add_callers(app, exit_code, "block", "Callers that are always denied: add, remove, list", "blocking");
 }
 
 }  // namespace starling::cli

@@ -28,7 +28,7 @@ const std::vector<Group>& groups() {
       {"Inspect a node",
        {"peers", "status", "nodes", "doctor", "top", "suggest", "usage", "counters", "rules"}},
       {"Test a request", {"check"}},
-      {"Change all nodes at runtime", {"override", "learning", "enforce", "ignore", "ban"}},
+      {"Change all nodes at runtime", {"override", "learning", "enforce", "ignore", "block", "ban"}},
       {"Without a node", {"config", "keygen", "fingerprint", "simulate", "completion", "version", "help"}},
   };
   return all;

@@ -117,6 +117,23 @@ std::string render_yaml(const Json& document) {
                            [](std::uint32_t code) { return fmt::format("\\U{:08x}", code); });
 }
 
+void write_with_list(Json head, const std::string& key, const std::vector<std::string>& items, Format format,
+                     PieceWriter& out) {
+  const auto document_of = [&](Json list) {
+    Json document = std::exchange(head, Json::object());
+    document[key] = std::move(list);
+    return format == Format::json ? render_json(document) : render_yaml(document);
+  };
+  if (items.empty()) out.add(document_of(Json::array()));
+  // Each item is rendered in a whole document, of which only the first keeps its head and the last its end.
+  for (std::size_t i = 0; i < items.size(); ++i) {
+    std::string text = document_of(Json::array({Json::parse(items[i])}));
+    if (i > 0) text.erase(0, text.find('\n', text.find(key)) + 1);
+    if (i + 1 < items.size() && format == Format::json) text.erase(text.rfind("\n  ]")).append(",\n");
+    if (!out.add(text)) return;
+  }
+}
+
 std::string render_age(std::int64_t ms) {
   if (ms <= 0) return "0s";
   if (ms < 1000) return fmt::format("{}ms", ms);

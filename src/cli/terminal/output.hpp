@@ -59,6 +59,9 @@ class PieceWriter {
 /// `indent` < 0: all on one line.
 std::string render_json(const Json& document, int indent = 2);
 std::string render_yaml(const Json& document);
+/// Writes `head` as JSON or YAML, with a last member `key` that lists `items`, which are JSON texts.
+void write_with_list(Json head, const std::string& key, const std::vector<std::string>& items, Format format,
+                     PieceWriter& out);
 
 /// "0s", "850ms", "12s", "3m20s", "5h10m", "2d3h": two units at most.
 std::string render_age(std::int64_t ms);

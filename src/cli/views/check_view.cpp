@@ -34,6 +34,7 @@ std::string verdict_of(const Json& limit) {
   if (reason == "unproved") verdict += ": the peers have not confirmed in time that it has room";
   if (reason == "isolated") verdict += ": `when_isolated: deny`, and a node cannot be reached";
   if (reason == "banned") verdict += ": the caller is banned";
+  if (reason == "blocked") verdict += ": the caller is blocked; `starling counters show` says by whom";
   if (reason == "crowded")
     verdict += ": a shared limit is running out, and the caller has used its share of " +
                amount_of(limit, "shrunk_to", true);

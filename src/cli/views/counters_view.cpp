@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "base/amount_text.hpp"
+#include "cli/views/override_view.hpp"
 #include "cli/views/rules_view.hpp"
 
 namespace starling::cli {
@@ -174,7 +175,10 @@ Json with_counts_of_all_rules(const Json& document) {
 
 std::string render_counters(const Json& document, const Paint& paint) {
   const Json all = with_counts_of_all_rules(document);
-  return table_of_counters(all, paint) + remarks_on_caller(all) + render_replaced_counts(document);
+  std::string blocks;
+  for (const Json& block : member_of(document, "blocks"))
+    blocks += fmt::format("{} (set by {})\n", what_holds(block, ""), text_of(block, "set_by"));
+  return table_of_counters(all, paint) + blocks + remarks_on_caller(all) + render_replaced_counts(document);
 }
 
 std::string render_replaced_counts(const Json& document) {

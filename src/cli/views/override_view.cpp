@@ -13,17 +13,6 @@
 namespace starling::cli {
 namespace {
 
-std::string who_of(const Json& entry) {
-  std::string principal = text_of(entry, "principal", "");
-  if (!principal.empty()) return principal;
-  std::string text;  // as `top` prints a caller, so that commands take it
-  const Json& match = member_of(entry, "match");
-  for (const auto& item : match.items())
-    text += fmt::format("{}{}={}", text.empty() ? "" : ",", printable(item.key()),
-                        text_of(match, item.key(), ""));
-  return text.empty() ? "-" : text;
-}
-
 std::string rule_of(const Json& entry) {
   const std::string rule = text_of(entry, "rule", "");
   return rule.empty() ? "(all rules)" : rule;
@@ -71,6 +60,17 @@ std::vector<std::vector<std::string>> override_rows(const Json& entry, bool wide
 
 }  // namespace
 
+std::string who_of(const Json& entry) {
+  std::string principal = text_of(entry, "principal", "");
+  if (!principal.empty()) return principal;
+  std::string text;  // as `top` prints a caller, so that commands take it
+  const Json& match = member_of(entry, "match");
+  for (const auto& item : match.items())
+    text += fmt::format("{}{}={}", text.empty() ? "" : ",", printable(item.key()),
+                        text_of(match, item.key(), ""));
+  return text.empty() ? "-" : text;
+}
+
 void OverrideListView::add(const Json& entry) {
   if (format_ == Format::table || format_ == Format::wide)
     for (const auto& row : override_rows(entry, format_ == Format::wide)) layout_.measure(row);
@@ -79,18 +79,7 @@ void OverrideListView::add(const Json& entry) {
 
 void OverrideListView::write(PieceWriter& out, const Paint& paint) {
   if (format_ == Format::table || format_ == Format::wide) return write_table(out, paint);
-  const auto document_of = [this](Json list) {
-    const Json document{{"overrides", std::move(list)}};
-    return format_ == Format::json ? render_json(document) : render_yaml(document);
-  };
-  if (entries_.empty()) out.add(document_of(Json::array()));
-  // Each entry is rendered as a whole document, of which only the first keeps its head and the last its end.
-  for (std::size_t i = 0; i < entries_.size(); ++i) {
-    std::string text = document_of(Json::array({Json::parse(entries_[i])}));
-    if (i > 0) text.erase(0, text.find('\n', text.find("overrides")) + 1);
-    if (i + 1 < entries_.size() && format_ == Format::json) text.erase(text.rfind("\n  ]")).append(",\n");
-    if (!out.add(text)) return;
-  }
+  write_with_list(Json::object(), "overrides", entries_, format_, out);
 }
 
 void OverrideListView::write_table(PieceWriter& out, const Paint& paint) {
@@ -135,6 +124,8 @@ std::string what_holds(const Json& entry, std::string_view expires) {
                                   plural ? "deny" : "denies")
            : plural ? "all rules are enforced, except those with their own learning: true"
                     : fmt::format("{} is enforced", rules);
+  } else if (kind == "blocking") {
+    line = fmt::format("{} is blocked{}", who, plural ? "" : " under " + rules);
   } else if (kind == "enforcing") {
     line = fmt::format("{} {} {}, even in learning mode", rules,
                        plural ? "enforce their limits for" : "enforces its limits for", who);
@@ -172,38 +163,17 @@ std::string what_is_deleted(const Json& answer, const std::string& done) {
       in_short(was), in_short(member_of(was, "lasting")));
 }
 
-std::string render_load(const Json& report, bool wide, const Paint& paint) {
-  constexpr std::size_t rows_max = 20;  // of each result, so that many additions hide no deletion
-  std::vector<std::vector<std::string>> rows;
-  std::map<std::string, std::size_t> results;
-  std::map<std::string, std::vector<std::string>> notes;  // with their callers
-  const Json& changes = member_of(report, "changes");
-  for (const Json& entry : changes) {
-    const std::string result = text_of(entry, "result");
-    if (const std::string note = text_of(entry, "note", "");
-        !note.empty() && (notes.size() < rows_max || notes.contains(note)))
-      notes[note].push_back(who_of(entry));
-    if (++results[result] > rows_max && !wide) continue;
-    const auto value = [](const Json& each) {
-      const std::string until = text_of(each, "expires_at", "");
-      return (value_of(each) == "-" ? text_of(each, "kind") : value_of(each)) +
-             (until.empty() ? "" : " until " + until);
-    };
-    std::string was = "-";
-    for (const Json& replaced : member_of(entry, "replaced")) was = value(replaced);
-    rows.push_back({result, rule_of(entry), who_of(entry), result == "deleted" ? value(entry) : was,
-                    result == "deleted" ? "-" : value(entry)});
-  }
-  std::string out = rows.empty() ? "" : render_table({"CHANGE", "RULE", "WHO", "WAS", "NOW"}, rows, paint);
-  if (rows.size() < changes.size())
-    out += fmt::format("and {} more; -o wide shows all\n", changes.size() - rows.size());
-  for (const auto& [note, callers] : notes)
-    out += fmt::format("warning for {}{}: {}\n", callers.front(),
-                       callers.size() > 1 ? fmt::format(" and {} more", callers.size() - 1) : "", note);
-  return out + fmt::format("{} added, {} changed, {} deleted, {} unchanged{}\n", number_of(report, "added"),
-                           number_of(report, "changed"), number_of(report, "deleted"),
-                           number_of(report, "unchanged"),
-                           flag_of(report, "dry_run") ? " (dry run: nothing is applied)" : "");
+std::vector<std::string> change_cells(const Json& entry) {
+  const auto value = [](const Json& each) {
+    const std::string until = text_of(each, "expires_at", "");
+    return (value_of(each) == "-" ? text_of(each, "kind") : value_of(each)) +
+           (until.empty() ? "" : " until " + until);
+  };
+  const std::string result = text_of(entry, "result");
+  std::string was = result == "deleted" ? value(entry) : "-";
+  for (const Json& replaced : member_of(entry, "replaced")) was = value(replaced);
+  return {result, rule_of(entry), who_of(entry), was,
+          result == "deleted" || result == "kept" ? "-" : value(entry)};
 }
 
 std::string caller_in_file(const Json& entry) {

@@ -35,8 +35,10 @@ std::string what_was_before(const Json& entry);
 /// The lines for the answer to a deletion. `done` is the first of them if no override is left.
 std::string what_is_deleted(const Json& answer, const std::string& done);
 
-/// The report of `override load`.
-std::string render_load(const Json& report, bool wide, const Paint& paint);
+/// The callers of an override, as commands take them; "-" for all.
+std::string who_of(const Json& entry);
+/// A line of the table of `override load`.
+std::vector<std::string> change_cells(const Json& entry);
 /// " (customer=c1)", for an error about an entry of a file; empty if it has no match. Secrets are hidden.
 std::string caller_in_file(const Json& entry);
 

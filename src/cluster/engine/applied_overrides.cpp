@@ -11,7 +11,8 @@ namespace {
 /// Then it is of no use to wait for the end of the entry.
 bool covers_block(const OverrideEntry& entry) {
   return !entry.lasting.empty() &&
-         std::ranges::count(entry.lasting.front().what.limits, Hits{0}, &Limit::requests) > 0;
+         (entry.what.kind == RuntimeOverride::Kind::blocking ||
+          std::ranges::count(entry.lasting.front().what.limits, Hits{0}, &Limit::requests) > 0);
 }
 
 }  // namespace
@@ -43,6 +44,7 @@ void AppliedOverrides::apply(Place place) {
     return;
   }
   RuntimeOverride what = applied_form(entry->what);
+  for (const OverrideEntry& lasting : entry->lasting) what.inherit_from(lasting.what);
   what.ends_at = covers_block(*entry) ? std::nullopt : entry->expires_at;
   secrets_.on_override(what, Counting::in);
   ids_[place] = limiter_.add_override(std::move(what));

@@ -337,6 +337,7 @@ CountedDecision Engine::decide(const Request& request, Instant now, WallTime wal
   overrides_.follow_clock(wall);
   upkeep_.make_room(now, wall);
   AppliedLimits& applied = limiter_.find(request, wall, counters_);
+  limiter_.apply_blocks(request, wall, applied);
   for (const AppliedLimit& limit : applied.all) {
     if (limit.row == no_counter_row)
       top_.expect(limit.counter.key);

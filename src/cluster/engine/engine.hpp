@@ -120,7 +120,7 @@ class Engine {
   CountedDecision peek(const Request& request, Instant now, WallTime wall) {
     overrides_.follow_clock(wall);
     upkeep_.make_room(now, wall);
-    return limiter_.look(request, live_origins_.cluster_state(now, wall), counters_);
+    return limiter_.look(request, live_origins_.cluster_state(now, wall), counters_, WithBlocks::yes);
   }
 
   /// As `Limiter::bill`.

@@ -4,6 +4,7 @@
 #include <set>
 
 #include "engine/counter_views.hpp"
+#include "engine/secret_overrides.hpp"
 #include "usage/outcomes.hpp"
 
 namespace starling {
@@ -149,6 +150,17 @@ std::vector<LimitView> EngineAdmin::limits(const Request& request, Instant now, 
     if (limit.status.source == LimitSource::live)
       views.back().expires_at = parts_.limiter.runtime_override(limit.status.override_index).ends_at;
   }
+  return views;
+}
+
+std::vector<OverrideView> EngineAdmin::blocks(const Request& request, WallTime wall) {
+  parts_.overrides.follow_clock(wall);
+  const OverrideTable& table = override_table();
+  std::vector<OverrideView> views;
+  for (const std::uint32_t id : parts_.limiter.blocks_of(request, wall))
+    for (const RuntimeOverride& twin : twins_of(parts_.limiter.runtime_override(id), table, parts_.secrets))
+      if (const OverrideEntry* entry = table.in_force(table.place(twin)))
+        views.push_back(shown_form(*entry, parts_.secrets));
   return views;
 }
 

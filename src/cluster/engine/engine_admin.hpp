@@ -80,6 +80,7 @@ class EngineAdmin {
   }
 
   /// The whole table, with expired overrides and tombstones; for inspection.
+  std::vector<OverrideView> blocks(const Request& request, WallTime wall);
   const OverrideTable& override_table() const { return parts_.overrides.overrides().table; }
 
   /// As `SecretCallers::resolve`. For all entries that come from an operator, and for no others.

@@ -112,7 +112,7 @@ std::vector<OverrideView> OverrideList::related_to(const RuntimeOverride& what) 
   using Kind = RuntimeOverride::Kind;
   std::vector<OverrideView> views;
   if (what.kind == Kind::learning && what.rule.empty()) return excerpt(1);
-  if (what.kind == Kind::learning || what.kind == Kind::limits) return views;
+  if (what.kind == Kind::learning || what.kind == Kind::limits || what.kind == Kind::blocking) return views;
   const Kind other = what.kind == Kind::enforcing ? Kind::ignoring : Kind::enforcing;
   for (const OverrideEntry* entry : naming(OverrideCatalog::values_of(what), same_value_max))
     if (entry->what.kind == other) add(*entry, views);

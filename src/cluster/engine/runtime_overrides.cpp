@@ -94,6 +94,9 @@ RuntimeOverrides::Draft RuntimeOverrides::draft(const RuntimeOverride& what,
     else
       replaced.push_back(shown_form(layer, secrets_));
   }
+  // An older node applies only what the entry itself says.
+  if (!entry.lasting.empty() && membership_.peer_without(wire::Feature::blocks) != nullptr)
+    entry.what.inherit_from(entry.lasting.front().what);
   return {.entry = std::move(entry), .twins = std::move(twins), .replaced = std::move(replaced)};
 }
 
@@ -105,6 +108,9 @@ Result<OverrideView> RuntimeOverrides::preview(const RuntimeOverride& what,
     return fail(ErrorCode::bad_field, static_cast<std::uint32_t>(flaw));
   OverrideView view = shown_form(planned.entry, secrets_);
   view.set_at = wall;
+  for (const RuntimeOverride& twin : planned.twins)
+    if (const OverrideEntry* held = overrides_.table.find(overrides_.table.place(twin)))
+      view.last_change_ms = std::max(view.last_change_ms, held->stamp.wall_ms);
   view.replaced = std::move(planned.replaced);
   return view;
 }

@@ -124,7 +124,10 @@ RuntimeOverride applied_form(RuntimeOverride what) {
 
 OverrideView shown_form(const OverrideEntry& entry, const SecretCallers& secrets) {
   OverrideView view = shown_layer(entry, secrets);
-  for (const OverrideEntry& lasting : entry.lasting) view.lasting.push_back(shown_layer(lasting, secrets));
+  for (const OverrideEntry& lasting : entry.lasting) {
+    view.lasting.push_back(shown_layer(lasting, secrets));
+    view.what.inherit_from(lasting.what);
+  }
   return view;
 }
 

@@ -152,6 +152,7 @@ struct OverrideView {
   std::vector<OverrideView> lasting = {};   ///< at most one: what applies again when this one ends
   std::vector<OverrideView> replaced = {};  ///< in the result of a change: what no longer applies
   std::size_t omitted = 0;                  ///< in an excerpt: how many more have this kind and rule
+  std::uint64_t last_change_ms = 0;         ///< in a preview: when the subject was last set or deleted
 };
 
 struct OverrideQuery {

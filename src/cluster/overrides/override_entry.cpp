@@ -184,6 +184,7 @@ OverrideFlaw flaw_of_subject(const RuntimeOverride& what) {
       break;
     case Kind::enforcing:
     case Kind::ignoring:
+    case Kind::blocking:
       if (!names_caller) return OverrideFlaw::caller_missing;
       if (!what.principal.empty() && !what.match.empty()) return OverrideFlaw::two_callers;
       break;

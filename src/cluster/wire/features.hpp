@@ -29,6 +29,7 @@ enum class Feature : std::uint32_t {
   held_buckets = 1U << 15U,      ///< it allows for hits of buckets that wait under watchers
   override_details = 1U << 16U,  ///< it applies the calendar, `burst` and `at_once` of a runtime override
   old_deletions = 1U << 17U,     ///< it keeps deleted and expired overrides for more than a day
+  blocks = 1U << 18U,            ///< it applies blocks, and lets a temporary override inherit
 };
 
 template <class... Features>
@@ -41,7 +42,8 @@ inline constexpr std::uint32_t features_of_0_3 = bits_of(
 inline constexpr std::uint32_t own_features =
     bits_of(Feature::overrides, Feature::corrections, Feature::vitals, Feature::regions, Feature::labels,
             Feature::long_pulls, Feature::relayed_claims, Feature::large_clusters, Feature::sent_limits,
-            Feature::outcomes, Feature::held_buckets, Feature::override_details, Feature::old_deletions) |
+            Feature::outcomes, Feature::held_buckets, Feature::override_details, Feature::old_deletions,
+            Feature::blocks) |
     features_of_0_3;
 
 /// Versions up to 0.3.0 do not have the field. What they can do follows from the fields that they send.

@@ -45,7 +45,7 @@ inline constexpr std::size_t shared_rules_bytes_max = std::size_t{32} << 20;
 
 /// The places of runtime overrides are divided into this many ranges of equal length, each with a digest.
 inline constexpr std::size_t override_buckets_count = 64;
-inline constexpr std::size_t override_kinds_count = 4;
+inline constexpr std::size_t override_kinds_count = 5;
 inline constexpr std::size_t override_bytes_max = 1024;  ///< encoded, by `override_bytes`
 inline constexpr std::size_t override_name_bytes_max = 256;
 inline constexpr std::size_t override_text_bytes_max = 512;

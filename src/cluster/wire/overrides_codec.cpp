@@ -20,6 +20,11 @@ constexpr std::uint8_t matcher_kinds_count = 3;
 /// After a rollback, older versions skip saved entries of a kind that they do not know.
 constexpr std::uint8_t sent_limit_kind = 4;
 
+/// The kinds of overrides skip that number.
+std::uint8_t kind_on_wire(std::uint8_t kind) {
+  return kind < sent_limit_kind ? kind : static_cast<std::uint8_t>(kind + 1);
+}
+
 /// Length, NUL and padding; an empty text is not written at all.
 std::size_t text_bytes(std::string_view text) {
   return text.empty() ? 0 : text.size() + 8;
@@ -58,10 +63,10 @@ flatbuffers::Offset<fb::Override> write(Builder& builder, const OverrideEntry& e
   const auto set_by = write(builder, entry.set_by);
   const auto set_on = write(builder, entry.set_on);
   const auto definition = write(builder, entry.definition);
-  return fb::CreateOverride(builder, topic == Topic::sent_limits ? sent_limit_kind : entry.kind, rule,
-                            principal, matches_at, limits_at, entry.unlimited, entry.learning, entry.deleted,
-                            entry.wall_ms, entry.logical, entry.origin.value, entry.expires_ms, set_by,
-                            set_on, definition, lasting, details_at, entry.at_once_plus_one);
+  return fb::CreateOverride(builder, topic == Topic::sent_limits ? sent_limit_kind : kind_on_wire(entry.kind),
+                            rule, principal, matches_at, limits_at, entry.unlimited, entry.learning,
+                            entry.deleted, entry.wall_ms, entry.logical, entry.origin.value, entry.expires_ms,
+                            set_by, set_on, definition, lasting, details_at, entry.at_once_plus_one);
 }
 
 flatbuffers::Offset<fb::Override> write(Builder& builder, const OverrideEntry& entry, Topic topic) {
@@ -117,7 +122,8 @@ Result<void> read_limits(const fb::Override& table, OverrideEntry& out) {
 
 /// True if a later version made this entry, for which other bounds may apply.
 bool is_unknown(const fb::Override& table, Topic topic) {
-  if (topic == Topic::sent_limits ? table.kind() != sent_limit_kind : table.kind() >= override_kinds_count)
+  if ((topic == Topic::sent_limits) != (table.kind() == sent_limit_kind) ||
+      table.kind() > override_kinds_count)
     return true;
   return table.match() != nullptr &&
          std::any_of(table.match()->begin(), table.match()->end(),
@@ -127,6 +133,7 @@ bool is_unknown(const fb::Override& table, Topic topic) {
 Result<void> read_layer(const fb::Override& table, OverrideEntry& out) {
   const bool is_sent_limit = table.kind() == sent_limit_kind;
   out.kind = is_sent_limit ? 0 : table.kind();
+  if (out.kind > sent_limit_kind) --out.kind;
   if (is_sent_limit && !read_text(table.definition(), definition_bytes_max, out.definition))
     return tl::unexpected(bad(Field::override_text));
   if (!read_text(table.rule(), override_name_bytes_max, out.rule) ||

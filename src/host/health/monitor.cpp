@@ -209,6 +209,8 @@ NodeStatus Monitor::status(const SavedCounts& saved) const {
     status.peer_without_outcomes = older->name;
   if (const Peer* older = engine_->peer_without(wire::Feature::override_details))
     status.peer_without_details = older->name;
+  if (const Peer* older = engine_->peer_without(wire::Feature::blocks))
+    status.peer_without_blocks = older->name;
   status.admission.overshoot = overshoot_.latest(now);
   status.unpriced_models = costs_.unpriced_models();
   status.saved = saved;

@@ -113,6 +113,7 @@ struct NodeStatus {
   std::optional<std::string> peer_without_labels;  ///< the same of 0.3.0 or before
   std::optional<std::string> peer_without_outcomes;  ///< the same of 0.4.0 or before
   std::optional<std::string> peer_without_details;   ///< the same of 0.5.0 or before
+  std::optional<std::string> peer_without_blocks;    ///< the same of 0.6.0 or before
   std::vector<std::string> edits;         ///< of rules, that have restarted counts or changed their unit
   struct Lifted {
     std::string rule;

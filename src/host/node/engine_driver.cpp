@@ -254,6 +254,14 @@ tl::expected<std::string, std::string> EngineDriver::admit_override(
                     "would count these callers differently; upgrade all nodes first, or put the override "
                     "into the rules file",
                     shown(older->name)));
+  if (const Peer* older = what.kind == RuntimeOverride::Kind::blocking
+                              ? engine_->peer_without(wire::Feature::blocks)
+                              : nullptr)
+    return tl::unexpected(
+        fmt::format("the older version on node {} cannot apply blocks, and would let this caller pass; "
+                    "upgrade all nodes first, "
+                    "or use `starling override set` with a limit of 0 and --expires",
+                    shown(older->name)));
   return admit_secrets(*engine_, what);
 }
 

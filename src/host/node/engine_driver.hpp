@@ -97,6 +97,10 @@ class EngineDriver final : private Effects,
   std::vector<CounterView> counters(const Request& request) {
     return engine_->admin().counters(request, Loop::wall());
   }
+  std::vector<OverrideView> blocks(const Request& request) {
+    return engine_->admin().blocks(request, Loop::wall());
+  }
+  OverrideCounts override_counts() const { return engine_->admin().override_table().counts(); }
   std::vector<LimitView> limits(const Request& request) {
     return engine_->admin().limits(request, Loop::now(), Loop::wall());
   }

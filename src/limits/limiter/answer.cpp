@@ -214,7 +214,10 @@ void explain(AppliedLimits& applied, const Usage& usage, const ClusterState& aro
     return;
   }
   excuse_alternatives(applied);
-  if (const AppliedLimit* longest = longest_wait(applied)) {
+  if (applied.traits.is_blocked) {
+    applied.all.back().status.denial = Denial::blocked;
+    decision.tightest = &applied.all.back().status;
+  } else if (const AppliedLimit* longest = longest_wait(applied)) {
     decision.tightest = &longest->status;
     decision.message = longest->rule->message;
   }

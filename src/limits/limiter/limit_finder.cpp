@@ -1,6 +1,7 @@
 #include "limiter/limit_finder.hpp"
 
 #include <algorithm>
+#include <bit>
 #include <new>
 #include <string>
 #include <tuple>
@@ -96,11 +97,15 @@ std::uint32_t LimitFinder::add_override(RuntimeOverride given) {
   runtime_overrides_[id]->given = given.limits;
   runtime_overrides_[id]->applied = std::move(given);
   index_override(id);
+  if (runtime_override(id).kind == RuntimeOverride::Kind::blocking)
+    blocks_.count(runtime_override(id), id, Counting::in);
   return id;
 }
 
 void LimitFinder::remove_override(std::uint32_t id) {
   rules_.index.count_runtime(*rules_.rules, runtime_override(id), id, Counting::out);
+  if (runtime_override(id).kind == RuntimeOverride::Kind::blocking)
+    blocks_.count(runtime_override(id), id, Counting::out);
   runtime_overrides_[id].reset();
   free_ids_.push_back(id);
 }
@@ -442,6 +447,77 @@ void LimitFinder::find(const Request& request, WallTime wall, WallTime began, Ap
     if (const auto& ends_at = runtime_override(status.override_index).ends_at)
       status.paused_ms = static_cast<std::uint64_t>(std::max<std::int64_t>((*ends_at - wall).count(), 1));
   }
+}
+
+void LimitFinder::for_each_block(const Request& request, const AppliedLimits& applied,
+                                 absl::FunctionRef<void(std::uint32_t, std::uint64_t)> visit) {
+  for (std::size_t i = 0; i < std::min(request.descriptors.size(), descriptors_per_request_max); ++i) {
+    const std::uint64_t bit = std::uint64_t{1} << i;
+    const auto is_under = [&](const AppliedLimit& limit, std::uint32_t id) {
+      const std::string& rule = runtime_override(id).rule;
+      return (limit.status.descriptors & bit) != 0 && (rule.empty() || limit.rule->is_named(rule));
+    };
+    blocks_.for_each_matching(request.descriptors[i], [&](std::uint32_t id) {
+      if (runtime_override(id).rule.empty() ||
+          std::ranges::any_of(applied.all, [&](const AppliedLimit& limit) { return is_under(limit, id); }))
+        visit(id, bit);
+    });
+    // Only a rule says which values name a caller, and in which case.
+    for (const AppliedLimit& limit : applied.all) {
+      const Rule& rule = *limit.rule;
+      if ((limit.status.descriptors & bit) == 0 || (rule.ignore_case.empty() && !blocks_.has_principals()))
+        continue;
+      const auto visit_if_under = [&](std::uint32_t id) {
+        if (is_under(limit, id)) visit(id, bit);
+      };
+      const Descriptor caller = folded_.of(rule, request.descriptors[i]);
+      if (!rule.ignore_case.empty()) blocks_.for_each_matching(caller, visit_if_under);
+      for (const Entry& entry : caller.entries) {
+        bool names_caller = limit.status.rule_index == no_rule;
+        for_each_caller_key(rule,
+                            [&](std::string_view key) { names_caller = names_caller || key == entry.key; });
+        if (names_caller) blocks_.for_each_principal(entry, visit_if_under);
+      }
+    }
+  }
+}
+
+void LimitFinder::add_block(const Request& request, WallTime wall, AppliedLimits& applied) {
+  const RuntimeOverride* longest = nullptr;
+  std::uint64_t descriptors = 0;
+  for_each_block(request, applied, [&](std::uint32_t id, std::uint64_t bit) {
+    const RuntimeOverride& block = runtime_override(id);
+    if (longest == nullptr ||
+        block.ends_at.value_or(WallTime::max()) > longest->ends_at.value_or(WallTime::max()))
+      longest = &block;
+    descriptors |= bit;
+  });
+  if (longest == nullptr) return;
+
+  // A blocked request counts nowhere and begins no ban. But Envoy reports the cost of an earlier call as a
+  // check.
+  for (AppliedLimit& limit : applied.all)
+    if (!limit.has_cost) limit.incurred = 0;
+  applied.traits.has_bans = applied.traits.has_strict = false;
+  applied.traits.is_blocked = true;
+  if (applied.all.size() == limits_per_request_max) applied.all.pop_back();
+  const Descriptor& first = request.descriptors[static_cast<std::size_t>(std::countr_zero(descriptors))];
+  Asked asked{request, first, wall, wall, applied, descriptors};
+  asked.hits = 1;
+  PrincipalHasher caller(hash_, 0);
+  for (const Entry& entry : first.entries) caller.add_value(entry.value);
+  const Limit nothing{.requests = 0, .window_s = 1};
+  add_limits({.rule = &request_rule(false), .caller = caller.state()}, no_rule, asked,
+             {.limits = std::span(&nothing, 1),
+              .source = LimitSource::request,
+              .enforced_by = EnforcementSource::live_list,
+              .rule = request_limits_tag,
+              .at_once = {}});
+  LimitStatus& status = applied.all.back().status;
+  status.rule = "block";
+  if (longest->ends_at)
+    status.paused_ms =
+        static_cast<std::uint64_t>(std::max<std::int64_t>((*longest->ends_at - wall).count(), 1));
 }
 
 }  // namespace starling

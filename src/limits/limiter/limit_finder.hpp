@@ -18,6 +18,7 @@
 #include <vector>
 
 #include "limiter/caller_states.hpp"
+#include "rules/block_list.hpp"
 #include "rules/folded_descriptor.hpp"
 #include "rules/indexed_rules.hpp"
 #include "rules/principal_hash.hpp"
@@ -51,6 +52,14 @@ class LimitFinder {
   CallerStates& callers() { return callers_; }
   /// `Holder::group` of the callers that have these limits under the rule.
   std::uint64_t group_of(std::uint32_t rule, std::span<const Limit> limits) const;
+
+  /// Calls `visit(id, descriptor's bit)` for the blocks of a request, maybe repeatedly. `applied` is from
+  /// `find`.
+  void for_each_block(const Request& request, const AppliedLimits& applied,
+                      absl::FunctionRef<void(std::uint32_t, std::uint64_t)> visit);
+  bool has_blocks() const { return !blocks_.empty(); }
+  /// If the request is blocked, adds a limit of 0 as the last one, which every front end can explain.
+  void add_block(const Request& request, WallTime wall, AppliedLimits& applied);
 
  private:
   /// A descriptor of the request, with its cost and the arguments of `find`.
@@ -113,6 +122,7 @@ class LimitFinder {
   IndexedRules rules_;
   std::vector<std::unique_ptr<HeldOverride>> runtime_overrides_;  // by id; null if it is free
   std::vector<std::uint32_t> free_ids_;
+  BlockList blocks_;
   std::vector<PeriodSpan> periods_;  // by `CalendarId`, as last computed
   CallerStates callers_;
   bool has_old_peer_ = false;

@@ -108,8 +108,9 @@ CountedDecision Limiter::decide(const Request& request, AppliedLimits& applied, 
 }
 
 CountedDecision Limiter::look(const Request& request, const ClusterState& around,
-                              const CounterTable& counters) {
+                              const CounterTable& counters, WithBlocks blocks) {
   AppliedLimits& applied = find(request, around.wall, counters);
+  if (blocks == WithBlocks::yes) apply_blocks(request, around.wall, applied);
   if (has_seen_estimate_ && request.hits == 0) {
     for (AppliedLimit& limit : applied.all) limit.is_estimated = takes_estimates(*limit.rule);
     last_quarter_.find_overdrafts(applied, around.wall, counters);
@@ -337,6 +338,13 @@ std::span<const Charge> Limiter::settle(const Receipts::YieldsTo& yields_to, con
   leases_.settle(yields_to, around, counters);
   usage_.settle(around, counters);
   return usage_.charges().all();
+}
+
+std::set<std::uint32_t> Limiter::blocks_of(const Request& request, WallTime wall) {
+  std::set<std::uint32_t> ids;
+  finder_.find(request, wall, wall, scratch_);
+  finder_.for_each_block(request, scratch_, [&](std::uint32_t id, std::uint64_t) { ids.insert(id); });
+  return ids;
 }
 
 Bill Limiter::bill(const Request& report, const TokenUsage& usage, WallTime wall) {

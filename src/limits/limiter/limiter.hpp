@@ -22,6 +22,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <set>
 #include <span>
 #include <string_view>
 #include <utility>
@@ -69,6 +70,9 @@ inline bool only_reports(const Request& request) {
 /// `no` is for a request whose end no gateway will report.
 enum class BeginsCall : std::uint8_t { no, yes };
 
+/// Operators see a caller's limits apart from its blocks.
+enum class WithBlocks : bool { no, yes };
+
 class Limiter {
  public:
   /// `counters_max`: as in the options of the counter table; `Guard` needs a row for each of its rows.
@@ -101,7 +105,14 @@ class Limiter {
   bool only_learns() { return finder_.index().only_learns(); }
 
   /// Returns what `decide` would return, but counts nothing.
-  CountedDecision look(const Request& request, const ClusterState& around, const CounterTable& counters);
+  CountedDecision look(const Request& request, const ClusterState& around, const CounterTable& counters,
+                       WithBlocks blocks = WithBlocks::no);
+  /// Call after `find` for the check of a client.
+  void apply_blocks(const Request& request, WallTime wall, AppliedLimits& applied) {
+    if (finder_.has_blocks() && !only_reports(request)) finder_.add_block(request, wall, applied);
+  }
+  /// The ids of the runtime overrides that block this request.
+  std::set<std::uint32_t> blocks_of(const Request& request, WallTime wall);
 
   /// The costs of a report with the money that its tokens cost. Counts nothing. The rules must have prices.
   Bill bill(const Request& report, const TokenUsage& usage, WallTime wall);

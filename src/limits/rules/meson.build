@@ -1,4 +1,5 @@
 rules_sources = files(
+  'block_list.cpp',
   'caller_lists.cpp',
   'duration_text.cpp',
   'match_index.cpp',

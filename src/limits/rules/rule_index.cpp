@@ -110,6 +110,7 @@ void RuleIndex::add_replaces(const RuleSet& set) {
 
 void RuleIndex::count_runtime(const RuleSet& set, const RuntimeOverride& runtime, std::uint32_t id,
                               Counting counting) {
+  if (runtime.kind == RuntimeOverride::Kind::blocking) return;  // see `BlockList`
   const RuntimeOverride* const held = counting == Counting::in ? &runtime : nullptr;
   const bool is_learning = runtime.kind == RuntimeOverride::Kind::learning;
   const bool is_limits = runtime.kind == RuntimeOverride::Kind::limits;

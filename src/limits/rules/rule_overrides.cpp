@@ -27,6 +27,21 @@ bool names_other_key(std::span<const Matcher> match, const Rule& rule) {
   });
 }
 
+/// Runtime overrides have no order, so the pattern with more literal text wins.
+std::uint32_t breadth_of(std::span<const Matcher> match) {
+  std::uint32_t breadth = UINT32_MAX;
+  for (const Matcher& matcher : match) {
+    if (matcher.kind == Matcher::Kind::any) continue;
+    // A value or a network is narrower than any pattern.
+    constexpr std::uint32_t whole_value = 1U << 16U;
+    breadth -= matcher.kind == Matcher::Kind::equal || matcher.network
+                   ? whole_value
+                   : static_cast<std::uint32_t>(
+                         std::ranges::count_if(matcher.text, [](char c) { return c != '*'; }));
+  }
+  return breadth;
+}
+
 }  // namespace
 
 bool Terms::follow(Listed listed, EnforcementSource list) {
@@ -61,7 +76,7 @@ void RuleOverrides::count_runtime(const RuntimeOverride& runtime, std::uint32_t 
   if (runtime.kind != RuntimeOverride::Kind::limits)
     return runtime_overrides_.lists.count(runtime.principal, runtime.match, list_of(runtime), counting);
   count(runtime_overrides_,
-        {.rank = rank(runtime.match, true, 0),
+        {.rank = rank(runtime.match, true, breadth_of(runtime.match)),
          .match = runtime.match,
          .limits = runtime.limits,
          .unlimited = runtime.unlimited,

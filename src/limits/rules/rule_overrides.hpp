@@ -6,8 +6,9 @@
 /// Limits: all overrides that fit are ranked, and the best one that sets limits wins. Overrides that name the
 /// caller completely (an equal value for each key by which the rule distinguishes callers) come before all
 /// others. Within each of these two groups, runtime overrides come before those of the file, more keys before
-/// fewer, smaller networks before larger ones, and then the earlier entry wins. So a caller's name has
-/// priority over a pattern or an application, and a runtime override over the file.
+/// fewer, smaller networks before larger ones, and then the narrower runtime pattern or the earlier entry of
+/// the file wins. So a caller's name has priority over a pattern or an application, and a runtime override
+/// over the file.
 ///
 /// Learning mode: the first of these that sets it decides: runtime lists, the lists in the file, an override
 /// with `learning`, the rule. A caller in both lists is in learning mode, and the contradiction is reported:

@@ -26,12 +26,13 @@ struct RuntimeOverride {
     learning,   ///< learning mode on or off for `rule`, or with an empty name for every rule
     enforcing,  ///< denied even in learning mode of the rule, or with an empty name of any rule
     ignoring,   ///< this caller is never denied
+    blocking,   ///< this caller is always denied, whatever the other kinds say
   };
   Kind kind = Kind::limits;
   std::string rule;  ///< never empty with `limits`
 
   /// The caller that it concerns; empty for `learning`, and for `limits` of the whole rule.
-  std::string principal;       ///< enforcing, ignoring: as `Caller::principal`, empty if `match` is set
+  std::string principal;       ///< of the lists: as `Caller::principal`, empty if `match` is set
   std::vector<Matcher> match;  ///< sorted by key, keys unique
 
   // The value. Two overrides that are equal in all members above are the same override, and the later value
@@ -52,11 +53,18 @@ struct RuntimeOverride {
            });
   }
 
+  /// A temporary raise of the limits must not take away the `at_once` of the caller's plan, nor the reverse.
+  void inherit_from(const RuntimeOverride& permanent) {
+    if (unlimited) return;
+    if (!at_once) at_once = permanent.at_once;
+    if (limits.empty()) limits = permanent.limits;
+  }
+
   friend bool operator==(const RuntimeOverride&, const RuntimeOverride&) = default;
 };
 
-inline constexpr std::array<std::string_view, 4> override_kind_names{"limits", "learning", "enforcing",
-                                                                     "ignoring"};
+inline constexpr std::array<std::string_view, 5> override_kind_names{"limits", "learning", "enforcing",
+                                                                     "ignoring", "blocking"};
 constexpr std::string_view name(RuntimeOverride::Kind kind) {
   return override_kind_names[static_cast<std::size_t>(kind)];
 }

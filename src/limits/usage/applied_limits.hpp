@@ -105,6 +105,7 @@ struct AppliedLimits {
     bool has_strict = false;         ///< a rule has `admission: strict`
     bool has_other_unit = false;     ///< a rule is left out, because the report has no amount for it
     bool has_bans = false;           ///< a rule has `ban`, and the request is no report
+    bool is_blocked = false;         ///< the last limit stands for a block
   } traits;
   LeaseEnd lease_end = LeaseEnd::none;
   Lease lease;  ///< that the request has brought back, if `lease_end` is `ended`

@@ -22,6 +22,7 @@ from test_features import table
 from .verifying import Verifying
 
 callers = [f"caller-{number}" for number in range(10)]
+flooders = ["plain", "strict", "bucket", "ban", "at_once", "failures", "tokens", "delay"]
 far_host, shop_host = 50, 201
 upload = b'--a\r\nContent-Disposition: form-data; name="f"; filename="f"\r\n\r\n' + b"x" * 500_000 + b"\r\n--a--\r\n"
 upload_type = "multipart/form-data; boundary=a"
@@ -148,6 +149,16 @@ class Points(Verifying):
         statuses = [self.post(clients[n % 3], target=f"/{n}").status for n in range(30)]
         self.assertEqual(collections.Counter(statuses), {200: 30})
         self.assertEqual(self.used(callers[0]), {"rate": 30})
+
+    def test_a_block_denies_in_learning_mode_and_counts_nothing(self):
+        self.start_node(rate={"limits": per_year(9), "learning": True, "count_denied": "all"})
+        self.start_gateway(self.asked)
+        caller = (f"{self.caller_key}={callers[0]}", "--server", self.asked.address)
+        self.assertEqual(self.status(), 200)
+        for words, status in ((["add", "--expires", "1h"], 429), (["add"], 429), (["remove"], 200)):
+            self.assertEqual(self.starling("block", *words, *caller).returncode, 0)
+            self.assertEqual((self.status(), self.status(callers[1])), (status, 200), words)
+        self.assertEqual(self.used(callers[0]), {"rate": 2})
 
     def wait_beside_burst(self, flooder):
         """How many seconds other callers need for their answers just after a burst, which is larger than any pool."""

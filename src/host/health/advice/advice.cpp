@@ -254,7 +254,12 @@ void Adviser::on_overrides() {
              "{} override(s) have a limit above {} hits, which the older version on node {} cannot apply; it "
              "keeps the limits that it had. Upgrade that node, or set lower limits.",
              overrides.large, older_nodes_limit_max, *status_.older_peer);
-  if (overrides.detailed != 0 && status_.peer_without_details)
+  const std::size_t blocks = overrides.by_kind[static_cast<std::size_t>(RuntimeOverride::Kind::blocking)];
+  if (blocks != 0 && status_.peer_without_blocks)
+    out_.add("overrides_need_upgrade",
+             "Node {} is too old to apply the {} block(s), so these callers pass there. Upgrade that node.",
+             *status_.peer_without_blocks, blocks);
+  else if (overrides.detailed != 0 && status_.peer_without_details)
     out_.add("overrides_need_upgrade",
              "{} override(s) have `starts_on`, `time_zone`, `burst` or `at_once`. Node {} is too old for "
              "these keys, so it counts "
@@ -331,7 +336,7 @@ void Adviser::on_notes() {
   if (status_.only_learns)
     out_.note("only_learning",
               "All rules are in learning mode: requests are counted, but none is denied, except those of "
-              "callers that are enforced by name. "
+              "callers that are blocked or enforced by name. "
               "`starling learning status` shows where that is set.");
   if (status_.rules_from == "built-in")
     out_.note(

@@ -1,0 +1,45 @@
+#include "admin/override_doubts.hpp"
+
+#include <algorithm>
+#include <array>
+
+#include "rules/network.hpp"
+
+namespace starling::admin {
+namespace {
+
+bool is_padded(std::string_view value) {
+  // With the no-break space, the zero-width space and the byte order mark.
+  constexpr std::array<std::string_view, 4> spaces{" ", "\xC2\xA0", "\xE2\x80\x8B", "\xEF\xBB\xBF"};
+  return std::ranges::any_of(
+      spaces, [&](std::string_view space) { return value.starts_with(space) || value.ends_with(space); });
+}
+
+bool has_several_addresses(std::string_view value) {
+  const std::size_t end = value.find_first_of(",;- ");
+  if (end == std::string_view::npos) return false;
+  return Network::parse_value(value.substr(0, end)).has_value() &&
+         value.find_first_not_of("0123456789abcdefABCDEF.:/,;- ") == std::string_view::npos;
+}
+
+std::string_view doubt_about_value(std::string_view value) {
+  if (value.empty()) return "a value of its match is empty";
+  if (is_padded(value))
+    return "a value begins or ends with a space, so it matches no caller without that space";
+  if (has_several_addresses(value))
+    return "a value is a list or range of addresses, which matches nobody; give each address, or a network "
+           "such as "
+           "192.0.2.0/28, an entry of its own";
+  return {};
+}
+
+}  // namespace
+
+std::string doubt_about_values(const RuntimeOverride& what) {
+  std::string_view doubt = what.principal.empty() ? "" : doubt_about_value(what.principal);
+  for (const Matcher& matcher : what.match)
+    if (doubt.empty() && matcher.kind == Matcher::Kind::equal) doubt = doubt_about_value(matcher.text);
+  return std::string(doubt);
+}
+
+}  // namespace starling::admin

@@ -1,0 +1,72 @@
+#include "cli/views/load_report.hpp"
+
+#include <fmt/format.h>
+
+#include <array>
+
+#include "cli/views/override_view.hpp"
+
+namespace starling::cli {
+namespace {
+
+/// Of each result, so that many additions hide no deletion.
+constexpr std::size_t load_rows_max = 20;
+constexpr std::array listed_results{"added", "changed", "deleted", "kept"};
+
+}  // namespace
+
+bool LoadReport::wants(const std::string& result) {
+  return format_ != Format::table || counts_[result] < load_rows_max;
+}
+
+Json LoadReport::wanted_details() {
+  Json results = Json::array();
+  for (const char* result : listed_results)
+    if (wants(result)) results.push_back(result);
+  return results;
+}
+
+void LoadReport::add(const Json& row) {
+  const auto& result = row.at(1).get_ref<const std::string&>();
+  const auto& note = row.at(2).get_ref<const std::string&>();
+  if (row.size() > 3 && wants(result)) changes_.emplace_back(row[3].dump()).shrink_to_fit();
+  ++counts_[result];
+  if (note.empty()) return;
+  if (format_ == Format::table && warnings_.size() == load_rows_max && !warnings_.contains(note))
+    ++more_warnings_count_;
+  else if (Warning& warning = warnings_[note]; ++warning.count == 1)
+    warning.first_caller = who_of(Json::parse(row[0].get<std::string>()));
+}
+
+void LoadReport::write(PieceWriter& out) {
+  if (format_ == Format::table || format_ == Format::wide) return write_table(out);
+  Json head = {{"dry_run", is_dry_run_}};
+  for (const char* result : {"added", "changed", "deleted", "unchanged", "kept"})
+    head[result] = counts_[result];
+  write_with_list(std::move(head), "changes", changes_, format_, out);
+}
+
+void LoadReport::write_table(PieceWriter& out) {
+  const std::vector<std::string> header{"CHANGE", "RULE", "WHO", "WAS", "NOW"};
+  TableLayout layout;
+  layout.measure(header);
+  for (const std::string& change : changes_) layout.measure(change_cells(Json::parse(change)));
+  if (!changes_.empty()) out.add(layout.line(header));
+  for (const std::string& change : changes_) out.add(layout.line(change_cells(Json::parse(change))));
+  std::size_t count = 0;
+  for (const char* result : listed_results) count += counts_[result];
+  if (changes_.size() < count)
+    out.add(fmt::format("and {} more; -o wide shows all\n", count - changes_.size()));
+  for (const auto& [note, warning] : warnings_)
+    out.add(fmt::format("warning for {}{}: {}\n", warning.first_caller,
+                        warning.count > 1 ? fmt::format(" and {} more", warning.count - 1) : "",
+                        printable(note)));
+  if (more_warnings_count_ > 0)
+    out.add(fmt::format("and {} more warnings; -o wide shows all\n", more_warnings_count_));
+  out.add(fmt::format("{} added, {} changed, {} deleted, {} unchanged{}{}\n", counts_["added"],
+                      counts_["changed"], counts_["deleted"], counts_["unchanged"],
+                      counts_["kept"] > 0 ? fmt::format(", {} kept", counts_["kept"]) : "",
+                      is_dry_run_ ? " (dry run: nothing is applied)" : ""));
+}
+
+}  // namespace starling::cli
