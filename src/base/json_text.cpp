@@ -47,6 +47,11 @@ void append_json_string(std::string& out, std::string_view text) {
 }
 
 void append_json_characters(std::string& out, std::string_view text) {
+  const auto is_plain = [](char c) { return c >= ' ' && c <= '~' && c != '"' && c != '\\'; };
+  std::size_t plain = 0;
+  while (plain < text.size() && is_plain(text[plain])) ++plain;
+  out.append(text.substr(0, plain));
+  text.remove_prefix(plain);
   while (!text.empty()) {
     const std::size_t bytes = utf8_bytes(text);
     if (bytes == 1)

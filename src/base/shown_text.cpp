@@ -5,6 +5,7 @@
 namespace starling {
 
 std::string shown(std::string_view text) {
+  if (text.size() <= shown_bytes_max && is_harmless(text)) return std::string(text);
   // An escape is up to six times as long as its byte.
   constexpr std::size_t escaped_bytes_max = 2 * shown_bytes_max;
   std::string out;

@@ -29,11 +29,16 @@ constexpr std::array disturbing = std::to_array<CodePoints>({{0xA0, 0xA0},
                                                              {0xFFF9, 0xFFFB},
                                                              {0xE0000, 0xE0FFF}});
 
+bool is_printable_ascii(char c) {
+  return c >= ' ' && c <= '~';
+}
+
 /// Splits `text`: calls `harmless` with each longest harmless part, and `other` with each other character.
 template <class Harmless, class Other>
 void for_each_part(std::string_view text, Harmless harmless, Other other) {
   std::size_t begin = 0;
   std::size_t at = 0;
+  while (at < text.size() && is_printable_ascii(text[at])) ++at;
   while (at < text.size()) {
     const Character character = first_character(text.substr(at));
     if (!is_harmless(character)) {
@@ -76,12 +81,10 @@ bool is_harmless(const Character& character) {
 }
 
 bool is_harmless(std::string_view text) {
-  for (std::size_t at = 0; at < text.size();) {
-    const Character character = first_character(text.substr(at));
-    if (!is_harmless(character)) return false;
-    at += character.bytes;
-  }
-  return true;
+  bool has_other = false;
+  for_each_part(
+      text, [](std::string_view) {}, [&](const Character&) { has_other = true; });
+  return !has_other;
 }
 
 void append_visible(std::string& out, std::string_view text) {

@@ -123,6 +123,7 @@ struct Api {
     request.from = {from_afar ? Address::v4(192, 0, 2, 1) : Address::v4(127, 0, 0, 1), 40'000};
     response.clear();
     api.on_request(request, response);
+    if (path == "/v1/overrides/load" && response.status() == 200) return {};  // its answers are text
     const json answer = json::parse(response.body(), nullptr, false);
     REQUIRE_THAT(answer.is_object());
     if (response.status() != 200)
@@ -176,10 +177,14 @@ void try_file(Api& api, std::string text) {
     REQUIRE_THAT(cli::Json::accept(entry));
     list.append(list.empty() ? "" : ",").append(entry);
   }
-  const std::string load = R"({"mode":"sync","set_by":"a","began_ms":0,"details":["added"],"step":)";
-  for (const std::string& head : {std::string("{"), load + R"("check",)", load + R"("set",)"}) {
-    api.ask("PUT", std::string(head).append(R"("dry_run":true,"overrides":[)").append(list).append("]}"), "",
-            false, head == "{" ? "/v1/overrides/batch" : "/v1/overrides/load");
+  api.ask("PUT", R"({"dry_run":true,"overrides":[)" + list + "]}", "", false, "/v1/overrides/batch");
+  REQUIRE_THAT(api.response.status() == 200 || api.response.status() == 400);
+  for (const char* step : {R"("check"})", R"("set"})"}) {
+    std::string body =
+        R"({"mode":"sync","set_by":"a","began_ms":0,"details":["added"],"dry_run":true,"step":)";
+    body += step;
+    for (const std::string_view entry : *entries) body.append("\n").append(entry);
+    api.ask("PUT", body, "", false, "/v1/overrides/load");
     REQUIRE_THAT(api.response.status() == 200 || api.response.status() == 400);
   }
   REQUIRE_THAT(api.admin.digest() == before);

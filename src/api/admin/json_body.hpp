@@ -10,7 +10,9 @@ namespace starling::admin {
 
 using JsonBody = nlohmann::json;
 
-/// Parses the body as one JSON object. Also refuses duplicate keys, which the parser accepts.
+/// Also refuses duplicate keys, which the parser accepts.
+tl::expected<JsonBody, std::string> parse_json(std::string_view body);
+/// The same for a body that must be one object.
 tl::expected<JsonBody, std::string> parse_object(std::string_view body);
 /// A value for an error message.
 std::string found(const JsonBody& value);

@@ -3,7 +3,10 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <bit>
+#include <utility>
 
+#include "base/visible_text.hpp"
 #include "io/loop.hpp"
 
 namespace starling::admin {
@@ -23,47 +26,75 @@ unsigned checked_flags(const OverrideBatch::Entry& entry) {
 /// Equal for duplicates, however they are spelled.
 std::size_t value_hash(const OverrideChange& change) {
   const RuntimeOverride& what = change.what;
-  std::string text =
-      fmt::format("{} {} {} {}", what.unlimited, what.learning, what.at_once.value_or(hits_max),
-                  ms_since_epoch(change.end(WallTime{}).value_or(WallTime{})));
-  for (const Limit& limit : what.limits)
-    text += fmt::format(" {} {} {} {}", limit.requests, limit.window_s, limit.burst, limit.calendar);
-  return std::hash<std::string>()(text);
+  std::size_t hash = 0;
+  const auto add = [&](auto... numbers) {
+    const std::array words{std::uint64_t{hash}, static_cast<std::uint64_t>(numbers)...};
+    const auto bytes = std::bit_cast<std::array<char, sizeof words>>(words);
+    hash = std::hash<std::string_view>()({bytes.data(), bytes.size()});
+  };
+  add(what.unlimited, what.learning, what.at_once.value_or(hits_max),
+      ms_since_epoch(change.end(WallTime{}).value_or(WallTime{})));
+  for (const Limit& limit : what.limits) add(limit.requests, limit.window_s, limit.burst, limit.calendar);
+  return hash;
 }
 
-Json check_step(const JsonBody& items, OverrideBatch& batch) {
-  Json rows = Json::array();
-  for (std::size_t number = 0; number < items.size(); ++number)
-    if (const auto added = batch.add(items[number], number); !added)
-      rows.push_back(Json::array({number, added.error()}));
-  for (const OverrideBatch::Entry& entry : batch.entries())
-    rows.push_back(Json::array(
-        {entry.number, entry.subject->first, checked_flags(entry), value_hash(entry.change), entry.doubt}));
-  return rows;
-}
-
-tl::expected<Json, std::string> set_step(const JsonBody& body, OverrideBatch& batch, const Endpoint& client) {
-  const JsonBody& items = body.at("overrides");
-  const JsonBody& details = body.at("details");
-  for (std::size_t number = 0; number < items.size(); ++number)
-    if (const auto added = batch.add(items[number], number); !added) return tl::unexpected(added.error());
-  batch.plan_deletions();
-  Json rows = Json::array();
-  for (const OverrideBatch::Entry& entry : batch.entries()) {
-    const std::string result(OverrideBatch::result_names[static_cast<std::size_t>(entry.result)]);
-    const std::string notes = batch.notes_of(entry);
-    rows.push_back(Json::array({entry.subject->first, result, notes}));
-    if (std::find(details.begin(), details.end(), result) != details.end())
-      rows.back().push_back(batch.document_of(entry));
+void append_row(std::string& out, std::initializer_list<std::string_view> fields) {
+  for (const std::string_view field : fields) {
+    if (field.find('\t') == std::string_view::npos && field.find('\n') == std::string_view::npos)
+      out += field;
+    else
+      append_visible(out, field);
+    out += '\t';
   }
-  if (body.at("dry_run").get<bool>()) return rows;
-  const auto written = batch.write(client);
-  if (!written) return tl::unexpected(written.error().substr(written.error().find(": ") + 2));
+  out.back() = '\n';
+}
+
+/// A batch has one line at a time, so that its memory stays in the CPU's cache.
+tl::expected<void, std::string> read_line(std::string_view line, OverrideBatch& batch) {
+  batch.clear();
+  while (!line.empty()) {
+    const auto item = parse_json(take_field(line));
+    if (!item) return tl::unexpected(item.error());
+    if (auto added = batch.add(*item, 0); !added) return added;
+  }
+  return {};
+}
+
+std::string check_step(std::string_view lines, OverrideBatch& batch) {
+  std::string rows;
+  for (std::size_t number = 0; !lines.empty(); ++number) {
+    if (const auto read = read_line(take_field(lines, '\n'), batch); !read)
+      append_row(rows, {std::to_string(number), read.error()});
+    for (const OverrideBatch::Entry& entry : batch.entries())
+      append_row(rows, {std::to_string(number), entry.subject->first, std::to_string(checked_flags(entry)),
+                        fmt::format_int(value_hash(entry.change)).c_str(), entry.doubt});
+  }
   return rows;
 }
 
-tl::expected<Json, std::string> list_step(const JsonBody& body, const OverrideBatch::Options& options,
-                                          const AdminService& service) {
+tl::expected<std::string, std::string> set_step(const JsonBody& step, std::string_view lines,
+                                                OverrideBatch& batch, const Endpoint& client) {
+  const auto details = step.at("details").get<std::vector<std::string>>();
+  const bool is_dry_run = step.at("dry_run").get<bool>();
+  std::string rows;
+  while (!lines.empty()) {
+    if (const auto read = read_line(take_field(lines, '\n'), batch); !read)
+      return tl::unexpected(read.error());
+    batch.plan_deletions();
+    for (const OverrideBatch::Entry& entry : batch.entries()) {
+      const std::string_view result = OverrideBatch::result_names[static_cast<std::size_t>(entry.result)];
+      append_row(rows, {entry.subject->first, result, batch.notes_of(entry),
+                        std::ranges::count(details, result) > 0 ? text_of(batch.document_of(entry)) : ""});
+    }
+    if (is_dry_run) continue;
+    if (const auto written = batch.write(client); !written)
+      return tl::unexpected(written.error().substr(written.error().find(": ") + 2));
+  }
+  return rows;
+}
+
+tl::expected<std::string, std::string> list_step(const JsonBody& body, const OverrideBatch::Options& options,
+                                                 const AdminService& service) {
   const auto* kind = std::ranges::find(override_kind_names, body.at("kind").get<std::string>());
   if (kind == override_kind_names.end())
     return tl::unexpected<std::string>("kind: expected a kind of override, found another text");
@@ -75,7 +106,7 @@ tl::expected<Json, std::string> list_step(const JsonBody& body, const OverrideBa
   const auto page = service.overrides(query);
   if (!page)
     return tl::unexpected<std::string>("the list of overrides has changed too much; run the command again");
-  Json rows = Json::array();
+  std::string rows = fmt::format("{}\n", page->next);
   for (const OverrideView& view : page->overrides) {
     const bool may_go = options.mode == OverrideBatch::Mode::prune
                             ? !view.expires_at
@@ -83,36 +114,34 @@ tl::expected<Json, std::string> list_step(const JsonBody& body, const OverrideBa
                                   (!view.lasting.empty() && view.lasting.front().set_by == options.author);
     if (may_go && view.what.rule == rule && ms_since_epoch(view.set_at) <= options.began_ms &&
         !(view.what.match.empty() && view.what.principal.empty()))
-      rows.push_back(subject_json(view.what));
+      append_row(rows, {subject_json(view.what)});
   }
-  return Json{{"rows", std::move(rows)}, {"next", page->next}};
+  return rows;
 }
 
 }  // namespace
 
-tl::expected<Json, std::string> answer_load_step(const http::RequestView& request, AdminService& service,
-                                                 ReadCalendars& calendars) {
-  const auto body = parse_object(request.body);
+tl::expected<std::string, std::string> answer_load_step(const http::RequestView& request,
+                                                        AdminService& service, ReadCalendars& calendars) {
+  std::string_view lines = request.body;
+  const auto body = parse_object(take_field(lines, '\n'));
   if (!body) return tl::unexpected(body.error());
   try {
     using Mode = OverrideBatch::Mode;
     const JsonBody& mode = body->at("mode");
-    if (body->at("step") == "begin") return Json{{"began_ms", ms_since_epoch(Loop::wall())}};
+    const JsonBody& step = body->at("step");
     const OverrideBatch::Options options{.mode = mode == "sync"    ? Mode::sync
                                                  : mode == "prune" ? Mode::prune
                                                                    : Mode::add,
                                          .author = body->at("set_by").get<std::string>(),
-                                         .began_ms = body->at("began_ms").get<std::uint64_t>()};
-    if (body->at("step") == "list") return list_step(*body, options, service);
-    if (body->at("overrides").get_ref<const JsonBody::array_t&>().size() > load_entries_max)
-      return tl::unexpected(fmt::format("overrides: expected at most {}, found more", load_entries_max));
+                                         .began_ms = body->at("began_ms").get<std::uint64_t>(),
+                                         .is_checked = step == "set"};
+    if (step == "list") return list_step(*body, options, service);
+    if (std::cmp_greater(std::ranges::count(lines, '\n'), load_entries_max))
+      return tl::unexpected(fmt::format("expected at most {} lines, found more", load_entries_max));
     OverrideBatch batch(service, calendars, options);
-    auto rows = body->at("step") == "set" ? set_step(*body, batch, request.from)
-                                          : check_step(body->at("overrides"), batch);
-    if (!rows) return rows;
-    Json answer = {{"room", batch.room()}};
-    answer["rows"] = std::move(*rows);
-    return answer;
+    if (step == "begin") return fmt::format("{}\t{}\n", ms_since_epoch(Loop::wall()), batch.room());
+    return step == "set" ? set_step(*body, lines, batch, request.from) : check_step(lines, batch);
   } catch (const JsonBody::exception&) {
     return tl::unexpected<std::string>(
         "expected a step of `starling override load`, found another body; programs use /v1/overrides/batch");

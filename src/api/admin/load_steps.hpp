@@ -1,15 +1,15 @@
 /// Serves `PUT /v1/overrides/load`, the node's part of `starling override load`.
 ///
-/// The command sends the entries of its file unread, so that file and webhook have one reader. The answers
-/// are short lists, because whole documents for 100,000 entries would take most of the time. The steps are:
+/// The command sends the entries of its file unread, so that file and webhook have one reader. The first line
+/// of a request is a JSON object that names the step. Each other line has entries of one subject, with tabs
+/// between them. An answer is lines of fields with tabs, because JSON would take a fifth of the time.
 ///
-/// - `begin` answers the time on the node's clock, which the other steps send back.
-/// - `check` changes nothing. It answers `[number, subject, flags, value, doubt]` or `[number, error]` for
-/// each entry.
-/// - `list` names the subjects of one kind and rule that the mode deletes unless the file has them.
-/// - `set` takes all entries of some subjects, and answers `[subject, result, notes]`. It adds the document
-/// if
-///   `details` lists the result.
+/// - `begin` answers the time on the node's clock, which the other steps send back, and the free room.
+/// - `check` changes nothing. For each entry it answers its line's number, subject, flags, value and doubt;
+///   or the number and an error.
+/// - `list` answers where to go on, and the subjects of a rule that the mode deletes unless the file has
+/// them.
+/// - `set` answers subject, result and notes. It adds the document if `details` lists the result.
 #pragma once
 
 #include "admin/override_batch.hpp"
@@ -30,7 +30,14 @@ struct Checked {
   static constexpr unsigned differs = 64;
 };
 
-tl::expected<Json, std::string> answer_load_step(const http::RequestView& request, AdminService& service,
-                                                 ReadCalendars& calendars);
+/// Removes the first field or line from `rest`, and returns it.
+inline std::string_view take_field(std::string_view& rest, char separator = '\t') {
+  const std::string_view field = rest.substr(0, rest.find(separator));
+  rest.remove_prefix(std::min(field.size() + 1, rest.size()));
+  return field;
+}
+
+tl::expected<std::string, std::string> answer_load_step(const http::RequestView& request,
+                                                        AdminService& service, ReadCalendars& calendars);
 
 }  // namespace starling::admin

@@ -88,6 +88,7 @@ std::string batch_fault(const JsonBody& body) {
 
 std::string subject_json(const RuntimeOverride& what) {
   std::string out = "{";
+  out.reserve(128);
   const auto add = [&](std::string_view key, std::string_view value) {
     append_json_characters(out.append(out.back() == '{' ? "\"" : ",\""), key);
     append_json_characters(out.append("\":\""), value);
@@ -147,20 +148,19 @@ tl::expected<void, std::string> OverrideBatch::add_layer(const JsonBody& item, s
   view->what.limits = change->what.limits;
   view->what.at_once = change->what.at_once;
   const auto subject = subject_of(*change, *view);
-  Entry entry{.number = number,
-              .subject = subject,
-              .change = std::move(*change),
-              .view = std::move(*view),
-              .has_ended = has_ended};
+  Entry& entry = entries_.emplace_back(Entry{.number = number,
+                                             .subject = subject,
+                                             .change = std::move(*change),
+                                             .view = std::move(*view),
+                                             .has_ended = has_ended});
   decide(entry);
   if (entry.result == Result::added || entry.result == Result::changed) {
     // Older nodes refuse details, and these make an entry longer.
-    if (!entry.change.details.empty())
+    if (!entry.change.details.empty() && !options_.is_checked)
       if (const auto checked = service_.preview_override(entry.change); !checked)
         return tl::unexpected(checked.error());
     entry.doubt = doubt_of(entry, item);
   }
-  entries_.push_back(std::move(entry));
   return {};
 }
 
@@ -299,7 +299,8 @@ std::string OverrideBatch::notes_of(const Entry& entry) const {
     if (planned.expires_at && subject.permanent.view) planned.lasting = {*subject.permanent.view};
     notes = warnings_of_setting(entry.change, planned, *rules_, reach_.rule_named(planned.what.rule));
   }
-  notes.insert(notes.begin(), {entry.doubt, entry.note});
+  for (const std::string* first : {&entry.note, &entry.doubt})
+    if (!first->empty()) notes.insert(notes.begin(), *first);
   if (const OverrideView* temporary = hiding(entry))
     notes.push_back(fmt::format("the temporary override of {} applies instead, until {}",
                                 in_quotes(temporary->set_by),

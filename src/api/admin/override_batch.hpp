@@ -37,6 +37,7 @@ class OverrideBatch {
     Mode mode = Mode::add;
     std::optional<std::string> author = {};  ///< instead of the entries' `set_by`
     std::uint64_t began_ms = UINT64_MAX;     ///< subjects that were changed later are left alone
+    bool is_checked = false;                 ///< an earlier batch has accepted the same entries
   };
   /// `kept`: something else stays in force instead. `ended`: the entry has, and changes nothing.
   enum class Result : std::uint8_t { added, changed, deleted, unchanged, kept, ended };
@@ -78,6 +79,10 @@ class OverrideBatch {
   /// Call after the last `add`. Adds an entry for each layer that the mode deletes.
   void plan_deletions();
   tl::expected<void, std::string> write(const Endpoint& client);
+  void clear() {
+    entries_.clear();
+    subjects_.clear();
+  }
 
   const std::deque<Entry>& entries() const { return entries_; }
   /// What its sender must know about an entry; empty if nothing.

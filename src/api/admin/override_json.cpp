@@ -70,7 +70,7 @@ class Reader {
     fail(fmt::format("{}: expected {}, found {}", what, wanted, found(value)));
   }
 
-  void read_member(const std::string& key, const JsonBody& value);
+  void read_member(std::string_view key, const JsonBody& value);
   void read_kind(const JsonBody& value);
   std::string read_text(std::string_view what, const JsonBody& value);
   bool read_flag(std::string_view what, const JsonBody& value);
@@ -109,7 +109,7 @@ tl::expected<OverrideChange, std::string> Reader::read(const JsonBody& document,
   return std::move(change_);
 }
 
-void Reader::read_member(const std::string& key, const JsonBody& value) {
+void Reader::read_member(std::string_view key, const JsonBody& value) {
   RuntimeOverride& what = change_.what;
   // A database writes null for an empty column. Without a rule or a match, an entry would reach too many.
   const bool is_optional = key == "limits" || key == "unlimited" || key == "learning" || key == "at_once" ||
@@ -178,7 +178,7 @@ bool Reader::read_flag(std::string_view what, const JsonBody& value) {
 void Reader::read_match(const JsonBody& value) {
   if (!value.is_object()) return expected("match", R"(an object such as {"principal":"alice"})", value);
   std::vector<Matcher>& match = change_.what.match;
-  for (const auto& [key, text] : value.items()) {
+  for (const auto& [key, text] : value.get_ref<const JsonBody::object_t&>()) {
     if (key.empty() || key.size() > override_text_bytes_max || has_control(key))
       return fail(
           fmt::format("match: a key: expected a text of 1 to {} bytes without control characters, found {}",
@@ -209,7 +209,7 @@ Limit Reader::read_limit(const JsonBody& value) {
     return limit;
   }
   if (is_listed_) compare_amounts(value);
-  for (const auto& [key, member] : value.items()) {
+  for (const auto& [key, member] : value.get_ref<const JsonBody::object_t&>()) {
     if (key == "amount" && value.contains("requests")) continue;  // lists have both
     if (key == "amount" || parse_unit(key)) {
       if (std::exchange(has_requests, true))

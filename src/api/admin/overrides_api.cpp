@@ -167,8 +167,14 @@ void OverridesApi::set_many(const http::RequestView& request, http::Response& re
     return;
   }
   if (!may_write(request, response)) return;
-  const auto answer =
-      (request.path == batch_path ? set_batch : answer_load_step)(request, service_, calendars_);
+  if (request.path == load_path) {
+    if (const auto rows = answer_load_step(request, service_, calendars_))
+      response.set_text(*rows);
+    else
+      response.set_message(400, rows.error());
+    return;
+  }
+  const auto answer = set_batch(request, service_, calendars_);
   if (answer) return set_document(response, *answer);
   response.set_message(400, answer.error());
 }

@@ -62,8 +62,15 @@ tl::expected<std::string, std::string> token_for(const Asking& asking, const htt
   return token.value_or("");
 }
 
+http::ClientOptions sending(std::string_view method, std::string body) {
+  return {.method = std::string(method),
+          .headers = {{"Content-Type", "application/json"}},
+          .body = std::move(body)};
+}
+
+/// With `takes_text`, a successful answer is returned unread, as a JSON string.
 tl::expected<Json, std::string> exchange(const Asking& asking, const std::string& target,
-                                         http::ClientOptions options) {
+                                         http::ClientOptions options, bool takes_text = false) {
   auto url = parse_server(asking.server);
   if (!url) return tl::unexpected(fmt::format("--server: {}", url.error()));
   const auto token = token_for(asking, *url);
@@ -73,6 +80,7 @@ tl::expected<Json, std::string> exchange(const Asking& asking, const std::string
   options.tls = asking.tls;
   const auto answer = http::fetch(*url, options);
   if (!answer) return tl::unexpected(answer.error());
+  if (takes_text && answer->status == 200) return Json(answer->body);
   Json document = parse_shallow_json(answer->body);
   const bool expected_status = answer->status == 200 || answer->status == 429;
   if (!expected_status && document.is_object() && document.contains("message"))
@@ -253,15 +261,14 @@ tl::expected<Json, std::string> ask_patiently(const Asking& asking, const std::s
 
 tl::expected<Json, std::string> tell(const Asking& asking, std::string_view method, const std::string& target,
                                      const Json& body) {
-  return tell_text(asking, method, target, body.dump(-1, ' ', false, Json::error_handler_t::replace));
+  return exchange(asking, target, sending(method, body.dump(-1, ' ', false, Json::error_handler_t::replace)));
 }
 
-tl::expected<Json, std::string> tell_text(const Asking& asking, std::string_view method,
-                                          const std::string& target, std::string body) {
-  http::ClientOptions options{.method = std::string(method),
-                              .headers = {{"Content-Type", "application/json"}},
-                              .body = std::move(body)};
-  return exchange(asking, target, std::move(options));
+tl::expected<std::string, std::string> tell_text(const Asking& asking, std::string_view method,
+                                                 const std::string& target, std::string body) {
+  return exchange(asking, target, sending(method, std::move(body)), true).map([](const Json& answer) {
+    return answer.is_string() ? answer.get<std::string>() : answer.dump();
+  });
 }
 
 bool is_refused_write(std::string_view error) {

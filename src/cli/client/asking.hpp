@@ -64,9 +64,9 @@ tl::expected<Json, std::string> ask_patiently(const Asking& asking, const std::s
 /// Changes something on the node: `method` is PUT or DELETE. Returns the same as `ask`.
 tl::expected<Json, std::string> tell(const Asking& asking, std::string_view method, const std::string& target,
                                      const Json& body);
-/// The same with a body that is JSON already.
-tl::expected<Json, std::string> tell_text(const Asking& asking, std::string_view method,
-                                          const std::string& target, std::string body);
+/// The same with a body and an answer that stay text.
+tl::expected<std::string, std::string> tell_text(const Asking& asking, std::string_view method,
+                                                 const std::string& target, std::string body);
 /// True for an error of `tell` that says that this client may not write.
 bool is_refused_write(std::string_view error);
 

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <bit>
+#include <charconv>
 #include <map>
 #include <memory>
 #include <span>
@@ -38,10 +39,19 @@ struct LoadCall {
 };
 
 using admin::Checked;
+using admin::take_field;
 
 constexpr std::size_t load_mistakes_max = 20;
 constexpr std::size_t load_entry_bytes_max = admin::override_body_bytes_max / 8;
 constexpr unsigned both_layers = Checked::permanent | Checked::temporary;
+
+/// 0 if the field has none.
+std::uint64_t take_number(std::string_view& row, char separator = '\t') {
+  const std::string_view field = take_field(row, separator);
+  std::uint64_t number = 0;
+  std::from_chars(field.data(), field.data() + field.size(), number);
+  return number;
+}
 
 /// Leads a node through the steps of `admin/load_steps.hpp`. Its functions throw `Json::exception` if an
 /// answer has another form.
@@ -66,17 +76,17 @@ class OverrideLoad {
   };
   using Subjects = std::unordered_map<std::string, Subject>;
 
-  tl::expected<Json, std::string> ask_step(Json step, std::string_view entries = {}) const;
+  tl::expected<std::string, std::string> ask_step(Json step, std::string_view entries = {}) const;
   /// Checks some entries from `next` on, and moves it behind them.
   Outcome check_some(std::size_t& next);
-  void note(std::size_t number, const Json& row);
+  void note(std::size_t number, std::string_view row);
   void note_mistake(std::size_t number, std::string_view text);
   Subject& subject_named(const std::string& name);
   Outcome find_missing(const std::string& group, std::size_t kept_count);
   bool needs_step(const Subject& subject) const;
 
   const LoadCall& call_;
-  std::int64_t began_ms_ = 0;
+  std::uint64_t began_ms_ = 0;
   std::span<const std::string_view> file_;
   Subjects subjects_;
   std::vector<const Subjects::value_type*> in_order_;
@@ -88,13 +98,12 @@ class OverrideLoad {
   ProgressBar progress_;
 };
 
-tl::expected<Json, std::string> OverrideLoad::ask_step(Json step, std::string_view entries) const {
+tl::expected<std::string, std::string> OverrideLoad::ask_step(Json step, std::string_view entries) const {
   step["mode"] = call_.syncs ? "sync" : call_.prunes ? "prune" : "add";
   step["set_by"] = call_.as;
   step["began_ms"] = began_ms_;
   std::string body = step.dump(-1, ' ', false, Json::error_handler_t::replace);
-  body.pop_back();
-  body.append(R"(,"overrides":[)").append(entries.substr(entries.empty() ? 0 : 1)).append("]}");
+  body.append(entries);
   auto answer = tell_text(call_.asking, "PUT", "/v1/overrides/load", std::move(body));
   if (answer || answer.error().find(" answered 404") == std::string::npos) return answer;
   return tl::unexpected(
@@ -115,12 +124,13 @@ OverrideLoad::Subject& OverrideLoad::subject_named(const std::string& name) {
   return item->second;
 }
 
-void OverrideLoad::note(std::size_t number, const Json& row) {
-  const auto& name = row.at(1).get_ref<const std::string&>();
-  if (row.size() == 2) return note_mistake(number, name);
-  const auto flags = row.at(2).get<unsigned>();
-  if (const auto& doubt = row.at(4).get_ref<const std::string&>(); !doubt.empty() && !call_.is_forced)
-    note_mistake(number, doubt + "; correct the entry, or add --force");
+void OverrideLoad::note(std::size_t number, std::string_view row) {
+  const std::string name(take_field(row));
+  if (row.empty()) return note_mistake(number, name);
+  const auto flags = static_cast<unsigned>(take_number(row));
+  const std::uint64_t value = take_number(row);
+  if (!row.empty() && !call_.is_forced)
+    note_mistake(number, fmt::format("{}; correct the entry, or add --force", row));
   Subject& subject = subject_named(name);
   const bool is_first = (subject.flags & both_layers) == 0;
   const bool has_ended = (flags & both_layers) == 0;
@@ -132,7 +142,6 @@ void OverrideLoad::note(std::size_t number, const Json& row) {
   }
   if (has_ended) return;
   const std::size_t layer = (flags & Checked::temporary) != 0 ? 1 : 0;
-  const auto value = row.at(3).get<std::uint64_t>();
   if (subject.numbers[layer] == 0)
     std::tie(subject.numbers[layer], subject.values[layer]) = std::pair(number, value);
   else if (subject.values[layer] != value)
@@ -149,15 +158,14 @@ OverrideLoad::Outcome OverrideLoad::check_some(std::size_t& next) {
        ++next) {
     const bool fits = file_[next].size() <= load_entry_bytes_max;
     if (!fits) note_mistake(next + 1, "expected a few hundred bytes, found far more");
-    entries.append(",").append(fits ? file_[next] : "null");
+    entries.append("\n").append(fits ? file_[next] : "null");
   }
   const auto answer = ask_step({{"step", "check"}}, entries);
-  if (!answer && answer.error().find(" answered 400") != std::string::npos)
-    return tl::unexpected(fmt::format("entries {} to {}: {}", first + 1, next, answer.error()));
   if (!answer) return tl::unexpected(answer.error());
-  room_ = answer->at("room").get<std::size_t>();
-  for (const Json& row : answer->at("rows"))
-    note(first + std::min(row.at(0).get<std::size_t>(), next - first - 1) + 1, row);
+  for (std::string_view rows = *answer; !rows.empty();) {
+    const std::size_t line = std::min<std::size_t>(take_number(rows), next - first - 1);
+    note(first + line + 1, take_field(rows, '\n'));
+  }
   return {};
 }
 
@@ -169,12 +177,13 @@ OverrideLoad::Outcome OverrideLoad::find_missing(const std::string& group, std::
        ++pages_count) {
     const auto page = ask_step(step);
     if (!page) return tl::unexpected(page.error());
-    for (const Json& name : page->at("rows")) {
-      Subject& subject = subject_named(name.get_ref<const std::string&>());
+    std::string_view rows = *page;
+    step["after"] = take_number(rows, '\n');
+    while (!rows.empty()) {
+      Subject& subject = subject_named(std::string(take_field(rows, '\n')));
       subject.flags |= Checked::exists;
       if ((subject.flags & both_layers) == 0) ++count;
     }
-    step["after"] = page->at("next");
   }
   missing_count_ += count;
   if (count <= kept_count || call_.is_forced) return {};
@@ -186,9 +195,14 @@ OverrideLoad::Outcome OverrideLoad::find_missing(const std::string& group, std::
 }
 
 OverrideLoad::Outcome OverrideLoad::begin() {
-  return ask_step({{"step", "begin"}}).map([this](const Json& answer) {
-    began_ms_ = number_of(answer, "began_ms");
-  });
+  const auto answer = ask_step({{"step", "begin"}});
+  if (!answer) return tl::unexpected(answer.error());
+  std::string_view row = *answer;
+  began_ms_ = take_number(row);
+  room_ = take_number(row);
+  if (began_ms_ != 0) return {};
+  return tl::unexpected(
+      fmt::format("{} answered without its time; is it the admin port of a node?", call_.asking.server));
 }
 
 OverrideLoad::Outcome OverrideLoad::plan(std::span<const std::string_view> file) {
@@ -237,15 +251,16 @@ OverrideLoad::Outcome OverrideLoad::apply(LoadReport& report) {
         continue;
       }
       count += std::max<std::size_t>(layers_count, 1);
-      if (layers_count == 0) entries.append(R"(,{"expires":"2000-01-01",)").append(name, 1);
+      entries += '\n';
+      if (layers_count == 0) entries.append(R"({"expires":"2000-01-01",)").append(name, 1);
       const auto [permanent, temporary] = subject.numbers;
-      if (permanent != 0) entries.append(",").append(file_[permanent - 1]);
-      if (temporary != 0 && temporary != permanent) entries.append(",").append(file_[temporary - 1]);
+      if (permanent != 0) entries.append(file_[permanent - 1]).append("\t");
+      if (temporary != 0 && temporary != permanent) entries.append(file_[temporary - 1]);
     }
     const auto answer = ask_step(
         {{"step", "set"}, {"dry_run", call_.is_dry_run}, {"details", report.wanted_details()}}, entries);
     if (!answer) return tl::unexpected(answer.error());
-    for (const Json& row : answer->at("rows")) report.add(row);
+    for (std::string_view rows = *answer; !rows.empty();) report.add(take_field(rows, '\n'));
     progress_.show(0.5 + 0.5 * static_cast<double>(next) / static_cast<double>(in_order_.size()));
   }
   return {};
@@ -262,6 +277,9 @@ OverrideLoad::Outcome load_file(const LoadCall& call, LoadReport& report) {
   };
   const auto file = split_override_file(*text);
   if (!file) return unchanged(file.error());
+  // They separate entries in a request. In valid JSON, they mean the same as spaces.
+  std::ranges::replace_if(
+      *text, [](char c) { return c == '\n' || c == '\t'; }, ' ');
   if (!begun) return unchanged(begun.error());
   try {
     if (const auto planned = load.plan(*file); !planned) return unchanged(planned.error());

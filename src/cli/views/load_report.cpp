@@ -4,6 +4,8 @@
 
 #include <array>
 
+#include "admin/load_steps.hpp"
+#include "cli/client/asking.hpp"
 #include "cli/views/override_view.hpp"
 
 namespace starling::cli {
@@ -26,16 +28,18 @@ Json LoadReport::wanted_details() {
   return results;
 }
 
-void LoadReport::add(const Json& row) {
-  const auto& result = row.at(1).get_ref<const std::string&>();
-  const auto& note = row.at(2).get_ref<const std::string&>();
-  if (row.size() > 3 && wants(result)) changes_.emplace_back(row[3].dump()).shrink_to_fit();
+void LoadReport::add(std::string_view row) {
+  const std::string_view subject = admin::take_field(row);
+  const std::string result(admin::take_field(row));
+  const std::string note(admin::take_field(row));
+  if (!row.empty() && wants(result) && parse_shallow_json(std::string(row)).is_object())
+    changes_.emplace_back(row);
   ++counts_[result];
   if (note.empty()) return;
   if (format_ == Format::table && warnings_.size() == load_rows_max && !warnings_.contains(note))
     ++more_warnings_count_;
   else if (Warning& warning = warnings_[note]; ++warning.count == 1)
-    warning.first_caller = who_of(Json::parse(row[0].get<std::string>()));
+    warning.first_caller = who_of(Json::parse(subject));
 }
 
 void LoadReport::write(PieceWriter& out) {

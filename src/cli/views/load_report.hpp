@@ -16,7 +16,7 @@ class LoadReport {
   /// The results of which it needs more documents.
   Json wanted_details();
   /// A row of the step `set` (`admin/load_steps.hpp`).
-  void add(const Json& row);
+  void add(std::string_view row);
   void add_unchanged(std::size_t count) { counts_["unchanged"] += count; }
   void write(PieceWriter& out);
 

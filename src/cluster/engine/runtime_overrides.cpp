@@ -79,13 +79,15 @@ void RuntimeOverrides::on_change(Shared& shared, OverrideTable::Place place, Ove
 RuntimeOverrides::Draft RuntimeOverrides::draft(const RuntimeOverride& what,
                                                 std::optional<WallTime> expires_at, std::string_view set_by,
                                                 WallTime wall) const {
-  const RuntimeOverride stored =
+  RuntimeOverride stored =
       with_first_name(membership_.peer_without(wire::Feature::secrets) != nullptr && !names_fingerprint(what)
                           ? what
                           : stored_form(what, secrets_),
                       secrets_);
-  OverrideEntry entry{
-      .what = stored, .expires_at = expires_at, .set_by = std::string(set_by), .set_on = node_name_};
+  OverrideEntry entry{.what = std::move(stored),
+                      .expires_at = expires_at,
+                      .set_by = std::string(set_by),
+                      .set_on = node_name_};
   std::vector<RuntimeOverride> twins = twins_of(what, overrides_.table, secrets_);
   std::vector<OverrideView> replaced;
   for (OverrideEntry& layer : layers_in_force(twins, overrides_.table, wall)) {
@@ -119,7 +121,7 @@ Result<OverrideView> RuntimeOverrides::set(const RuntimeOverride& what, std::opt
                                            std::string_view set_by, Instant now, WallTime wall,
                                            Effects& effects) {
   auto [entry, twins, replaced] = draft(what, expires_at, set_by, wall);
-  const RuntimeOverride stored = entry.what;
+  const RuntimeOverride& stored = entry.what;
   auto set = overrides_.table.set(entry, wall);
   if (!set) return tl::unexpected(set.error());
   bool had_twins = false;
@@ -127,7 +129,7 @@ Result<OverrideView> RuntimeOverrides::set(const RuntimeOverride& what, std::opt
     if (!same_subject(twin, stored) && clear_form(twin, set_by, now, wall, effects) != nullptr)
       had_twins = true;
   // Twins are one entry in a saved file, so this one needs a later stamp than their tombstones.
-  if (had_twins) set = overrides_.table.set(std::move(entry), wall);
+  if (had_twins) set = overrides_.table.set(entry, wall);
   if (!set) return tl::unexpected(set.error());
   OverrideView view = shown_form(**set, secrets_);
   view.replaced = std::move(replaced);

@@ -61,11 +61,10 @@ bool is_twin(const RuntimeOverride& subject, const RuntimeOverride& other) {
 std::vector<RuntimeOverride> twins_of_same_name(const RuntimeOverride& subject, const OverrideTable& table) {
   std::vector<RuntimeOverride> twins;
   if (subject.principal.empty() && subject.match.empty()) return {subject};
-  const RuntimeOverride bare = applied_form(subject);
-  const std::vector<Fingerprint> values = OverrideCatalog::values_of(bare);
+  const std::vector<Fingerprint> values = OverrideCatalog::values_of(subject);  // a guard has no value
   for (OverrideTable::Place place = 0; (place = table.catalog().next_naming(values, place)) != 0;)
     if (const RuntimeOverride& other = table.find(place)->what;
-        same_subject(subject, other) || is_twin(bare, other))
+        same_subject(subject, other) || is_twin(applied_form(subject), other))
       twins.push_back(other);
   return twins;
 }

@@ -1,6 +1,7 @@
 #include "overrides/override_entry.hpp"
 
 #include <algorithm>
+#include <array>
 #include <span>
 #include <tuple>
 
@@ -38,8 +39,11 @@ Matcher heard(const wire::OverrideMatch& match) {
 /// The bytes to be hashed. Lengths precede texts and lists, so that different contents give different bytes.
 class Written {
  public:
+  Written() { bytes_.reserve(256); }
   Written& number(std::uint64_t value) {
-    for (int i = 0; i < 8; ++i) bytes_.push_back(static_cast<char>(value >> (8 * i)));
+    std::array<char, 8> bytes{};
+    for (std::size_t i = 0; i < bytes.size(); ++i) bytes[i] = static_cast<char>(value >> (8 * i));
+    bytes_.append(bytes.data(), bytes.size());
     return *this;
   }
   Written& text(std::string_view value) {

@@ -4,6 +4,7 @@
 
 #include <array>
 #include <iterator>
+#include <utility>
 
 #include "base/format.hpp"
 #include "base/visible_text.hpp"
@@ -14,7 +15,12 @@ namespace {
 void append_time(std::string& out, WallTime at) {
   const auto ms = ms_since_epoch(at);
   const auto seconds = static_cast<std::time_t>(ms / 1000);
-  fmt::format_to(std::back_inserter(out), "{:%Y-%m-%dT%H:%M:%S}.{:03}Z", fmt::gmtime(seconds), ms % 1000);
+  thread_local std::pair<std::uint64_t, std::array<char, 40>> last{UINT64_MAX,
+                                                                   {}};  // a load logs many lines at once
+  if (std::exchange(last.first, ms) != ms)
+    *fmt::format_to(last.second.data(), "{:%Y-%m-%dT%H:%M:%S}.{:03}Z", fmt::gmtime(seconds), ms % 1000) =
+        '\0';
+  out += last.second.data();
 }
 
 /// True if the value needs no quotes in `key=value`.

@@ -148,6 +148,11 @@ void LogWriter::run(const std::shared_ptr<Shared>& shared) {
       shared->wake.wait(lock, has_work);
     if (shared->lines.empty() && shared->lost_unreported == 0) break;
     if (!shared->write_batch(lock) && shared->is_closing && shared->lines.empty()) break;
+    if (!shared->lines.empty() || shared->is_closing) continue;
+    // To be woken for each line of a burst would cost more than to write it.
+    lock.unlock();
+    std::this_thread::sleep_for(std::chrono::milliseconds(2));
+    lock.lock();
   }
   shared->has_ended = true;
   shared->ended.notify_all();
@@ -160,6 +165,7 @@ LogWriter::LogWriter(Options options) : shared_(std::make_shared<Shared>(std::mo
 
 void LogWriter::take(const LogRecord& record) {
   std::string line;
+  line.reserve(200);
   shared_->format(line, record);
   {
     const std::lock_guard lock(shared_->mutex);

@@ -45,6 +45,7 @@ class Pod:
             self._make_containers(folder, sandbox, mounts)
             self.deleted.wait(start_s)
             while not self.deleted.is_set() and not self._is_finished():
+                volumes.refresh_secrets(self._machine.server, self._manifest, mounts)
                 self._step()
                 self._report(sandbox.address, "Running" if any(each.started for each in self._main) else "Pending")
                 self.deleted.wait(1 if self._ready_since[0] else 0.25)  # no probe has a period below 1 s

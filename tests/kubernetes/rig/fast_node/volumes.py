@@ -1,6 +1,7 @@
 """The folders behind a pod's volumes."""
 
 import base64
+import contextlib
 import os
 import pathlib
 
@@ -30,6 +31,17 @@ def prepare(server: api.Server, pod: api.Object, folder: pathlib.Path, disks: pa
             _fill(path, source, secret(server, pod, source["secretName"]), group)
         paths[volume["name"]] = path
     return paths
+
+
+def refresh_secrets(server: api.Server, pod: api.Object, paths: dict[str, pathlib.Path]) -> None:
+    """The kubelet passes a changed Secret on to a running pod."""
+    for volume in pod["spec"].get("volumes", []):
+        if "secret" in volume:
+            with contextlib.suppress(NotYet):
+                for key, data in secret(server, pod, volume["secret"]["secretName"]).items():
+                    file = paths[volume["name"]] / key
+                    if file.exists() and file.read_bytes() != data:
+                        file.write_bytes(data)
 
 
 def secret(server: api.Server, pod: api.Object, name: str) -> dict[str, bytes]:
