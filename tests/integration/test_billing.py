@@ -21,7 +21,14 @@ later, earlier = int(time.time()) + 86400, int(time.time()) - 86400
 
 def plan(customer, amount, **more):
     limits = [{"requests": amount, "per": "year"}]
-    return {"kind": "limits", "rule": "plan", "match": {"customer": customer}, "limits": limits, "set_by": "billing", **more}
+    return {
+        "kind": "limits",
+        "rule": "plan",
+        "match": {"customer": customer},
+        "limits": limits,
+        "set_by": "billing",
+        **more,
+    }
 
 
 class Case(ClusterCase):
@@ -88,6 +95,15 @@ class Blocks(Case):
                 self.do(f"block remove {caller}")
                 self.assertIsNone(self.reason(**blocked))
 
+    def test_no_load_lifts_the_block_of_another_author(self):
+        self.do("block add customer=a --as fraud")
+        feed = [{"kind": "blocking", "match": {"customer": name}} for name in "abcd"]
+        for flag in ("--sync", "--prune"):
+            self.load(feed, flag)
+            self.load([feed[0] | {"expires": earlier}, *feed[2:]], flag)
+            self.assertEqual([self.reason(customer=name) for name in "abc"], ["blocked", None, "blocked"])
+        self.assertIsNone(self.asked.check(customer="a").headers["Retry-After"])
+
     def test_a_block_that_would_reach_nobody_is_refused(self):
         for value in ("192.0.2.9,192.0.2.10", "192.0.2.50-192.0.2.60"):
             self.assertIn("list or range", self.do(f"block add ip={value}", 1))
@@ -104,6 +120,14 @@ class Answers(Case):
         self.assertEqual((self.limit("a"), self.limit("b")), (3000, 5000))
         self.assertIn('override of "support" applies instead', self.load([plan("a", 6000)]))
         self.assertIn("0 changed, 0 deleted, 4 unchanged", self.load(self.do("override list -o json")))
+
+    def test_an_entry_that_is_not_stored_says_so_and_ends_no_plan(self):
+        self.hook(plan("a", 2000))
+        self.do("override set --rule plan customer=a --limit 3000/year --expires 1d --as support")
+        self.assertIn("not stored", self.hook(plan("a", 2000, expires=later), sync=True)["overrides"][0]["note"])
+        self.do("override delete --rule plan customer=a")
+        self.assertEqual(self.limit("a"), 2000)
+        self.assertIn("all callers", self.hook(plan("*", 1))["overrides"][0]["note"])
 
     def test_the_narrower_pattern_wins(self):
         self.hook(plan("*", 1), plan("eu-*", 2), plan("eu-de-*", 3), plan("eu-de-*-test", 4))
@@ -131,6 +155,7 @@ class Loads(Case):
             "space": plan("b\xa0", 1),
             "zone": plan("c", 1, expires="2099-01-01 09:00:00"),
             "Unix time in seconds": plan("d", 1, expires=later * 1000),
+            "real time": plan("f", 1, expires="0001-01-01T00:00:00Z"),
             "whole number": plan("e", 1.5),
             "entry 1 too": plan("good", 2),
         }
@@ -139,6 +164,10 @@ class Loads(Case):
             self.assertIn(words, line)
         self.assertEqual(len(self.load([plan(number, -1) for number in range(500)], code=1).splitlines()), 21)
         self.assertIn("psql -At", self.load(" plan \n------\n {}\n(1 row)\n", code=1))
+        self.assertIn("psql -At", self.load("{}\n{}\n(2 rows)\n", code=1))
+        for text in ('{"kind": 1, "kind": 2}', '{"match": {"a": ":", "a": "\\":"}}'):
+            self.assertIn("entry 1", said := self.load(text, code=1))
+            self.assertIn("duplicate key", said)
         self.assertIn("CSV", self.load("customer,requests\na,1\n", code=1))
         self.assertIn("all callers", self.hook(plan("a", 1, match={}), sync=True)["message"])
         self.assertEqual(self.do("override list"), "no overrides\n")

@@ -8,7 +8,15 @@ import signal
 import socket
 import subprocess
 
-from harness import ADMIN_PORT, HTTP_PORT, ClusterCase, binary, main, request, wait_until
+from harness import (
+    ADMIN_PORT,
+    HTTP_PORT,
+    ClusterCase,
+    binary,
+    main,
+    request,
+    wait_until,
+)
 
 
 class Records(ClusterCase):
@@ -66,6 +74,23 @@ class Records(ClusterCase):
                 self.assertEqual(len(command.stdout.readlines()), count + 1)
         self.assert_memory_below((peaks_kib[1] - peaks_kib[0]) * 1024 / 60_000, 200)
 
+    def test_a_bill_is_incomplete_before_a_neighbor_was_met_and_while_one_has_other_keys(self):
+        settings = {"neighborhood_host": f"{self.subnet.host(1)},{self.subnet.host(2)}", "join_timeout": "100ms"}
+        first = self.start(**settings)
+
+        def wait_for_code(code):
+            wait_until(
+                f"exit code {code}", lambda: self.starling("usage", "--server", first.address).returncode == code
+            )
+
+        wait_for_code(3)
+        second = self.start(2, **settings)
+        wait_for_code(0)
+        second.terminate()
+        wait_for_code(0)
+        self.start(2, key_file=self.rules("MDEyMzQ1Njc4OWFiY2RlZmdoaWprbG1ub3BxcnN0dXY=", "key"), **settings)
+        wait_for_code(3)
+
     def test_a_stop_fails_only_if_neither_a_file_nor_a_peer_has_the_records(self):
         nodes = self.cluster(2, config=self.config, state_dir=self.state)
         self.assertEqual(self.set_plan(nodes[0], "a"), 200)
@@ -106,7 +131,9 @@ class Records(ClusterCase):
     def test_config_diff_knows_the_settings_that_lose_counts(self):
         losing = ("cluster: other", "address-keys: customer", "client-prefix-v6: 56", "max-counters: 5000")
         for setting in (*losing, "cluster: starling", "max-counters: 2000000"):
-            done = self.starling("config", "diff", self.config, self.rules(f"{self.text}settings: {{{setting}}}", "b.yaml"))
+            done = self.starling(
+                "config", "diff", self.config, self.rules(f"{self.text}settings: {{{setting}}}", "b.yaml")
+            )
             self.assertEqual(done.returncode, 3 * (setting in losing), setting + done.stderr)
 
 

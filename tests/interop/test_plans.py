@@ -111,7 +111,9 @@ class Plans(ModuleCase):
         for number, node in enumerate(self.nodes, 1):
             self.gateway(node, number)
         first, second, third = self.nodes
-        self.rules(printed("plans", "Set a plan from a webhook", "sh").replace("127.0.0.1", first.address), "send-plan.sh")
+        self.rules(
+            printed("plans", "Set a plan from a webhook", "sh").replace("127.0.0.1", first.address), "send-plan.sh"
+        )
         self.follow("Set a plan from a webhook", first)
         self.wait_quota(300, 0)
         self.assertEqual((self.requests(1, 300), self.requests(1, 1)), ({200}, {429}))

@@ -17,7 +17,12 @@ def _new_key() -> str:
 
 
 def _put(site: Installation, name: str, *lines: str) -> None:
-    secret = {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": name}, "stringData": {"keys": "\n".join(lines)}}
+    secret = {
+        "apiVersion": "v1",
+        "kind": "Secret",
+        "metadata": {"name": name},
+        "stringData": {"keys": "\n".join(lines)},
+    }
     site.namespace.kubectl("apply", "-f", "-", text=json.dumps(secret))
 
 

@@ -108,10 +108,11 @@ tl::expected<std::string, std::string> list_step(const JsonBody& body, const Ove
     return tl::unexpected<std::string>("the list of overrides has changed too much; run the command again");
   std::string rows = fmt::format("{}\n", page->next);
   for (const OverrideView& view : page->overrides) {
-    const bool may_go = options.mode == OverrideBatch::Mode::prune
-                            ? !view.expires_at
-                            : view.set_by == options.author ||
-                                  (!view.lasting.empty() && view.lasting.front().set_by == options.author);
+    const bool may_go =
+        options.mode == OverrideBatch::Mode::prune && query.kind != RuntimeOverride::Kind::blocking
+            ? !view.expires_at
+            : view.set_by == options.author ||
+                  (!view.lasting.empty() && view.lasting.front().set_by == options.author);
     if (may_go && view.what.rule == rule && ms_since_epoch(view.set_at) <= options.began_ms &&
         !(view.what.match.empty() && view.what.principal.empty()))
       append_row(rows, {subject_json(view.what)});

@@ -40,6 +40,10 @@ bool has_same_value(const OverrideView& one, const OverrideView& other,
   return value_of(one) == value_of(other);
 }
 
+bool is_block(const OverrideView& view) {
+  return view.what.kind == RuntimeOverride::Kind::blocking;
+}
+
 bool denies_all(const RuntimeOverride& what) {
   return what.kind == RuntimeOverride::Kind::blocking ||
          std::ranges::count(what.limits, Hits{0}, &Limit::requests) > 0;
@@ -188,12 +192,17 @@ void OverrideBatch::decide(Entry& entry) const {
   Layer& layer = is_temporary ? subject.temporary : subject.permanent;
   layer.is_named = true;
   const bool is_foreign = layer.view && layer.view->set_by != subject.author;
+  if (is_foreign && is_block(entry.view) && !is_temporary)
+    return;  // it stays its author's, who alone lifts it
   // An author must own a plan to end it later.
   const bool takes_over = is_foreign && options_.mode == Mode::sync;
   if (layer.view && has_same_value(*layer.view, entry.view, subject) && (is_temporary || !takes_over)) return;
   if (subject.is_newer || (is_temporary && is_foreign && (takes_over || denies_all(layer.view->what)))) {
     entry.result = Result::kept;
-    if (subject.is_newer) entry.note = "it was changed after the load began, and stays as it is";
+    entry.note = subject.is_newer ? "it was changed after the load began, and stays as it is"
+                                  : "it is not stored, so send it again later";
+    // Otherwise the caller would have no plan at all when the other override ends.
+    subject.permanent.is_named = true;
     return;
   }
   if (takes_over)
@@ -228,6 +237,7 @@ void OverrideBatch::plan_deletions() {
                             ? subject.has_layer_of_author(is_temporary)
                             : options_.mode == Mode::prune && has_ended && !subject.temporary.view;
       if (!goes || !layer.view || layer.is_named) continue;
+      if (is_block(*layer.view) && !subject.has_layer_of_author(is_temporary)) continue;
       layer.is_changed = true;
       Entry& deleted = entries_.emplace_back(Entry{.number = entry.number,
                                                    .subject = entry.subject,
@@ -298,6 +308,8 @@ std::string OverrideBatch::notes_of(const Entry& entry) const {
     if (entry.former) planned.replaced = {*entry.former};
     if (planned.expires_at && subject.permanent.view) planned.lasting = {*subject.permanent.view};
     notes = warnings_of_setting(entry.change, planned, *rules_, reach_.rule_named(planned.what.rule));
+    if (planned.what.match.size() == 1 && planned.what.match.front().kind == Matcher::Kind::any)
+      notes.emplace_back("its value is *, so it applies to all callers");
   }
   for (const std::string* first : {&entry.note, &entry.doubt})
     if (!first->empty()) notes.insert(notes.begin(), *first);

@@ -298,6 +298,8 @@ void Reader::read_expires(const JsonBody& value) {
   std::string text = value.is_string() ? value.get<std::string>() : "";
   constexpr std::size_t date_size = sizeof "2027-01-17" - 1;
   if (text.size() > date_size && text[date_size] == ' ') text[date_size] = 'T';  // as SQL writes it
+  // Go and .NET write this for a time that is not set. As an end, it would cancel the plan.
+  if (text.starts_with("0001-")) return expected("expires", "a real time, or null for no end", value);
   change_.expires_at = parse_date(text);
   if (change_.expires_at) return;
   if (parse_date(text + "Z"))

@@ -149,7 +149,11 @@ std::string OverrideReach::caller_obstacle(const RuntimeOverride& what, const Ru
                      in_quotes(rule->name))
                : "no rule of this node has a key with `*`, so none distinguishes principals; use match "
                  "instead";
-  return rule != nullptr ? misfit(what.match, *rule) : "";
+  if (rule == nullptr) return {};
+  std::vector<Matcher> match = what.match;
+  for (Matcher& matcher : match)  // a block is also compared with the value as it is sent
+    if (what.kind == Kind::blocking && rule->ignores_case(matcher.key)) matcher = matcher.in_lower_case();
+  return misfit(match, *rule);
 }
 
 std::string OverrideReach::contradiction(const RuntimeOverride& what) const {

@@ -66,6 +66,23 @@ void add_file_gaps(const NodeStatus& status, std::set<UsageGap>& gaps) {
   }
 }
 
+/// A neighbor with other keys counts by itself. A node that has met none of its neighbors has only its own
+/// file.
+bool misses_neighbors(const NodeStatus& status) {
+  return std::ranges::any_of(status.peers, [&](const PeerView& peer) {
+    const auto has_other_keys = [&](const RefusedSender& sender) {
+      return sender.from == peer.heartbeat.address &&
+             (sender.reason == ErrorCode::unknown_key || sender.reason == ErrorCode::sealed ||
+              sender.reason == ErrorCode::not_sealed);
+    };
+    if (peer.replaced || peer.state == "alive") return false;
+    return std::ranges::any_of(status.refused, has_other_keys) ||
+           (peer.expected && std::ranges::all_of(status.peers, [](const PeerView& other) {
+              return other.state == "candidate";
+            }));
+  });
+}
+
 std::optional<UsageCursor> parse_usage_cursor(std::string_view text) {
   std::array<std::uint64_t, 3> numbers{};
   for (std::size_t i = 0; i < numbers.size(); ++i) {
@@ -223,7 +240,9 @@ void answer_usage(AdminService& service, std::string_view raw, http::QueryScratc
   }
   auto page = service.usage(*query);
   if (!page) return refuse_usage(page.error(), *query, response);
-  add_file_gaps(service.status(), page->gaps);
+  const NodeStatus status = service.status();
+  add_file_gaps(status, page->gaps);
+  if (misses_neighbors(status)) page->gaps.insert(UsageGap::not_in_sync);
   set_document(response, usage_head(*query, *page));
   std::string& body = response.body();
   body.pop_back();  // the closing brace

@@ -37,7 +37,8 @@ constexpr bool denies(const LimitStatus& limit) {
 /// True if the limit denies the request and would deny it in every other window too.
 constexpr bool denies_for_ever(const LimitStatus& limit) {
   return denies(limit) && (limit.denial == Denial::cost ||
-                           (limit.denial == Denial::limit && limit.limit == 0 && limit.paused_ms == 0));
+                           ((limit.denial == Denial::limit || limit.denial == Denial::blocked) &&
+                            limit.limit == 0 && limit.paused_ms == 0));
 }
 
 /// The limit that has denied the request, or would have without learning mode; null if there is none.

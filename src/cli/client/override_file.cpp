@@ -121,6 +121,9 @@ bool add_entries(std::string_view document, std::vector<std::string_view>& entri
 
 /// Empty unless the text begins like an export of another form.
 std::string other_export_form(std::string_view text) {
+  const std::string_view trimmed = text.substr(0, text.find_last_not_of(" \r\n") + 1);
+  if (text.starts_with('{') && (trimmed.ends_with(" rows)") || trimmed.ends_with("(1 row)")))
+    return "expected only JSON, found the number of rows at its end; export with `psql -At`";
   const std::string_view first = text.substr(0, text.find('\n'));
   const std::string_view second = text.substr(std::min(first.size() + 1, text.size()));
   if (first.find_first_of("{[:#") != std::string_view::npos || first.starts_with("-")) return {};

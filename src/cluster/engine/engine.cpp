@@ -151,8 +151,7 @@ Result<void> Engine::on_datagram(const Endpoint& from, Port port, std::span<cons
     ++counts_.datagrams_accepted;
   } else {
     ++counts_.dropped[static_cast<std::size_t>(outcome.error().code)];
-    if (port == Port::heartbeat && is_about_keys(outcome.error().code))
-      on_unreadable(from, now, wall, effects);
+    if (port == Port::heartbeat && is_about_keys(outcome.error().code)) lifecycle_.on_other_keys(from, now);
     if (outcome.error().code == ErrorCode::wrong_cluster) lifecycle_.on_other_cluster(from);
     // Overrides have a table of their own, and `table_full_` is not about it.
     const bool is_about_overrides = kind && *kind == wire::Kind::overrides;
@@ -160,15 +159,6 @@ Result<void> Engine::on_datagram(const Endpoint& from, Port port, std::span<cons
   }
   if (limiter_.has_news()) settle(now, wall);
   return outcome;
-}
-
-void Engine::on_unreadable(const Endpoint& from, Instant now, WallTime wall, Effects& effects) {
-  lifecycle_.on_other_keys(from, now);
-  // A starting node must learn of this one before its join times out, and silent addresses get few
-  // heartbeats.
-  const Candidate* at = membership_.addresses().find(from);
-  if (at != nullptr && at->in_dns && state() == EngineState::ready && now - at->last_heartbeat >= seconds(1))
-    send_heartbeat(from, wire::datagram_bytes_max, now, wall, effects);
 }
 
 Result<void> Engine::dispatch(const Endpoint& from, wire::Kind kind, std::size_t bytes_count, Instant now,

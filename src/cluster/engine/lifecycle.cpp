@@ -82,7 +82,7 @@ Instant Lifecycle::hold_for_neighbors(Instant now) {
   if (now - other_keys_at_ >= other_keys_last) other_keys_from_.reset();
   if (other_keys_from_) return other_keys_at_ + other_keys_last;
   // Nodes with other keys send nothing until their own DNS lists this node.
-  return !lists_other_cluster_ && lists_silent_address(parts_.membership)
+  return !waits_for_dns_ && !lists_other_cluster_ && lists_silent_address(parts_.membership)
              ? join_deadline_ + options_.unlisted_timeout
              : Instant{};
 }

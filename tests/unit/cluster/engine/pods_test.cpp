@@ -180,14 +180,16 @@ TEST_SUITE("engine.pods") {
     CHECK(pods.pod(4).state() == EngineState::ready);
   }
 
-  TEST_CASE("a node that is listed, or reaches a peer, waits only for the join timeout") {
+  TEST_CASE("an empty node waits for a silent address, which may have other keys, unless it reaches a peer") {
     Pods pods;
     pods.start_three();
     pods.start(4, {4, 6});
     pods.start(5, {1, 6});
     pods.run(2.2);
-    CHECK(pods.pod(4).state() == EngineState::ready);
+    CHECK(pods.pod(4).state() == EngineState::joining);
     CHECK(pods.pod(5).state() == EngineState::ready);
+    pods.run(25);
+    CHECK(pods.pod(4).state() == EngineState::ready);
   }
 
   TEST_CASE("addresses whose nodes have left take no share, also when all witnesses are gone") {

@@ -37,10 +37,10 @@ TEST_SUITE("io.descriptors") {
     ConnectionResources pod{
         .descriptors = RLIM_INFINITY, .memory_bytes = 768 << 20, .counters_max = 1'000'000};
     CHECK(connection_bounds(pod).admin == 500);
-    CHECK(max_beside(0, pod) == 17'753);
-    CHECK(max_beside(1000, pod) == 16'753);
+    CHECK(max_beside(0, pod) == 17'545);
+    CHECK(max_beside(1000, pod) == 16'545);
     pod.has_tls = true;
-    CHECK(max_beside(0, pod) == 10'144);
+    CHECK(max_beside(0, pod) == 10'025);
     pod.memory_bytes = UINT64_MAX;
     CHECK(max_beside(0, pod) == 100'000);
   }

@@ -27,20 +27,22 @@ class Oracle {
                  .unlimited = live_[i].unlimited,
                  .source = LimitSource::live,
                  .override_index = i};
-    std::optional<std::tuple<bool, bool, int, std::uint32_t>> best, best_learning;
+    std::optional<std::tuple<bool, bool, int, Breadth, std::uint32_t>> best, best_learning;
     std::optional<bool> learning;
     for (std::uint32_t i = 0; i < live_.size(); ++i) {
       const RuntimeOverride& live = live_[i];
       if (live.kind != RuntimeOverride::Kind::limits || live.rule != rule_.name || live.match.empty())
         continue;
-      const auto rank = std::tuple(!wholly(live.match), false, -static_cast<int>(live.match.size()), i);
+      const auto rank = std::tuple(!wholly(live.match), false, -static_cast<int>(live.match.size()),
+                                   breadth(live.match), i);
       if (!fits(std::span(live.match), descriptor_) || (best && *best < rank)) continue;
       best = rank;
       set_limits(terms, live, LimitSource::live, i);
     }
     for (std::uint32_t i = 0; i < rule_.overrides.size(); ++i) {
       const Override& other = rule_.overrides[i];
-      const auto rank = std::tuple(!wholly(other.match), true, -static_cast<int>(other.match.size()), i);
+      const auto rank =
+          std::tuple(!wholly(other.match), true, -static_cast<int>(other.match.size()), Breadth{}, i);
       if (!fits(std::span(other.match), descriptor_)) continue;
       if ((other.unlimited || !other.limits.empty()) && (!best || rank < *best)) {
         best = rank;
@@ -56,6 +58,20 @@ class Oracle {
   }
 
  private:
+  using Breadth = std::pair<int, int>;
+
+  /// More whole values come first, and then more literal text.
+  static Breadth breadth(const std::vector<Matcher>& match) {
+    Breadth less;
+    for (const Matcher& one : match) {
+      if (one.kind == Matcher::Kind::equal || one.network)
+        --less.first;
+      else
+        for (const char c : one.text) less.second -= c == '*' ? 0 : 1;
+    }
+    return less;
+  }
+
   static void set_limits(Terms& terms, const auto& other, LimitSource source, std::uint32_t index) {
     terms.limits = other.limits;
     terms.unlimited = other.unlimited;
