@@ -222,6 +222,7 @@ class ForgedAddresses(ClusterCase):
         settings = {"neighborhood_host": "peers.cluster.local.", "dns_servers": self.dns().server, "config": self.one_rule(100),
                     "log_level": "info", "resolve_interval": "1s"}
         nodes = [self.node(number, **settings) for number in (1, 2, 3)]
+        wait_until("the end of the wait for the silent address", nodes[0].ready, deadline_s=45)
         self.wait_together(nodes)  # ready, though somebody who is listed never answers
         for node in nodes:
             self.assertEqual(node.check(principal="alice").status, 200)

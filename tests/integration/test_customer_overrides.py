@@ -155,7 +155,7 @@ class Load(CustomerCase):
         for content, reason in (
             ([*good, plan("x", starts_on="13-01")], "entry 121 (customer=x): limit: starts_on"),
             ([*good, plan("x", amount="6 usd")], "found two amounts"),
-            ([*good, plan("c7")], "found it in entry 8 too"),
+            ([*good, plan("c7", 501)], "found it in entry 8 too"),
             ([*good, plan("x") | {"rule": "paln"}], 'no rule named "paln"'),
             ([*good, plan("x") | {"match": {"custmer": "x"}}], "it reaches nobody"),
             ([*good, plan("")], "a value of its match is empty"),
@@ -165,8 +165,8 @@ class Load(CustomerCase):
             ("&a [*a]", "an alias inside the value that it refers to"),
             (f"[&a {'x' * 1000}{', *a' * 100}]", "aliases that repeat at most"),
             (json.dumps(good)[1:-1], "is there a stray `,` or bracket?"),
-            ("", "found 0 documents"),
-            ("customer,limit\nc1,5\n", "expected a list of overrides"),
+            ("", "found none"),
+            ("customer,limit\nc1,5\n", "found CSV"),
         ):
             self.assertIn(reason, self.load(content, code=1))
         self.assertEqual(self.listed(), [])

@@ -230,6 +230,7 @@ class Sealed(ClusterCase):
         files = self.files(3, line)
         files[2].put(other)
         settings = {"neighborhood_host": self.neighborhood(4), "config": self.one_rule(10), "sync_interval": "10ms"}
+        settings["join_timeout"] = "2s"  # otherwise empty nodes stay unready beside other keys
         nodes = [self.node(number, key_file=file.path, **settings) for number, file in enumerate(files, 1)]
         nodes.append(self.node(4, **settings))
         self.wait_together(nodes[:2])

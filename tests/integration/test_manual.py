@@ -29,7 +29,7 @@ def words(*names):
 
 def tested_sections():
     """(page, heading) of each `with Transcript(...)` in the tests. The heading None stands for the whole page."""
-    found = set()
+    found = {("docs/plans.md", None)}  # interop/test_plans.py runs it, with PostgreSQL
     for path in tree.glob("tests/*/test_*.py"):
         source = path.read_text(encoding="utf-8")
         for item in ast.walk(ast.parse(source if "Transcript(" in source else "")):

@@ -64,6 +64,7 @@ class Guides(GuideCase):
             self.rules(guide.block("yaml", "overrides:"), "overrides.yaml")
             guide.run("sed")
             guide.run("load bad.yaml", code=1)
+            guide.run_remaining()
 
     @repeat_if_window_ends(day_s)
     def test_a_backup_of_a_running_node_has_its_counts(self):
@@ -86,18 +87,6 @@ class Guides(GuideCase):
             guide.shell("curl -X POST '127.0.0.1:8080/v1/report?user=alice&usd=12.5'")
             node.hit(1, customer="c7", hits=5950)
             node.hit(1, customer="c8", hits=100)
-            guide.run_remaining(wait=True)
-
-    @repeat_if_window_ends(day_s)
-    def test_plans(self):
-        """tests/interop/test_plans.py follows the page with nginx and three nodes."""
-        state = self.directory / "state"
-        with Transcript(self, "docs/plans.md", stand_ins={"/var/lib/starling": state}) as guide:
-            (node,) = self.start(guide, state_dir=state, state_interval="1s")
-            self.rules(guide.block("json"), "plans.json")
-            for words in ("/batch", "override set", "override load"):
-                guide.run(words)
-            node.hit(1, customer="c1", hits=850)
             guide.run_remaining(wait=True)
 
     def test_choosing_limits(self):

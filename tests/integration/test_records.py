@@ -88,7 +88,9 @@ class Records(ClusterCase):
         wait_for_code(0)
         second.terminate()
         wait_for_code(0)
-        self.start(2, key_file=self.rules("MDEyMzQ1Njc4OWFiY2RlZmdoaWprbG1ub3BxcnN0dXY=", "key"), **settings)
+        key = self.rules(self.starling("keygen").stdout, "key")
+        (self.directory / "key").chmod(0o600)
+        self.start(2, key_file=key, **settings)
         wait_for_code(3)
 
     def test_a_stop_fails_only_if_neither_a_file_nor_a_peer_has_the_records(self):

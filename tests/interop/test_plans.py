@@ -35,6 +35,7 @@ class Plans(ModuleCase):
 
     def setUp(self):
         super().setUp()
+        self.followed = set()
         now = datetime.datetime.now(datetime.UTC)
         if (now + datetime.timedelta(minutes=5)).day != now.day:
             self.skipTest("some customers' months end at midnight in UTC")
@@ -73,6 +74,7 @@ class Plans(ModuleCase):
         return done.returncode, done.stdout + done.stderr
 
     def follow(self, heading, node):
+        self.followed.add(heading)
         command, output = re.fullmatch(r"\$ (.*\n(?:> .*\n)*)((?s:.*))", printed("plans", heading, "console")).groups()
         code, found = self.shell(command.replace("\n> ", "\n"), node)
         self.assertEqual((code, without_dates(found)), (0, without_dates(output.replace("n1", node.name))))
@@ -149,6 +151,8 @@ class Plans(ModuleCase):
         wait_equal("the restored list", lambda: self.near_limit(self.nodes[2]), [("customer=c1", 1000, 150)])
         self.follow("Cancel", self.nodes[0])
         self.wait_quota(100, 850)
+        page = pathlib.Path(__file__).resolve().parents[2] / "docs/plans.md"
+        self.assertEqual(len(self.followed), page.read_text(encoding="utf-8").count("```console"))
 
     def test_a_plan_by_key_keeps_the_count_and_is_listed_as_unknown(self):
         self.start("If the gateway knows the plan")

@@ -69,7 +69,9 @@ class NginxAuthRequest(_Shipped):
     def start_proxy(self, node_address, listen, scratch, variant):
         shutil.copytree(gateways / "nginx", scratch, dirs_exist_ok=True)
         copied("nginx/check.conf", scratch / "check.conf", {"timeout 1s": f"timeout {self.timeout_s()}s"})
-        self.copy(listen, scratch / "site.conf", {"/etc/nginx/starling": str(scratch), "/var/log/nginx": str(scratch), "127.0.0.1:": f"{node_address}:"})
+        # A guide's site takes the place of the shipped one, with its log.
+        logs = {} if any("/var/log/nginx" in old for old in dict(self.edits)) else {"/var/log/nginx": str(scratch)}
+        self.copy(listen, scratch / "site.conf", {"/etc/nginx/starling": str(scratch), **logs, "127.0.0.1:": f"{node_address}:"})
         return _nginx(scratch, [])
 
 
