@@ -25,19 +25,21 @@ refusals = [
     r"domain: expected none beside starling-limit",
     r"limits: a limit: expected (`requests`, found none|the same in `requests` and `amount`)",
     r"offset: expected a number, and no other parameter",
+    r"set_by: expected the author whose overrides `sync` replaces",
+    r".*or send it without `sync`$",
     r"a key beside starling-limit",
     r"expected starling-lease, `hits` or a unit",
     r"cache\w+_tokens: expected at most",
     # The fields of an override depend on its kind.
     r"rule: expected the name of the rule whose limits change",
-    r"(enforcing|ignoring): expected a principal or a match",
+    r"(enforcing|ignoring|blocking): expected a principal or a match",
     r"learning: expected (a rule, or none|none with kind|true or false, found none)",
     r"limits: (a limit: expected one amount|expected (at least one limit|limits or unlimited|none with kind|the callers as a match))",
     # A text has a grammar, or a range that depends on its unit.
     r"starling-limit: ",
     r"keys: expected each key as a parameter",
     r"starling-headers: .*(each once|share no header)",
-    r"(limits: )?(per|expires): expected (whole seconds|a duration|a window|the window)",
+    r"(limits: )?(per|expires): expected (whole seconds|a duration|a real time|a time with its zone|a window|the window)",
     r"(limits: \w+|limit|used|usd): expected an amount",
     r"(limits?: )?(burst|starts_on|time_zone): ",
     r".*without control characters",
@@ -46,9 +48,23 @@ refusals = [
 ]
 
 
+def is_exported(entry):
+    """Whether an override has a value in a form that only databases write. Generated clients keep their plain types."""
+    numbers = [entry.get("at_once"), *(limit.get("requests") for limit in entry.get("limits") or [])]
+    return (
+        None in entry.values()
+        or re.fullmatch(r"|\d{10}(\.\d*)?", str(entry.get("expires")))
+        or any(repr(entry.get(key)) in ("0", "1", "0.0", "1.0", "'true'", "'false'") for key in ("unlimited", "learning"))
+        or any(isinstance(value, int) for value in entry.get("match", {}).values())
+        or any(isinstance(number, str) and re.fullmatch(r"\d+(\.0*)?", number) for number in numbers)
+    )
+
+
 def is_lenient(failure, case, url):
     """Whether the node may take this request, although it does not fit the schemas."""
     if "`keys` in query" in failure.message:  # In a URL, every value is a string.
+        return True
+    if case.path.startswith("/v1/overrides") and isinstance(case.body, dict) and any(map(is_exported, case.body.get("overrides", [case.body]))):
         return True
     if (case.method, case.path) == ("DELETE", "/v1/overrides"):  # Only setting refuses a long name.
         return "set_by" in failure.message and "maxLength" in failure.message

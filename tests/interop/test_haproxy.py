@@ -15,7 +15,7 @@ haproxy, = need("haproxy", "haproxy")
 class HaProxy(Contract, Scripted, GatewayCase):
     variants_limited = ("open", "closed", "unix")
     keeps_connection_with_refused_body = False  # closes when the body was not there yet
-    unchecked_mark = "the request is unchecked"
+    unchecked_mark = "\nstarling: no answer from the node"  # in the foreground, HAProxy 2.6 also prints a copy with a prefix
     avoids_hung_node = True
     waits_for_slow_node = True
     has_cramped_variant = True
@@ -58,6 +58,7 @@ class HaProxy(Contract, Scripted, GatewayCase):
 class HaProxyWithRelay(HaProxy):
     """A site's own haproxy.cfg, written for version 0.2, with today's starling.lua."""
 
+    unchecked_mark = "the request is unchecked"
     avoids_hung_node = False
     waits_for_slow_node = False
 

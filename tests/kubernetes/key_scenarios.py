@@ -68,7 +68,8 @@ def change_keys(site: Installation, tally: Tally) -> None:
     site.install()
     site.starling("ignore", "add", "a-record")
     with under_load(site, tally) as load:
-        _stall_and_undo(site, load, tally, "first-try")
+        with load.split():
+            _stall_and_undo(site, load, tally, "first-try")
         key = _new_key()
         _put(site, "starling-keys", "plain", key)
         _mount(site, "starling-keys")
@@ -76,7 +77,8 @@ def change_keys(site: Installation, tally: Tally) -> None:
         site.wait_for_pods(nodes_count)
         _put_and_wait(site, key, "plain")
         _put_and_wait(site, key)
-        _stall_and_undo(site, load, tally, "other-keys")
+        with load.split():
+            _stall_and_undo(site, load, tally, "other-keys")
     if "a-record" not in site.starling("ignore", "list"):
         tally.faults.append("expected the override to survive, found none")
 

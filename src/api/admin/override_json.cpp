@@ -286,7 +286,7 @@ void Reader::read_at_once(const JsonBody& value) {
 }
 
 void Reader::read_expires(const JsonBody& value) {
-  if (value.is_null() || value == "") return;
+  if (value.is_null() || (value.is_string() && value.get_ref<const std::string&>().empty())) return;
   if (const auto seconds = value.is_number_float() ? whole_number_in(std::floor(value.get<double>()))
                                                    : whole_number_in(value)) {
     // From 2001 to 2286. A smaller number may be a duration, and a larger one milliseconds.

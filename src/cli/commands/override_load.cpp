@@ -237,8 +237,8 @@ bool OverrideLoad::needs_step(const Subject& subject) const {
 
 OverrideLoad::Outcome OverrideLoad::apply(LoadReport& report) {
   // Deletions come first, because they make room.
-  std::ranges::stable_partition(in_order_,
-                                [](const auto* item) { return (item->second.flags & both_layers) == 0; });
+  std::stable_partition(in_order_.begin(), in_order_.end(),
+                        [](const auto* item) { return (item->second.flags & both_layers) == 0; });
   for (std::size_t next = 0; next < in_order_.size();) {
     std::string entries;
     for (std::size_t count = 0; next < in_order_.size() && count + 2 <= admin::load_entries_max &&

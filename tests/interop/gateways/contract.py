@@ -246,7 +246,7 @@ class Contract:
 
     def assert_none_was_unchecked(self, process):
         """A full gateway may fail to reach the service too, so the statuses alone do not tell."""
-        self.assertNotIn(self.unchecked_mark, process.log())
+        self.assertNotIn(self.unchecked_mark, "\n" + process.log())
 
     def _status(self, key):
         with self.client() as client:

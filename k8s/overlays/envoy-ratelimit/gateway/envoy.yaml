@@ -36,6 +36,20 @@ static_resources:
                       log_format:
                         text_format_source:
                           inline_string: "%START_TIME% starling: passed unchecked: %DOWNSTREAM_REMOTE_ADDRESS% %REQ(X-REQUEST-ID)%\n"
+                  # Logs why a request is denied, or would be without learning mode.
+                  - name: envoy.access_loggers.stderr
+                    filter:
+                      metadata_filter:
+                        matcher: {filter: envoy.filters.http.ratelimit, path: [{key: starling-rule}], value: {present_match: true}}
+                        match_if_key_not_found: false
+                    typed_config:
+                      "@type": type.googleapis.com/envoy.extensions.access_loggers.stream.v3.StderrAccessLog
+                      log_format:
+                        text_format_source:
+                          inline_string: >
+                            %START_TIME% starling: above the limit: %DOWNSTREAM_REMOTE_ADDRESS% %RESPONSE_CODE%
+                            rule=%DYNAMIC_METADATA(envoy.filters.http.ratelimit:starling-rule)%
+                            reason=%DYNAMIC_METADATA(envoy.filters.http.ratelimit:starling-reason)%
                 http_filters:
                   # Leaves one line of a repeated X-Api-Key. Otherwise the app could verify another one than is counted.
                   - name: one-key
