@@ -121,7 +121,7 @@ void Simulation::check_sizes(NodeIndex node) {
 
 void Simulation::check_counted_once(const CountedDecision& decision, Hits hits) {
   for (std::size_t i = 0; i < decision.limits.size(); ++i) {
-    if (decision.limits[i].unlimited) continue;
+    if (decision.limits[i].unlimited || decision.limits[i].denial == Denial::blocked) continue;
     for (std::size_t j = 0; j < i; ++j)
       if (!decision.limits[j].unlimited && decision.counters[j] == decision.counters[i])
         fail_check(fmt::format("double count: rules {} and {} use the same counter", decision.limits[j].rule,

@@ -364,7 +364,7 @@ void Simulation::record(NodeIndex index, const Question& question, const Counted
   if (options_.check_every_step) check_counted_once(decision, to_count);
   for (std::size_t i = 0; i < decision.limits.size(); ++i) {
     const LimitStatus& status = decision.limits[i];
-    if (status.unlimited) continue;
+    if (status.unlimited || status.denial == Denial::blocked) continue;  // they have no counter
     if (options_.check_every_step && status.allowed) check_in_time(index, decision.counters[i], status);
     check_has_room(index, status);
     if (options_.check_every_step && is_report) check_report(index, status);

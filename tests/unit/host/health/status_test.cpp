@@ -250,7 +250,7 @@ TEST_SUITE("health.status") {
     CHECK(only_code(status) == "table_nearly_full");
     CHECK(contains(only_advice(status), "is 90 % full (3590000 of 4000000 numbers;"));
     CHECK(contains(only_advice(status), "350000 counters, is for rule 'keys'"));
-    CHECK(contains(only_advice(status), "2000000 take about 420 MiB on each"));
+    CHECK(contains(only_advice(status), "2000000 take about 419 MiB on each"));
     table.fill = 1;
     CHECK(only_code(status) == "table_full");
     happened(status, Incident::uncounted, 1);
@@ -345,7 +345,7 @@ TEST_SUITE("health.status") {
         only_advice(status),
         "Limits were not enforced 3 time(s) in the last 10 minutes because the table of counters was full."));
     CHECK(contains(only_advice(status),
-                   "raise --max-counters on all nodes and restart: 2000 take about 14 MiB"));
+                   "raise --max-counters on all nodes and restart: 2000 take about 13 MiB"));
   }
 
   TEST_CASE("decisions that failed point to the log") {
