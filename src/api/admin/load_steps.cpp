@@ -6,6 +6,7 @@
 #include <bit>
 #include <utility>
 
+#include "admin/admin_json.hpp"
 #include "base/visible_text.hpp"
 #include "io/loop.hpp"
 

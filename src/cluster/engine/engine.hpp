@@ -216,7 +216,6 @@ class Engine {
                         WallTime wall, Effects& effects);
   Result<void> on_heartbeat(const Endpoint& from, std::size_t bytes_count, Instant now, WallTime wall,
                             Effects& effects);
-  void on_unreadable(const Endpoint& from, Instant now, WallTime wall, Effects& effects);
   Result<void> on_inquiry(const Endpoint& from, Instant now, Effects& effects);
   /// Sends nothing if the heartbeat would be larger than `bytes_max`.
   void send_heartbeat(const Endpoint& to, std::size_t bytes_max, Instant now, WallTime wall,
