@@ -68,8 +68,7 @@ def change_keys(site: Installation, tally: Tally) -> None:
     site.install()
     site.starling("ignore", "add", "a-record")
     with under_load(site, tally) as load:
-        with load.split():
-            _stall_and_undo(site, load, tally, "first-try")
+        _stall_and_undo(site, load, tally, "first-try")
         key = _new_key()
         _put(site, "starling-keys", "plain", key)
         _mount(site, "starling-keys")
@@ -77,8 +76,7 @@ def change_keys(site: Installation, tally: Tally) -> None:
         site.wait_for_pods(nodes_count)
         _put_and_wait(site, key, "plain")
         _put_and_wait(site, key)
-        with load.split():
-            _stall_and_undo(site, load, tally, "other-keys")
+        _stall_and_undo(site, load, tally, "other-keys")
     if "a-record" not in site.starling("ignore", "list"):
         tally.faults.append("expected the override to survive, found none")
 

@@ -49,7 +49,6 @@ class Load:
         self._stop = threading.Event()
         self._threads = [threading.Thread(target=self._send, args=(role,), daemon=True) for role in self._callers]
         self._outage = (0.0, 0.0)
-        self._splits: list[tuple[float, float]] = []
 
     def start(self) -> None:
         """Begins when all nodes and the gateway agree. Whether they do at once is the question of `first-start`."""
@@ -83,17 +82,6 @@ class Load:
         yield
         self._outage = (began, time.time())
 
-    @contextlib.contextmanager
-    def split(self) -> Iterator[None]:
-        """DNS lists a fourth node that the others cannot read. The rule of `near` then asks for a share of 75 %."""
-        began = time.time()
-        yield
-        self.watch(afterwards_s)
-        self._splits.append((began, time.time()))
-
-    def _has_share(self, role: str, answer: Answer) -> bool:
-        return role == "near" and any(began <= answer.sent <= ended for began, ended in self._splits)
-
     def judge(self, tally: Tally) -> None:
         everything = sorted((each for answers in self._answers.values() for each in answers), key=lambda each: each.sent)
         passed = [each for each in self._answers["spent"] if each.status == "200"]
@@ -107,7 +95,7 @@ class Load:
             slowest = max(each.took_s for each in unchecked)
             tally.faults.append(f"the gateway passed the spent caller unchecked, after at most {slowest:.2f} s: {describe(unchecked)}")
         for role in ("fresh", "near"):
-            if denied := [each for each in self._answers[role] if each.status == "429" and not self._has_share(role, each)]:
+            if denied := [each for each in self._answers[role] if each.status == "429"]:
                 tally.denied += len(denied)
                 tally.faults.append(f"the {role} caller was denied: {describe(denied)}")
         for status in collections.Counter(each.status for each in errors):
