@@ -30,8 +30,8 @@ CallerSample::Outcome outcome_under(const LimitStatus& limit, bool is_shared, bo
   const bool was_lowered = may_be_lowered && limit.used / 2 >= limit.limit;
   const bool is_quota = !is_shared && !was_lowered && limit.window_s >= quota_window_s_min &&
                         (limit.denial == Denial::limit || limit.denial == Denial::in_flight);
-  return is_quota || limit.limit == 0 || limit.denial == Denial::crowded ? CallerSample::Outcome::planned
-                                                                         : CallerSample::Outcome::denied;
+  if (limit.limit == 0 || limit.denial == Denial::crowded) return CallerSample::Outcome::planned;
+  return is_quota ? CallerSample::Outcome::spent : CallerSample::Outcome::denied;
 }
 
 /// Leaves out the values of overrides in the file, of which there can be a million.
@@ -84,6 +84,10 @@ void RuleWatch::on_rules(const RuleSet& rules, Instant now) {
   }
 }
 
+void RuleWatch::on_rollout(Instant now) {
+  for (const auto& watched : watched_) watched->rollout_until = now + change_is_suspect_for;
+}
+
 void RuleWatch::on_decision(const Request& request, const CountedDecision& decision) {
   if (only_reports(request)) return;
   const std::span<const LimitStatus> limits = decision.limits;
@@ -123,8 +127,12 @@ Harm RuleWatch::judge(Watched& watched, const Rule& rule, const CallerSample::Su
   const bool has_jumped = now < watched.suspect_until &&
                           recent.part(recent.denied_callers) >= watched.part_before + 0.25 &&
                           (recent.denied_callers >= several_min || !tells_callers_apart(rule));
+  // The rollout may be about another rule, and a month may be ending, so only nearly all callers are
+  // evidence.
+  const std::uint32_t stopped = recent.spent_callers + recent.unplanned_callers;
+  const bool stops_all = now < watched.rollout_until && stopped >= many_min && recent.part(stopped) >= 0.9;
   const bool denies_many =
-      recent.unplanned_callers >= many_min && recent.part(recent.unplanned_callers) >= 0.5;
+      stops_all || (recent.unplanned_callers >= many_min && recent.part(recent.unplanned_callers) >= 0.5);
   if (!is_felt || (!has_jumped && !denies_many)) {
     if (watched.bans < several_min) watched.harmful_bans_until = {};
     return now < watched.harmful_bans_until ? Harm::bans_remain : Harm::none;

@@ -2,8 +2,9 @@
 ///
 /// A rule that stops a flood denies most requests, but few callers. So harm is measured in callers. A rule
 /// does harm if it denies half of them, or a quarter more than before its last change. Quotas deny many
-/// callers by design, so only the second test applies to them. A node cannot see a change that came with its
-/// own start. But counts outlive a restart, and show a quota that was lowered.
+/// callers by design, so only the second test applies to them. A node does not know the denials from before
+/// its own start. It has two other signs of a lowered quota: counts far above it, and peers with other rules
+/// while the quota denies nearly everybody.
 ///
 /// Like the metrics, it covers the first `RuleTallies::tallies_max` rules.
 #pragma once
@@ -22,6 +23,8 @@ class RuleWatch {
  public:
   /// Call it with the first rules too.
   void on_rules(const RuleSet& rules, Instant now);
+  /// The node has found peers with other rules when it started, so its first rules may be a change.
+  void on_rollout(Instant now);
   /// `decision` must be of the present rules.
   void on_decision(const Request& request, const CountedDecision& decision);
   /// Call it once a second, and after a reload. Leaves out rules of which there is nothing to say.
@@ -40,6 +43,7 @@ class RuleWatch {
     std::optional<std::size_t> terms_hash;
     Instant suspect_until{};  // a jump until then is blamed on the last change
     double part_before = 0;   // of the callers that were denied
+    Instant rollout_until{};  // quotas that deny nearly all callers until then are blamed on the rollout
     std::optional<Instant> denies_since, harms_since;
     Instant harmful_bans_until{};
     std::uint64_t bans = 0;

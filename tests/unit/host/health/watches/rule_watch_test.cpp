@@ -83,6 +83,27 @@ TEST_SUITE("health.rule_watch") {
     }
   }
 
+  TEST_CASE(
+      "for an hour after a rollout of new rules, a quota that denies nine tenths of its callers is harm") {
+    WatchedSite site(2, 30 * 86'400);
+    site.watch.on_rollout(site.now);
+    site.send(100, 1);
+    site.send(70, 10);
+    CHECK(site.harm() == RuleEffect::Harm::none);
+    site.send(100, 10);
+    CHECK(site.harm() == RuleEffect::Harm::denies_many);
+    site.now += 1h;
+    site.send(100, 10);
+    CHECK(site.harm() == RuleEffect::Harm::none);
+  }
+
+  TEST_CASE("a limit of 0 is no harm after a rollout") {
+    WatchedSite site(0, 86'400);
+    site.watch.on_rollout(site.now);
+    site.send(100, 10);
+    CHECK(site.harm() == RuleEffect::Harm::none);
+  }
+
   TEST_CASE("a cost that has overdrawn a quota does not show that the quota was lowered") {
     WatchedSite site(1000, 86'400);
     site.send(50, 30);
