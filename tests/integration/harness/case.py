@@ -10,6 +10,7 @@ import time
 import unittest
 
 from launch.dns import DnsServer
+from launch.process import stop_all
 from launch.waiting import patience, wait_equal
 
 from .node import Node
@@ -92,6 +93,8 @@ class ClusterCase(unittest.TestCase):
                     {**free_of_settings(), **(environment or {})}, settings, before_exec=lambda: self.subnet.enter(number))
         self._nodes.append(made)
         self.addCleanup(made.close)
+        if "LLVM_PROFILE_FILE" in os.environ:  # a killed node would not write its coverage
+            self.addCleanup(stop_all, self._nodes, 5)
         return made.start()
 
     def neighborhood(self, count):
