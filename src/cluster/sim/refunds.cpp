@@ -18,7 +18,9 @@ bool Simulation::give_back(NodeIndex index, std::string_view principal, Hits hit
   const Descriptor descriptor{.entries = std::span(&entry, 1), .hits = hits, .is_refund = true};
   const CountedDecision decision =
       node.engine->decide(Request{.descriptors = std::span(&descriptor, 1)}, now_, wall(index));
-  if (!decision.allowed) fail_check(fmt::format("refund: node {}: denied it", index));
+  // A forger can block the caller.
+  if (!decision.allowed && decision.limits.back().denial != Denial::blocked)
+    fail_check(fmt::format("refund: node {}: denied it", index));
   for (std::size_t i = 0; i < decision.limits.size(); ++i) {
     if (decision.limits[i].unlimited) continue;
     for (const CounterId& id :
