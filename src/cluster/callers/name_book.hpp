@@ -69,7 +69,6 @@ class NameBook {
   std::optional<CounterName> peek(CounterKey key) const;
 
   std::size_t size() const { return rows_.size(); }
-  std::size_t names_max() const { return names_max_; }
 
  private:
   /// Compares tuples of texts and views of texts. With libstdc++ 12, clang 14 finds no `<` for such a pair.

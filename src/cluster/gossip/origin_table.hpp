@@ -172,7 +172,6 @@ class OriginTable {
  public:
   explicit OriginTable(OriginId self);
 
-  OriginIndex self() const { return own_origin; }
   Result<OriginIndex> intern(OriginId id);
   /// Nothing if unknown.
   std::optional<OriginIndex> index_of(OriginId id) const;

@@ -101,7 +101,6 @@ class AddressBook {
   /// True if the last heartbeat from some port of `address` came from `origin` and, if `proven`, a node there
   /// has answered us.
   bool heard_at(const Address& address, OriginId origin, bool proven) const;
-  void erase(const Endpoint& endpoint) { candidates_.erase(endpoint); }
 
   Map& all() { return candidates_; }
   const Map& all() const { return candidates_; }
