@@ -2,7 +2,7 @@
 
 #include <doctest/doctest.h>
 
-#include "../engine/net.hpp"
+#include "../engine/older_peer.hpp"
 #include "engine/secret_overrides.hpp"
 
 namespace starling {
@@ -124,6 +124,44 @@ TEST_SUITE("callers.secret_callers") {
     }
     net.pass(std::chrono::seconds(1));
     for (auto& side : net.sides) CHECK(side.engine->admin().overrides(net.wall()).excerpt().empty());
+  }
+
+  TEST_CASE("a lookup by fingerprint finds the runtime override whose pattern fits the secret") {
+    Net net(one_limit(1, 3600));
+    auto& side = add_with_secrets(net);
+    RuntimeOverride what = unlimited_for(net, "made-*");
+    what.unlimited = false;
+    what.limits = {{7, 3600}};
+    REQUIRE(side.engine->admin().set_override(what, {}, "", net.now, net.wall(), side));
+    net.ask(side, secret_key);
+    const std::string text = Fingerprint::of(secret_key).text();
+    const Entry entry{"principal", text};
+    const Descriptor found{side.engine->admin().resolve({}, std::span(&entry, 1), {}, net.wall()).entries};
+    CHECK(side.engine->peek({.descriptors = std::span(&found, 1)}, net.now, net.wall()).limits[0].limit == 7);
+  }
+
+  TEST_CASE("a fingerprint finds the counts of a rule that counts as envoyproxy/ratelimit does") {
+    RuleSet rules = one_limit(10, 3600);
+    rules.rules[0].counted_path = rules.domain;
+    add_to_counted_path(rules.rules[0].counted_path, "principal");
+    Net net(rules);
+    auto& side = add_with_secrets(net);
+    net.ask(side, secret_key, 3);
+    CHECK(used_by_fingerprint(net, side, secret_key) == 3);
+  }
+
+  TEST_CASE("the name that an older peer tells in full is found by its fingerprint") {
+    Net net(one_limit(10, 3600));
+    auto& newer = add_with_secrets(net);
+    auto& older = net.add();
+    announce_only(net, older, features_of_0_2);
+    net.settle();
+    net.ask(older, secret_key, 3);
+    net.pass(std::chrono::seconds(1));
+    CHECK_FALSE(used_by_fingerprint(net, newer, secret_key));
+    newer.engine->admin().top({}, net.now, net.wall(), newer);
+    net.deliver();
+    CHECK(used_by_fingerprint(net, newer, secret_key) == 3);
   }
 }
 

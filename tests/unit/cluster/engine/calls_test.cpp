@@ -407,6 +407,41 @@ TEST_SUITE("engine.calls") {
       CHECK(view.rows[0].used == 700);
     }
   }
+
+  TEST_CASE("a descriptor's cost or refund that comes with a lease counts once, also at two nodes") {
+    const Entry entry{"principal", "alice"};
+    const auto used_after = [&](Calls3& net, std::string_view lease, Descriptor reported) {
+      reported.entries = std::span(&entry, 1);
+      for (const std::size_t side : {1U, 2U, 2U})
+        net.sides[side].engine->decide({.descriptors = std::span(&reported, 1), .lease = lease}, net.now,
+                                       net.wall());
+      net.pass(seconds(2));
+      return net.look(0).used;
+    };
+    Calls3 tokens(budget(10'000, 10));
+    CHECK(used_after(tokens, tokens.begin(0), {.hits = 300}) == 300);
+
+    RuleSet rules = one_limit(10'000, 3600);
+    rules.rules[0].lease_s = 60;
+    Calls3 reserved(rules);
+    const std::string lease(reserved.ask_at(0, 1000).lease);
+    reserved.pass(seconds(1));
+    CHECK(used_after(reserved, lease, {.hits = 400, .is_refund = true}) == 600);
+  }
+
+  TEST_CASE("an unreported login keeps its place for its own lease, when that of another rule has ended") {
+    RuleSet rules = slots(5, 2);
+    Rule& login = rules.rules.emplace_back(one_limit(1, 3600).rules[0]);
+    login.name = "login";
+    login.lease_s = 8;
+    login.count_statuses = {401};
+    Calls3 net(rules, 1);
+    REQUIRE_FALSE(net.begin(0).empty());
+    net.pass(seconds(5));
+    CHECK(net.ask_at(0).limits.back().denial == Denial::in_flight);
+    net.pass(seconds(5));
+    CHECK(net.ask_at(0).limits.back().denial == Denial::limit);
+  }
 }
 
 }  // namespace

@@ -145,6 +145,25 @@ TEST_SUITE("engine.restart") {
       CHECK(net.total(*side, "alice") == 701);
     }
   }
+
+  TEST_CASE("a node gives up an origin of which a peer holds more than it has published") {
+    Restarted net;
+    Net::Side& ahead = net.start_alone();
+    Net::Side& witness = net.add();
+    net.settle();
+    for (int i = 0; i < 5; ++i) net.ask(ahead, std::to_string(i));
+    net.pass(seconds(1));
+    ahead.engine.reset();
+    Net::Side& behind = net.start_alone();
+    net.ask(behind, "alice", 10);
+    net.resolve();
+    net.pass(seconds(3));
+    CHECK(behind.engine->counts_as() != OriginId{1});
+    for (Net::Side* side : {&witness, &behind}) {
+      CHECK(net.total(*side, "alice") == 11);
+      CHECK(net.total(*side, "4") == 1);
+    }
+  }
 }
 
 }  // namespace

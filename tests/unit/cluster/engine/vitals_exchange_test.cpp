@@ -27,6 +27,18 @@ TEST_SUITE("engine.vitals_exchange") {
     CHECK_FALSE(net.forge(a, wire::Vitals{.sender = {2}, .recipient = {1}, .wants_answer = true}));
     CHECK(net.wire.empty());
   }
+
+  TEST_CASE("when one peer does not answer, all are asked") {
+    Net net(one_limit(10, 10));
+    Net::Side& a = net.add();
+    for (int i = 0; i < 3; ++i) net.add();
+    net.settle();
+    a.engine->vitals().tend({}, net.now, a);
+    REQUIRE(net.wire.size() == 1);
+    net.wire.clear();
+    a.engine->vitals().tend({}, net.now + std::chrono::seconds(1), a);
+    CHECK(net.wire.size() == 3);
+  }
 }
 
 }  // namespace

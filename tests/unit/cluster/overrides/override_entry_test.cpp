@@ -4,6 +4,7 @@
 
 #include <set>
 
+#include "rules/limit_window.hpp"
 #include "support.hpp"
 
 namespace starling {
@@ -143,6 +144,19 @@ TEST_SUITE("overrides.override_entry") {
     entry.deleted = true;
     CHECK_FALSE(entry.holds_at(noon));
     CHECK(entry.gone_ms() == ms_since_epoch(noon + hours(24)));
+  }
+
+  TEST_CASE("a bucket with a calendar, an author of two lines and a wrong layer are flaws") {
+    CHECK(with(limit_of("login", 5), [](RuntimeOverride& what) {
+            what.limits = {{.requests = 5, .window_s = envelope_s_of(Period::month), .burst = 9}};
+          }) == OverrideFlaw::requests);
+    OverrideEntry entry = entry_of(limit_of("login", 5));
+    entry.lasting = {entry_of(limit_of("login", 9))};
+    CHECK(flaw_of(entry) == OverrideFlaw::unwanted_limits);
+    entry.expires_at = noon;
+    CHECK(flaw_of(entry) == OverrideFlaw::none);
+    entry.set_by = "a\nb";
+    CHECK(flaw_of(entry) != OverrideFlaw::none);
   }
 }
 

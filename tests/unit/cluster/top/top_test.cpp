@@ -314,6 +314,62 @@ TEST_SUITE("top.top") {
     net.now += milliseconds(100);
     CHECK(used(look_twice(net, net.sides[0])) == Used{{"principal=alice", 30}});
   }
+
+  TEST_CASE("a caller that is a network is shown with the limit of the override that covers it") {
+    RuleSet set = one_limit(10, 3600);
+    set.rules = {rule_of("hosts", "host", 100)};
+    set.rules[0].overrides = {{.match = {Matcher::read("host", "2001:db8::/32")}, .limits = {{7, 3600}}}};
+    Net net(set);
+    Net::Side& a = net.add();
+    ask(net, a, {"host", "2001:db8::1", "2001:db8::/64"}, 3);
+    CHECK(look(net, a).rows.at(0).limit == 7);
+  }
+
+  TEST_CASE("counts without labels, as 0.3.0 sends them, do not hide a caller behind counters of calls") {
+    RuleSet set = one_limit(1000, 3600);
+    set.rules[0].at_once = 5;
+    set.rules[0].lease_s = 60;
+    std::pair<Hits, Hits> expected{40, 1000};
+    auto by = TopQuery::By::hits;
+    SUBCASE("with a window") {}
+    SUBCASE("with only `at_once`") {
+      set.rules[0].limits.clear();
+      expected = {4, 5};
+      by = TopQuery::By::usage;
+    }
+    Net net(set);
+    Net::Side& a = net.add();
+    Net::Side& older = net.add();
+    net.alter = [&](Net::Datagram& datagram, std::size_t) {
+      wire::Decoder decoder(KeyedHash("starling").cluster_tag());
+      if (decoder.open(datagram.bytes, datagram.via) != wire::Kind::delta) return;
+      wire::Delta delta = *decoder.delta().value();
+      for (wire::DeltaEntry& entry : delta.entries) entry.label = {};
+      const auto bytes = net.encoder.encode(delta);
+      datagram.bytes.assign(bytes.begin(), bytes.end());
+    };
+    net.settle();
+    for (int i = 0; i < 4; ++i) net.ask(older, "alice", 10);
+    net.pass(seconds(1));
+    const TopView view = look_twice(net, a, {.by = by});
+    REQUIRE(order(view) == Order{"principal=alice"});
+    CHECK(std::pair(view.rows[0].used, view.rows[0].limit) == expected);
+  }
+
+  TEST_CASE("a suggestion asks peers for the names of its largest callers") {
+    Net net(one_limit(100, 2));
+    Net::Side& a = net.add();
+    Net::Side& b = net.add();
+    net.settle();
+    const auto suggestion = [&] {
+      return a.engine->admin().suggest({.rule = "per-principal"}, net.now, net.wall(), a).at(0);
+    };
+    net.pass(seconds(4));
+    net.ask(b, "alice", 40);
+    for (int i = 0; i < 100 && suggestion().largest.empty(); ++i) net.pass(milliseconds(100));
+    net.deliver();
+    CHECK(suggestion().largest.at(0).principal == "principal=alice");
+  }
 }
 
 TEST_SUITE("top.top lies") {

@@ -109,6 +109,14 @@ TEST_SUITE("import.envoy_files") {
     REQUIRE(imported.rules.rules[0].overrides.size() == tenants);
     CHECK(imported.rules.rules[0].overrides[7].limits == std::vector<Limit>{{8, 60}});
   }
+
+  TEST_CASE("a domain without limits stays, for the limits that requests bring") {
+    const std::vector<ImportText> texts{{"a.yaml", "domain: a\ndescriptors:\n" + limit("key: user", 5)},
+                                        {"b.yaml", "domain: b\ndescriptors: [{key: user}]\n"}};
+    const std::string written =
+        native_file(import_rules(ImportFrom::envoy, texts).value(), ImportFrom::envoy, "config");
+    CHECK(parse_config(written, "f").value().rules.empty_domains == std::vector<std::string>{"b"});
+  }
 }
 
 }  // namespace starling

@@ -228,6 +228,24 @@ TEST_SUITE("import.kong") {
          "10:42 config: expected as many values in `limit` as in `window_size`",
          "11:69 config: window_size: expected at least 1 second"});
   }
+
+  TEST_CASE("of two limits with one window the smaller one stays") {
+    const Imported imported = import_good(
+        ImportFrom::kong,
+        plugins("- {name: rate-limiting-advanced, config: {limit: [9, 4], window_size: [60, 60]}}\n"));
+    CHECK(imported.rules.rules.at(0).limits == std::vector<Limit>{{4, 60}});
+  }
+
+  TEST_CASE("limits that cannot be read or attached are told as lost, and a disabled resource is left out") {
+    const std::string resource =
+        "---\n{apiVersion: v1, kind: KongClusterPlugin, metadata: {name: p, labels: {global: 'true'}}, "
+        "plugin: rate-limiting, ";
+    CHECK(is_lost(resource + "configFrom: {secretKeyRef: {name: s}}}\n"));
+    CHECK(is_lost("routes: [{plugins: [{name: rate-limiting, config: {day: 2}}]}]\n"));
+    const std::string kept = plugins(plugin("day: 1", ", route: other"));
+    CHECK(import_good(ImportFrom::kong, kept + resource + "disabled: true, config: {day: 2}}\n")
+              .rules.rules.size() == import_good(ImportFrom::kong, kept).rules.rules.size());
+  }
 }
 
 }  // namespace starling

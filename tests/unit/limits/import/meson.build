@@ -1,5 +1,6 @@
 unit_sources = files(
   'envoy_differential_test.cpp',
+  'envoy_file_choice_test.cpp',
   'envoy_files_test.cpp',
   'envoy_test.cpp',
   'examples_test.cpp',

@@ -205,6 +205,19 @@ TEST_SUITE("import.spinnaker") {
     CHECK_FALSE(import_errors(ImportFrom::spinnaker, "rateLimit: 5\n").empty());
     CHECK_FALSE(import_errors(ImportFrom::spinnaker, "- rateLimit\n").empty());
   }
+
+  TEST_CASE("a SpinnakerService has the same rules as the profile in it") {
+    const std::string profile = "{rateLimit: {enabled: true, capacity: 42}}";
+    const auto rules_of = [](const std::string& text) {
+      return shown(import_good(ImportFrom::spinnaker, text).rules);
+    };
+    const std::string resource =
+        "apiVersion: spinnaker.io/v1alpha2\nkind: SpinnakerService\nspec:\n  spinnakerConfig:\n    ";
+    CHECK(rules_of(resource + "profiles: {gate: " + profile + "}") == rules_of(profile));
+    CHECK(rules_of(resource + "files: {other: x, profiles__gate-local.yml: '" + profile + "'}") ==
+          rules_of(profile));
+    CHECK_FALSE(import_errors(ImportFrom::spinnaker, resource + "files: {profiles__gate.yml: '{'}").empty());
+  }
 }
 
 }  // namespace starling

@@ -202,6 +202,20 @@ TEST_SUITE("rules_file.config_file_rule") {
     check_errors(with("enforcing: [{p: " + std::string(1025, 'a') + "}]"),
                  {"5:21: rule: enforcing: p: expected a text of at most 1024 bytes, found "});
   }
+
+  TEST_CASE("an empty list of values, too many combinations and a wrong retry_after_max are refused") {
+    const auto error_with = [](const std::string& keys) {
+      return errors_of("rules: [{name: a, limits: [{requests: 1, per: 1s}], " + keys + "}]").at(0);
+    };
+    std::string values = "v";
+    for (int i = 0; i < 100; ++i) values += ", " + std::to_string(i);
+    CHECK(error_with("match: {a: []}").find("expected 1 to 10000 values, found 0") != std::string::npos);
+    CHECK(error_with("match: {}, overrides: [{match: {a: [" + values + "], b: [" + values +
+                     "]}, unlimited: true}]")
+              .find("at most 10000 combinations") != std::string::npos);
+    CHECK(error_with("match: {}, retry_after_max: soon").find("retry_after_max: expected whole seconds") !=
+          std::string::npos);
+  }
 }
 
 }  // namespace

@@ -1,0 +1,95 @@
+// What operators read and change through `EngineAdmin`: sums, corrections and bans.
+#include <doctest/doctest.h>
+
+#include "net.hpp"
+
+namespace starling {
+namespace {
+
+using namespace std::chrono_literals;
+
+struct Administered : Net {
+  Side& node = add();
+  EngineAdmin& admin = node.engine->admin();
+
+  using Net::Net;
+};
+
+RuleSet rules_with_ban() {
+  RuleSet rules = one_limit(1, 3600);
+  rules.rules[0].ban_s = {600};
+  return rules;
+}
+
+TEST_SUITE("engine.admin") {
+  TEST_CASE("the sums of a rule have all hits, its hottest caller, and the limit of each window") {
+    RuleSet rules = one_limit(100, 3600);
+    rules.rules[0].limits.push_back({500, 86'400});
+    rules.rules[0].at_once = 7;
+    rules.rules[0].lease_s = 60;
+    Rule& trial = rules.rules.emplace_back(one_limit(3, 3600).rules[0]);
+    trial.name = "trial";
+    trial.learning = true;
+    Administered net(rules);
+    net.ask(net.node, "alice", 30);
+    net.ask(net.node, "bob", 12);
+    const RuleSums sums = net.admin.sums(0, net.wall());
+    std::map<Hits, std::pair<Hits, Hits>> by_limit;
+    for (const RuleSums::OfWindow& window : sums.windows) {
+      CHECK(window.rule == "per-principal");
+      auto& [hits, most_used] = by_limit[window.limit];
+      for (const auto& [number, group] : window.groups) {
+        hits += group.hits;
+        most_used = std::max(most_used, group.most_used);
+      }
+    }
+    CHECK(by_limit == decltype(by_limit){{7, {2, 0}}, {100, {42, 30}}, {500, {42, 30}}});
+    CHECK(sums.next == 0);
+  }
+
+  TEST_CASE("a correction or a preview with a text that no packet can carry is refused") {
+    Administered net(one_limit(10, 3600));
+    const std::string name = "a\nb";
+    const Entry entry{"principal", name};
+    const Descriptor caller{std::span(&entry, 1)};
+    net.ask(net.node, name, 4);
+    const auto corrected = net.admin.correct({.descriptors = std::span(&caller, 1)}, "per-principal", 0, "",
+                                             net.now, net.wall(), net.node);
+    REQUIRE_FALSE(corrected);
+    CHECK(corrected.error().code == ErrorCode::bad_field);
+    CHECK(net.total(net.node, name) == 4);
+    const RuntimeOverride what{.rule = "per-principal", .limits = {{5, 60}}};
+    CHECK(net.admin.preview_override(what, {}, "ann", net.wall()));
+    CHECK_FALSE(net.admin.preview_override(what, {}, name, net.wall()));
+  }
+
+  TEST_CASE("bans are listed by the time that is left") {
+    Administered net(rules_with_ban());
+    net.settle();
+    for (const char* caller : {"first", "second", "third"}) {
+      for (int i = 0; i < 2; ++i) net.ask(net.node, caller);
+      net.pass(2s);
+    }
+    std::string order;
+    for (const TopRow& row : net.admin.top({.by = TopQuery::By::ban}, net.now, net.wall(), net.node).rows)
+      order += row.principal + ' ';
+    CHECK(order == "principal=third principal=second principal=first ");
+  }
+
+  TEST_CASE("a ban that cannot be lifted once more is an error, and goes on") {
+    Administered net(rules_with_ban());
+    net.settle();
+    const auto ban_and_lift = [&] {
+      net.now += 6s;
+      net.pass(1ms);
+      for (int i = 0; i < 2; ++i) net.ask(net.node, "alice");
+      return net.admin.lift_bans(0, net.now, net.wall());
+    };
+    for (std::uint64_t i = 0; i < Ban::lifts_max; ++i) REQUIRE(ban_and_lift().value().count == 1);
+    CHECK_FALSE(ban_and_lift());
+    CHECK(net.admin.top({.by = TopQuery::By::ban}, net.now, net.wall(), net.node).rows.size() == 1);
+  }
+}
+
+}  // namespace
+}  // namespace starling
