@@ -1,4 +1,4 @@
-// What operators read and change through `EngineAdmin`: sums, corrections and bans.
+// What operators read and change through `EngineAdmin`: sums, corrections, overrides and bans.
 #include <doctest/doctest.h>
 
 #include "net.hpp"
@@ -61,6 +61,36 @@ TEST_SUITE("engine.admin") {
     const RuntimeOverride what{.rule = "per-principal", .limits = {{5, 60}}};
     CHECK(net.admin.preview_override(what, {}, "ann", net.wall()));
     CHECK_FALSE(net.admin.preview_override(what, {}, name, net.wall()));
+  }
+
+  TEST_CASE("of two runtime overrides, a short value is narrower than a long pattern") {
+    Administered net(one_limit(10, 3600));
+    const auto set = [&](const Matcher& matcher, Hits limit) {
+      REQUIRE(net.admin.set_override({.rule = "per-principal", .match = {matcher}, .limits = {{limit, 3600}}},
+                                     {}, "", net.now, net.wall(), net.node));
+    };
+    set(Matcher::read("plan", "pro"), 1);
+    set(Matcher::read("path", "/a/long/path/*"), 2);
+    const std::array entries{Entry{"principal", "alice"}, Entry{"plan", "pro"},
+                             Entry{"path", "/a/long/path/1"}};
+    const Descriptor caller{entries};
+    CHECK(
+        net.node.engine->peek({.descriptors = std::span(&caller, 1)}, net.now, net.wall()).limits[0].limit ==
+        1);
+  }
+
+  TEST_CASE("a block of a principal holds among many others, until it is removed") {
+    Administered net(one_limit(10, 3600));
+    const auto block_of = [](int number) {
+      return RuntimeOverride{.kind = RuntimeOverride::Kind::blocking,
+                             .principal = "caller-number-" + std::to_string(1000 + number)};
+    };
+    for (int i = 0; i < 20; ++i)
+      REQUIRE(net.admin.set_override(block_of(i), {}, "", net.now, net.wall(), net.node));
+    for (int i = 0; i < 20; ++i) CHECK_FALSE(net.ask(net.node, block_of(i).principal));
+    for (int i = 0; i < 20; i += 2)
+      REQUIRE(net.admin.clear_override(block_of(i), "", net.now, net.wall(), net.node));
+    for (int i = 0; i < 21; ++i) CHECK(net.ask(net.node, block_of(i).principal) == (i % 2 == 0));
   }
 
   TEST_CASE("bans are listed by the time that is left") {

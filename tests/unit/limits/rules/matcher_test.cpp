@@ -167,6 +167,7 @@ TEST_SUITE("rules.matcher") {
     CHECK(advice("2001:DB8::1").ends_with("or 2001:db8::1/128 to match every spelling"));
     CHECK(advice("::ffff:10.0.0.1").ends_with("or 10.0.0.1/32 to match every spelling"));
     CHECK(network_advice(read("2001:DB8::1")) == "");
+    for (const char* text : {"10.0.0.1", "1.2.3", "1.2.3/"}) CHECK(network_advice(read(text)) == "");
   }
 }
 
