@@ -101,6 +101,7 @@ class Container:
         arguments = self.spec.get("args") or ([] if "command" in self.spec else settings.get("Cmd", []))
         # Linux shares the CPU among sessions. So a session of its own does for a container what its cgroup would.
         with open(self.log, "ab") as log:
+            self.log.chmod(0o666)  # runc too lets the container's user open /dev/stdout
             self._process = subprocess.Popen(self.command([_expand(word, variables) for word in program + arguments]),
                                              stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True)
         self._probes = {}
