@@ -49,6 +49,8 @@ commands = [
     (6, "override set --rule plan --match plan=billed --limit 800/month --starts-on 17 --time-zone Asia/Tokyo"),
     (6, "override set --rule bucket --match bucket=wide --limit 20/1h --burst 200"),
     (6, "override set --rule calls --match calls=many --at-once 9"),
+    (7, "block add plan=blocked"),
+    (7, "block add --rule fixed fixed=192.0.2.0/24 --expires 1h"),
 ]
 
 

@@ -128,7 +128,10 @@ TEST_SUITE("node.released_state") {
         CHECK(node.left({"bucket", "wide"}) == 200);
         CHECK(node.left({"calls", "many"}) == 9 - 1);  // the check itself is a call
       }
+      CHECK(node.check({"fixed", "192.0.2.1"}, 1).allowed == (minor < 7));
       node.pass(std::chrono::hours(1));
+      CHECK(node.check({"fixed", "192.0.2.1"}, 1).allowed);
+      CHECK(node.check({"plan", "blocked"}, 1).allowed == (minor < 7));
       CHECK(node.left({"plan", "10.1.2.3"}) == 100);
       if (minor >= 5) CHECK(node.left({"plan", "layered"}) == 600);
     });
