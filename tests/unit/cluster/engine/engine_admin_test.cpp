@@ -47,6 +47,14 @@ TEST_SUITE("engine.admin") {
     CHECK(sums.next == 0);
   }
 
+  TEST_CASE("in the sums, the limit of a bucket is its burst") {
+    RuleSet rules = one_limit(1, 3600);
+    rules.rules[0].limits[0].burst = 20;
+    Administered net(rules);
+    net.ask(net.node, "alice");
+    CHECK(net.admin.sums(0, net.wall()).windows.at(0).limit == 20);
+  }
+
   TEST_CASE("a correction or a preview with a text that no packet can carry is refused") {
     Administered net(one_limit(10, 3600));
     const std::string name = "a\nb";

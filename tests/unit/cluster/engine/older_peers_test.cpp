@@ -74,6 +74,39 @@ TEST_SUITE("engine.older_peers") {
     }
   }
 
+  TEST_CASE("the lender of such a lease forgets it, so that a refund long afterwards changes nothing") {
+    const Entry entry{"principal", "alice"};
+    const Descriptor alice{std::span(&entry, 1)};
+    MixedCluster net(rules_with_lease(), features_of_0_2);
+    const std::string lease(net.decide(0, alice, {.hits = 100}).lease);
+    net.pass(11s + Refunds::charge_awaited);
+    net.decide(0, alice);
+    const CallCost refund{.hits = 30, .is_refund = true};
+    net.sides[0].engine->decide({.lease = lease, .costs = std::span(&refund, 1)}, net.now, net.wall());
+    CHECK(net.used_by(alice) == 101);
+  }
+
+  TEST_CASE(
+      "as in Envoy's service, the values of a shared pattern have one count, and an exception replaces "
+      "nothing") {
+    RuleSet rules = rules_of_reference();
+    Rule& shared = rules.rules[0];
+    shared.match = {Matcher::read("principal", "team-*")};
+    shared.by.emplace();
+    shared.overrides = {{.match = {Matcher::read("principal", "team-boss")}, .limits = {{99, 3600}}}};
+    shared.replaces = {"other"};
+    rules.rules.emplace_back(one_limit(50, 3600).rules[0]).name = "other";
+    MixedCluster net(rules, wire::own_features);
+    CHECK(net.ask(net.sides[0], "team-a", 10));
+    CHECK_FALSE(net.ask(net.sides[0], "team-b"));
+    const auto limits_count = [&](std::string_view name) {
+      const Entry entry{"principal", name};
+      return net.decide(0, {.entries = std::span(&entry, 1)}).limits.size();
+    };
+    CHECK(limits_count("team-b") == 1);
+    CHECK(limits_count("team-boss") == 2);
+  }
+
   TEST_CASE("Envoy's counts go on when the last node of 0.2.0 is upgraded") {
     const std::array entries{Entry{"principal", "alice"}, Entry{"path", "/"}};
     for (const Descriptor& caller : {Descriptor{.entries = std::span(entries).first(1)},

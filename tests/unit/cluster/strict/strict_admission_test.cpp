@@ -111,6 +111,18 @@ TEST_SUITE("strict.strict_admission") {
       CHECK(net.request("alice").allowed == is_silent);
     }
   }
+
+  TEST_CASE("under `deny`, the only alternative of `quota_mode` denies while a node is missing") {
+    RuleSet rules = strict_sliding(100);
+    rules.rules[0].when_isolated = WhenIsolated::deny;
+    rules.rules[0].quota_mode = true;
+    StrictNet net(rules, {.nodes = 3});
+    REQUIRE(net.request("alice").allowed);
+    net.sides[2].engine.reset();
+    net.run(10s);
+    CHECK_FALSE(net.request("bob").allowed);
+    CHECK(net.counts().denied_missing == 1);
+  }
 }
 
 }  // namespace starling

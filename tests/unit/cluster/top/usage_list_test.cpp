@@ -274,6 +274,21 @@ TEST_SUITE("top.usage_list") {
               .usage({.rule = net.rules.rules[0].name, .per = Period::day}, net.now, net.wall())
               .error() == UsageRefusal::no_calendar);
   }
+
+  TEST_CASE("a list of the previous period is refused if its rows expire between two pages") {
+    Billing net;
+    auto& node = net.add_alone();
+    for (int i = 0; i < 600; ++i) net.ask(node, std::to_string(i));
+    net.jump_to(net.period_end_s() + 10);
+    net.jump_to(net.period_end_s() - 1);
+    UsageQuery query{.is_previous = true};
+    query.after = node.engine->admin().usage(query, net.now, net.wall()).value().next;
+    REQUIRE(query.after);
+    net.jump_to(net.period_end_s() + 1800);
+    const auto rest = node.engine->admin().usage(query, net.now, net.wall());
+    REQUIRE_FALSE(rest);
+    CHECK(rest.error() == UsageRefusal::too_late);
+  }
 }
 
 }  // namespace starling
