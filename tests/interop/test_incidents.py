@@ -131,16 +131,16 @@ class Incidents(PageCase):
 
     def test_a_rolling_restart_with_a_quota_that_callers_reach_only_afterwards(self):
         self.send("customer", 50, 10)
-        self.page.wait_text("#verdict", "no fault found, but a rule denies most checks")
+        self.page.wait_text("#verdict", "no fault found, but a rule denies many checks")
         for command in ("doctor", "status"):
-            self.assertIn("No fault found, but a rule denies most checks.", self.do(command).stdout)
+            self.assertIn("No fault found, but a rule denies many checks.", self.do(command).stdout)
         typo = self.rules(rules.replace("requests: 2, per: year", "requests: 2, per: month"), "typo.yaml")
         self.first.terminate()
         self.first = self.node(1, config=typo, neighborhood_host=self.neighborhood(3))
         self.first.wait_ready()
         self.look(self.first)
         self.send("customer", 50, 10)
-        self.wait_incident("denies_many", 'Rule "free-plan" has denied 100 %')
+        self.wait_incident("denies_many", "has started with new rules. Check the quota for a typo")
 
     def test_switches_that_contradict_the_file(self):
         self.do("learning on --rule api")

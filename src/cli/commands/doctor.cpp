@@ -295,7 +295,7 @@ std::string render_diagnosis(const Json& diagnosis, const Paint& paint, std::str
     const bool has_remedy = result == "failed" || result == "unknown" || result == "note";
     rows.push_back(
         {text_of(check, "name"), result, text.substr(0, has_remedy ? text.find(". ") : text.size())});
-    if (text_of(check, "code") == "limit_spent") if_well = "No fault found, but a rule denies most checks.";
+    if (text_of(check, "code") == "limit_spent") if_well = "No fault found, but a rule denies many checks.";
     if (result == "note") notes += fmt::format("\nNote: {}\n", text);
   }
   const std::string table = render_table(

@@ -236,7 +236,7 @@ std::string advice_lines(const Json& document) {
   const auto is_spent = [](const Json& item) { return text_of(item, "code") == "limit_spent"; };
   if (out.empty())
     out = std::any_of(items.begin(), items.end(), is_spent)
-              ? "No fault found, but a rule denies most checks.\n"
+              ? "No fault found, but a rule denies many checks.\n"
               : "All is well: nothing to do.\n";
   if (!notes.empty()) out += "Worth knowing:\n" + notes;
   return out + "\n";

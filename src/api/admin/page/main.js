@@ -42,7 +42,7 @@ function verdictOf(page) {
   if (page.level === "to_do") return ["warn", "▲", `${ready}; ${toDo === 1 ? "one problem needs" : `${toDo} problems need`} attention`];
   if (learning !== "") return ["learning", "◆", ready];
   if (page.level === "unfinished") return ["learning", "◆", `${ready}; the setup is not finished`];
-  if (page.advice.some(({ code }) => code === "limit_spent")) return ["good", "●", `${ready}; no fault found, but a rule denies most checks`];
+  if (page.advice.some(({ code }) => code === "limit_spent")) return ["good", "●", `${ready}; no fault found, but a rule denies many checks`];
   return ["good", "●", `All well: ready, ${nodes}`];
 }
 

@@ -54,6 +54,9 @@ std::string likely_cause(const RuleEffect& effect, std::string_view flag) {
     return fmt::format("A runtime override sets its limit, and `starling override delete {}` ends that.",
                        flag);
   const bool has_jumped = effect.harm == RuleEffect::Harm::denials_jumped;
+  if (!has_jumped && effect.recent.spent_callers > effect.recent.unplanned_callers)
+    return "Their quotas are spent, and this node has started with new rules. Check the quota for a typo. If "
+           "it is right, this report ends within an hour.";
   return fmt::format(
       "{}{}",
       has_jumped ? "The log has the change: undo it if it was a mistake."
@@ -169,7 +172,7 @@ void advise_on_effects(const NodeStatus& status, AdviceList& out) {
     advise_on_harm_elsewhere(status, out);
   if (!spent.empty())
     out.check("limit_spent",
-              "Rule {} denies most checks, because its quotas or its shared limit are spent. "
+              "Rule {} denies many checks, because its quotas or its shared limit are spent. "
               "If you do not expect that, compare `starling top` with the rules.",
               spent.text());
   if (const std::uint64_t count = status[Incident::blocked].recent; count > 0 && !status.blocked_part)

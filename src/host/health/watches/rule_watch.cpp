@@ -165,7 +165,10 @@ RuleEffect RuleWatch::effect_of(Watched& watched, const Rule& rule, const Terms&
   note_since(watched.harms_since, effect.harm != Harm::none, now);
   if (const auto since = watched.harms_since ? watched.harms_since : watched.denies_since)
     effect.denies_for = now - *since;
-  effect.is_spent = effect.recent.denials >= many_min && 2 * effect.recent.denials >= effect.recent.checks &&
+  // A spent quota goes on denying, so its note need not wait until denials outnumber the earlier checks.
+  const bool is_lasting =
+      effect.recent.spent_callers >= many_min || 2 * effect.recent.denials >= effect.recent.checks;
+  effect.is_spent = effect.recent.denials >= many_min && is_lasting &&
                     effect.recent.part(effect.recent.denied_callers) >= 0.5 &&
                     (effect.recent.denied_callers >= many_min || watched.is_shared);
   effect.has_other_limit = terms.source == LimitSource::live && !terms.unlimited;

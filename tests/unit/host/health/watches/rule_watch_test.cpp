@@ -97,6 +97,12 @@ TEST_SUITE("health.rule_watch") {
     CHECK(site.harm() == RuleEffect::Harm::none);
   }
 
+  TEST_CASE("spent quotas are noted at their first denials") {
+    WatchedSite site(10, 86'400);
+    site.send(50, 11);
+    CHECK(site.watch.look(site.engine.rules(), site.engine.admin(), site.now, site.wall()).at(0).is_spent);
+  }
+
   TEST_CASE("a limit of 0 is no harm after a rollout") {
     WatchedSite site(0, 86'400);
     site.watch.on_rollout(site.now);
