@@ -122,6 +122,7 @@ class Incidents(PageCase):
         self.wait_incident("blocks_deny_all", "of all callers. One may be too wide")
         self.do("block remove client_ip=203.0.0.0/16")
         self.wait_well()
+        self.may_be_gone = True
         self.first.terminate()
         self.deploy(rules.replace("requests: 2,", "requests: 1,"), self.nodes[1:])
         self.first.start().wait_ready()
@@ -135,12 +136,14 @@ class Incidents(PageCase):
         for command in ("doctor", "status"):
             self.assertIn("No fault found, but a rule denies many checks.", self.do(command).stdout)
         typo = self.rules(rules.replace("requests: 2, per: year", "requests: 2, per: month"), "typo.yaml")
+        self.may_be_gone = True
         self.first.terminate()
         self.first = self.node(1, config=typo, neighborhood_host=self.neighborhood(3))
         self.first.wait_ready()
         self.look(self.first)
         self.send("customer", 50, 10)
-        self.wait_incident("denies_many", "has started with new rules. Check the quota for a typo")
+        self.wait_incident("denies_many", 'Rule "free-plan" has denied 100 %')
+        self.assertIn("has started with new rules. Check the quota for a typo", self.do("status").stdout)
 
     def test_switches_that_contradict_the_file(self):
         self.do("learning on --rule api")
