@@ -33,6 +33,21 @@ class OnCall(ClusterCase):
             guide.run_remaining()
             self.assertEqual(node.check(client_ip="192.0.2.1").status, 200)
 
+    def test_spent_quotas_are_no_harm_at_a_young_node_whose_peer_reloads_first(self):
+        text = 'rules: [{name: free, match: {customer: "*"}, limits: [{requests: 1, per: 1year}]}]'
+        first = self.node(1, config=self.rules(text, "first.yaml"), neighborhood_host=self.neighborhood(2))
+        second = self.node(2, config=self.rules(text), neighborhood_host=self.neighborhood(2))
+        self.wait_together([first, second])
+        with first.session() as session:
+            for number in range(200):
+                session.check(customer=f"c{number % 50}")
+        wait_until("the note", lambda: "limit_spent" in self.codes(first))
+        self.reload(second, text.replace("requests: 1,", "requests: 2,"))
+        # The node judges its rules once a second.
+        wait_until("two more verdicts", lambda: (first.status()["rules_differ_ms"] or 0) > 2500)
+        self.assertIn("limit_spent", self.codes(first))
+        self.assertNotIn("denies_many", self.codes(first))
+
     def test_thousands_of_bans_are_counted_and_lifted_at_a_node_that_knows_no_names(self):
         text = 'rules: [{name: shop, match: {ip: "*"}, limits: [{requests: 1, per: 1year}], ban: 1d}]'
         first, second = self.cluster(2, config=self.rules(text))

@@ -142,8 +142,9 @@ void Monitor::watch(const SavedCounts& saved, Effects& effects) {
   const NodeStatus current = status(saved);
   history_.offer({current.uptime_ms, counts.allowed, counts.denied, counts.learned, current.reloads.ok});
   differing_rules_.look(current.peers, counts.rules_digest, now);
-  // A later difference comes from a reload, and `RuleWatch` knows what a reload has changed.
-  if (differing_rules_.lasted(now) && now - started_ < std::chrono::minutes(1) && current.reloads.ok == 0)
+  // A later difference comes from a reload, here or at a peer. `RuleWatch` knows what a reload has changed.
+  if (differing_rules_.differ_from_the_start() && now - started_ < std::chrono::minutes(1) &&
+      current.reloads.ok == 0)
     rules_.on_rollout(now);
   if (has_names(settings_.neighbors)) unlisted_.look(current.peers, now);
   if (current.state == EngineState::joining && now - started_ >= settings_.join_timeout)

@@ -33,7 +33,7 @@ struct RuleEffect {
   std::uint64_t bans = 0;     ///< in the whole cluster
   Harm harm = Harm::none;
   std::optional<Duration> denies_for;  ///< without a pause of five minutes; with harm, how long that lasts
-  bool is_spent = false;  ///< it denies most callers, which a quota may do by design
+  bool is_spent = false;               ///< it denies most callers, which a quota may do by design
   Switch switched = Switch::none;
   bool has_other_limit = false;          ///< by a runtime override of the whole rule
   std::vector<std::string> absent_keys;  ///< of `by`, which no check has had
