@@ -4,6 +4,7 @@
 
 #include "../engine/older_peer.hpp"
 #include "engine/secret_overrides.hpp"
+#include "rules/sent_limit.hpp"
 
 namespace starling {
 namespace {
@@ -162,6 +163,50 @@ TEST_SUITE("callers.secret_callers") {
     newer.engine->admin().top({}, net.now, net.wall(), newer);
     net.deliver();
     CHECK(used_by_fingerprint(net, newer, secret_key) == 3);
+  }
+
+  TEST_CASE("such a name is found also if the rule matches a key that the name lacks") {
+    RuleSet rules = one_limit(10, 3600);
+    rules.rules[0].match = {Matcher::read("path", "/v1/*"), Matcher::read("principal", "*")};
+    rules.rules[0].by = {"principal"};
+    Net net(rules);
+    auto& newer = add_with_secrets(net);
+    auto& older = net.add();
+    announce_only(net, older, features_of_0_2);
+    net.settle();
+    std::array entries{Entry{"path", "/v1/chat"}, Entry{"principal", secret_key}};
+    const Descriptor caller{entries};
+    older.engine->decide({.descriptors = std::span(&caller, 1), .hits = 3}, net.now, net.wall());
+    net.pass(std::chrono::seconds(1));
+    newer.engine->admin().top({}, net.now, net.wall(), newer);
+    net.deliver();
+    const std::string text = Fingerprint::of(secret_key).text();
+    entries[1].value = text;
+    const auto resolved = newer.engine->admin().resolve({}, entries, {}, net.wall());
+    REQUIRE(resolved.unknown == nullptr);
+    const Descriptor found{resolved.entries};
+    CHECK(newer.engine->admin().counters({.descriptors = std::span(&found, 1)}, net.wall()).at(0).used == 3);
+  }
+
+  TEST_CASE("a fingerprint finds the counts of a limit that requests send") {
+    RuleSet rules = one_limit(10, 3600);
+    rules.rules[0].is_sent = true;
+    rules.rules[0].by = {"principal"};
+    SentLimit sent;
+    sent.rule = rules.rules[0];
+    Net net(rules);
+    auto& side = add_with_secrets(net);
+    const Entry secret{"principal", secret_key};
+    const Descriptor caller{std::span(&secret, 1)};
+    side.engine->decide({.descriptors = std::span(&caller, 1), .hits = 3, .sent = &sent}, net.now,
+                        net.wall());
+    const std::string text = Fingerprint::of(secret_key).text();
+    const Entry entry{"principal", text};
+    const auto resolved = side.engine->admin().resolve({}, std::span(&entry, 1), {}, net.wall());
+    REQUIRE(resolved.unknown == nullptr);
+    const Descriptor found{resolved.entries};
+    const Request request{.descriptors = std::span(&found, 1), .sent = &sent};
+    CHECK(side.engine->admin().counters(request, net.wall()).at(0).used == 3);
   }
 }
 

@@ -127,6 +127,20 @@ TEST_SUITE("engine.admin") {
     CHECK_FALSE(ban_and_lift());
     CHECK(net.admin.top({.by = TopQuery::By::ban}, net.now, net.wall(), net.node).rows.size() == 1);
   }
+
+  TEST_CASE("a ban goes on if the reset of its caller is refused") {
+    Administered net(rules_with_ban());
+    net.settle();
+    const Entry entry{"principal", "a\nb"};  // no packet can carry it
+    for (int i = 0; i < 2; ++i) net.ask(net.node, entry.value);
+    const Descriptor caller{std::span(&entry, 1)};
+    const Request request{.descriptors = std::span(&caller, 1)};
+    const auto lifted =
+        net.admin.lift_ban(request, net.rules.rules[0].name, "", net.now, net.wall(), net.node);
+    REQUIRE_FALSE(lifted);
+    CHECK(lifted.error().code == ErrorCode::bad_field);
+    CHECK(net.admin.top({.by = TopQuery::By::ban}, net.now, net.wall(), net.node).rows.size() == 1);
+  }
 }
 
 }  // namespace

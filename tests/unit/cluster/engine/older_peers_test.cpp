@@ -120,6 +120,19 @@ TEST_SUITE("engine.older_peers") {
     }
   }
 
+  TEST_CASE("a node that has counted before and after that upgrade has one share") {
+    MixedCluster net(rules_of_reference(), features_of_0_2);
+    net.ask(net.sides[0], "alice", 4);
+    net.upgrade();
+    net.ask(net.sides[0], "alice", 3);
+    const Entry entry{"principal", "alice"};
+    const Descriptor alice{std::span(&entry, 1)};
+    const auto views =
+        net.sides[0].engine->admin().counters({.descriptors = std::span(&alice, 1)}, net.wall());
+    REQUIRE(views.at(0).shares.size() == 1);
+    CHECK(views[0].shares[0].hits == 7);
+  }
+
   TEST_CASE("strict admission claims only what the counts from before that upgrade have left") {
     MixedCluster net(rules_of_reference(), features_of_0_2);
     REQUIRE(net.ask(net.sides[0], "alice", 7));

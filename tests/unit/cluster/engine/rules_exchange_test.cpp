@@ -67,6 +67,21 @@ TEST_SUITE("engine.rules_exchange") {
     page.offset = 0xFFFF'FFFF;
     CHECK(net.forge(side, page, peer).error().code == ErrorCode::bad_field);
   }
+
+  TEST_CASE("a new node awaits the first answer, but not for ever") {
+    for (const bool has_rules : {false, true}) {
+      Net net(one_limit(10, 10));
+      Net::Side& side = net.add();
+      RulesExchange& neighbor = net.add().engine->rules_exchange();
+      net.settle();
+      if (has_rules) neighbor.offer(std::make_shared<const SharedRules>(SharedRules{1, "rules"}));
+      RulesExchange& seeker = side.engine->rules_exchange();
+      CHECK_FALSE(seeker.seek(net.now, side));
+      CHECK(seeker.is_awaiting(net.now));
+      CHECK(sought(net, side, 1).bytes.empty() != has_rules);
+      CHECK_FALSE(seeker.is_awaiting(net.now));
+    }
+  }
 }
 
 }  // namespace

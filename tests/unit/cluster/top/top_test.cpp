@@ -52,6 +52,18 @@ bool ask(Net& net, Net::Side& side, const Entry& entry, std::uint64_t hits) {
       .allowed;
 }
 
+/// From now on, counts travel as 0.3.0 sends them.
+void drop_labels(Net& net) {
+  net.alter = [&](Net::Datagram& datagram, std::size_t) {
+    wire::Decoder decoder(KeyedHash("starling").cluster_tag());
+    if (decoder.open(datagram.bytes, datagram.via) != wire::Kind::delta) return;
+    wire::Delta delta = *decoder.delta().value();
+    for (wire::DeltaEntry& entry : delta.entries) entry.label = {};
+    const auto bytes = net.encoder.encode(delta);
+    datagram.bytes.assign(bytes.begin(), bytes.end());
+  };
+}
+
 }  // namespace
 
 TEST_SUITE("top.top") {
@@ -340,20 +352,58 @@ TEST_SUITE("top.top") {
     Net net(set);
     Net::Side& a = net.add();
     Net::Side& older = net.add();
-    net.alter = [&](Net::Datagram& datagram, std::size_t) {
-      wire::Decoder decoder(KeyedHash("starling").cluster_tag());
-      if (decoder.open(datagram.bytes, datagram.via) != wire::Kind::delta) return;
-      wire::Delta delta = *decoder.delta().value();
-      for (wire::DeltaEntry& entry : delta.entries) entry.label = {};
-      const auto bytes = net.encoder.encode(delta);
-      datagram.bytes.assign(bytes.begin(), bytes.end());
-    };
+    drop_labels(net);
     net.settle();
     for (int i = 0; i < 4; ++i) net.ask(older, "alice", 10);
     net.pass(seconds(1));
     const TopView view = look_twice(net, a, {.by = by});
     REQUIRE(order(view) == Order{"principal=alice"});
     CHECK(std::pair(view.rows[0].used, view.rows[0].limit) == expected);
+  }
+
+  TEST_CASE("counts without labels do not show a caller's refunds as a second caller") {
+    Net net(one_limit(1000, 3600));
+    Net::Side& a = net.add();
+    Net::Side& older = net.add();
+    drop_labels(net);
+    net.settle();
+    net.ask(older, "alice", 40);
+    const Entry entry{"principal", "alice"};
+    const Descriptor refund{.entries = std::span(&entry, 1), .hits = 15, .is_refund = true};
+    older.engine->decide({.descriptors = std::span(&refund, 1)}, net.now, net.wall());
+    net.pass(seconds(1));
+    CHECK(used(look_twice(net, a)) == Used{{"principal=alice", 25}});
+  }
+
+  TEST_CASE("counts without labels show a caller whose window is as long as one of calls") {
+    RuleSet set = one_limit(1000, call_window_s(60));
+    SUBCASE("of its own rule") {
+      set.rules[0].at_once = 5;
+      set.rules[0].lease_s = 60;
+    }
+    SUBCASE("of no rule") {}
+    Net net(set);
+    Net::Side& a = net.add();
+    Net::Side& older = net.add();
+    drop_labels(net);
+    net.settle();
+    net.ask(older, "alice", 40);
+    net.pass(seconds(1));
+    CHECK(used(look_twice(net, a)) == Used{{"principal=alice", 40}});
+  }
+
+  TEST_CASE("a bucket whose rate was edited is shown no more") {
+    RuleSet set = one_limit(10, 3600);
+    set.rules[0].limits[0].burst = 20;
+    Net net(set);
+    Net::Side& a = net.add();
+    net.ask(a, "alice", 15);
+    CHECK(used(look(net, a)) == Used{{"principal=alice", 15}});
+    set.rules[0].limits[0].requests = 11;
+    a.engine->replace_rules(set);
+    net.pass(seconds(1));
+    net.ask(a, "bob", 3);
+    CHECK(used(look(net, a)) == Used{{"principal=bob", 3}});
   }
 
   TEST_CASE("a suggestion asks peers for the names of its largest callers") {
@@ -503,6 +553,28 @@ TEST_SUITE("top.top lies") {
     }
     CHECK(look(net, b, {.rows_max = top_rows_max}).rows[0].named);
     CHECK(b.engine->sizes().names_asked <= NameExchange::asked_max);
+  }
+
+  TEST_CASE("when too many questions are open, a new one waits until old ones are given up") {
+    Net net(one_limit(1'000'000, 3600));
+    Net::Side& a = net.add();
+    Net::Side& b = net.add();
+    net.settle();
+    net.copies = [](const Net::Datagram& datagram, std::size_t) {
+      return wire::kind_of(datagram.bytes) == wire::Kind::names ? 0 : 1;
+    };
+    // Each round has new callers, which are hotter than all before.
+    for (std::size_t i = 0; i < NameExchange::asked_max + TopScan::unnamed_max; ++i) {
+      net.ask(a, std::to_string(i), 1 + i);
+      if ((i + 1) % TopScan::unnamed_max != 0) continue;
+      net.pass(milliseconds(800));
+      look(net, b, {.rows_max = top_rows_max});
+    }
+    REQUIRE(b.engine->sizes().names_asked == NameExchange::asked_max);
+    net.copies = [](const Net::Datagram&, std::size_t) { return 1; };
+    CHECK_FALSE(look_twice(net, b).rows.at(0).named);
+    net.pass(NameExchange::rest_after_vain);
+    CHECK(look_twice(net, b).rows.at(0).named);
   }
 }
 

@@ -289,6 +289,41 @@ TEST_SUITE("top.usage_list") {
     REQUIRE_FALSE(rest);
     CHECK(rest.error() == UsageRefusal::too_late);
   }
+
+  TEST_CASE("the list of one rule leaves out nameless counts of another") {
+    Billing net;
+    Rule& teams = net.rules.rules.emplace_back(calendar_rules().rules[0]);
+    teams.name = "teams";
+    teams.match = {Matcher::read("team", "*")};
+    auto& first = net.add();
+    auto& second = net.add();
+    net.copies = [](const Net::Datagram& datagram, std::size_t) {
+      return wire::kind_of(datagram.bytes) == wire::Kind::names ? 0 : 1;
+    };
+    net.settle();
+    net.ask(first, "alice", 100);
+    net.pass(std::chrono::seconds(1));
+    const auto rows_of = [&](const std::string& rule) {
+      return second.engine->admin().usage({.rule = rule}, net.now, net.wall()).value().rows.size();
+    };
+    CHECK(rows_of(net.rules.rules[0].name) == 1);
+    CHECK(rows_of("teams") == 0);
+  }
+
+  TEST_CASE("a suggestion takes the names of its largest callers from the roster") {
+    Billing net(Calendar{.period = Period::day});
+    auto& first = net.add();
+    auto& second = net.add();
+    net.settle();
+    net.jump_to(net.period_end_s() + 100);
+    net.ask(first, "alice", 40);
+    net.pass(std::chrono::seconds(3));
+    first.engine.reset();
+    net.jump_to(net.period_end_s() + 100);
+    net.pass(std::chrono::seconds(3));
+    const auto all = second.engine->admin().suggest({.rule = "per-principal"}, net.now, net.wall(), second);
+    CHECK(all.at(0).largest.at(0).principal == "principal=alice");
+  }
 }
 
 }  // namespace starling

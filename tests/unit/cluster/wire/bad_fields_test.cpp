@@ -507,6 +507,32 @@ TEST_SUITE("wire.bad_fields") {
     CHECK(refusal(ClaimFields{.shape = 2}) == none);
     CHECK(refusal(ClaimFields{.shape = 3}) == field(51));
   }
+
+  TEST_CASE("22: the definition of a sent limit has a bound") {
+    Encoder encoder(tag);
+    const auto refused = [&](std::size_t bytes) {
+      const OverrideEntry entry{.rule = "plan", .origin = OriginId{1}, .definition = std::string(bytes, 'd')};
+      const Overrides message{.sender = OriginId{1}, .entries = {entry}, .topic = Topic::sent_limits};
+      return refusal(copy_of(encoder.encode(message)), Kind::overrides);
+    };
+    CHECK(refused(definition_bytes_max) == none);
+    CHECK(refused(definition_bytes_max + 1) == field(22));
+  }
+
+  TEST_CASE("40, 42: the texts of vitals are printable and have bounds") {
+    const auto refused = [](const std::string& to_do, const std::string& naming) {
+      const auto build = [&](FlatBufferBuilder& builder) {
+        return fb::CreateVitalsDirect(builder, 1, 2, false, 0, 0, 0, 0, 0, 0, 0, 0, to_do.c_str(),
+                                      naming.c_str());
+      };
+      return refusal(built(Kind::vitals, build), Kind::vitals);
+    };
+    CHECK(refused(std::string(to_do_bytes_max, 't'), std::string(naming_bytes_max, 'n')) == none);
+    CHECK(refused(std::string(to_do_bytes_max + 1, 't'), "") == field(40));
+    CHECK(refused("a\nb", "") == field(40));
+    CHECK(refused("", std::string(naming_bytes_max + 1, 'n')) == field(42));
+    CHECK(refused("", "a\nb") == field(42));
+  }
 }
 
 }  // namespace
