@@ -80,6 +80,18 @@ class ConfigValidate(ClusterCase):
         self.assertEqual((result.returncode, result.stdout), (1, f"{fine}: ok, 1 rule\n"))
         self.assertIn("x.yaml: expected a readable YAML file or a directory of them, found: a pipe;", result.stderr)
 
+    def test_more_calendars_than_a_process_can_know_are_refused(self):
+        starts = [f"{month:02}-{day:02}" for month in range(1, 13) for day in range(1, 29)]
+        limits = [f"starts_on: {day}, time_zone: Etc/GMT-{hours}" for hours in range(1, 14) for day in starts]
+        rules = [
+            f"- {{name: r{i}, match: {{user: u{i}}}, limits: [{{requests: 1, per: year, {limit}}}]}}\n"
+            for i, limit in enumerate(limits)
+        ]
+        self.assertEqual(self.validate(self.rules("rules:\n" + "".join(rules[:4095]))).returncode, 0)
+        result = self.validate(self.rules("rules:\n" + "".join(rules[:4096])))
+        self.assertEqual(result.returncode, 1)
+        self.assertRegex(result.stderr, r":4097:\d+: limit: expected at most 4095 different combinations")
+
     def test_wrong_usage(self):
         for arguments in ((), ("-o", "yaml", "x")):
             result = self.validate(*arguments)

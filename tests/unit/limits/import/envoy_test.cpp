@@ -2,6 +2,7 @@
 
 #include <doctest/doctest.h>
 
+#include <algorithm>
 #include <string>
 
 #include "imported_rules.hpp"
@@ -182,6 +183,50 @@ TEST_SUITE("import.envoy") {
       tree += "  - {key: b" + std::to_string(i) + ", rate_limit: {unit: second, requests_per_unit: 1}}\n";
     for (int i = 0; i < 750; ++i) tree += "- {key: a, value: v" + std::to_string(i) + "}\n";
     check_lines(tree_errors(tree), {"0:0 expected at most 500000 combinations"});
+  }
+
+  TEST_CASE("a long list becomes one rule with a prefix of whole characters, but a pattern stays a rule") {
+    const std::string limit = "unit: hour, requests_per_unit: 1";
+    std::string list = leaf("key: city, value: B*n", limit);
+    // The two umlauts begin with the same byte.
+    for (int i = 0; i < 1002; ++i)
+      list += leaf(fmt::format("key: city, value: {}{}", i % 2 == 0 ? "Kö" : "Kü", i), limit);
+    std::vector<std::string> matches;
+    for (const Rule& rule : import_tree(list).rules.rules)
+      matches.push_back(fmt::format("{} {}", rule.match.at(0).to_string(), rule.overrides.size()));
+    std::ranges::sort(matches);
+    CHECK(matches == std::vector<std::string>{"B*n 0", "K* 1002"});
+  }
+
+  TEST_CASE("a name, a domain or `replaces` of the wrong type is an error") {
+    const std::string limit = "unit: hour, requests_per_unit: 1, ";
+    check_lines(tree_errors(leaf("key: a", limit + "name: [x]") + leaf("key: b", limit + "replaces: x")),
+                {"3:65 rate_limit: name: expected a text, found a list",
+                 "4:69 rate_limit: replaces: expected a list such as [{name: other}]"});
+    check_lines(import_errors(ImportFrom::envoy, "domain: [d]\n"),
+                {"1:1 expected a `domain`", "1:9 domain: expected a text, found a list"});
+  }
+
+  TEST_CASE("a key that is too long is left out, and one with an invisible character gets a note") {
+    const std::string limit = "unit: hour, requests_per_unit: 1";
+    const Imported imported =
+        import_tree(leaf("key: " + std::string(257, 'k'), limit) + leaf("key: \"a\u200bb\"", limit));
+    CHECK(imported.rules.rules.size() == 1);
+    check_lines(notes_of(imported),
+                {R"(3:3 not carried over: descriptor "kkk)", R"(4:10 note: the rule "d.a\u200bb": a key:)"});
+  }
+
+  TEST_CASE("of a ConfigMap only the texts with a domain are read, and the others are named") {
+    const Imported imported = import_good(ImportFrom::envoy, R"(kind: ConfigMap
+apiVersion: v1
+data:
+  notes: "a: b: ["
+  other.yaml: "x: 1"
+  c.yaml: "{domain: d, descriptors: [{key: a, rate_limit: {unit: hour, requests_per_unit: 1}}]}"
+)");
+    CHECK(imported.rules.rules.size() == 1);
+    check_lines(notes_of(imported), {R"(4:3 note: the ConfigMap's "notes" is not YAML)",
+                                     "5:15 note: this text of the ConfigMap has no `domain`"});
   }
 }
 

@@ -106,6 +106,13 @@ TEST_SUITE("import.kong_resources") {
                                           resource("Ingress", "x", "a", "p"));
     CHECK(loses_something(patched));
   }
+
+  TEST_CASE("a consumer is called by its username, else by its custom id, else by the resource's name") {
+    const std::string consumer = resource("slow", "shop", 5) + resource("KongConsumer", "c", "shop", "slow");
+    CHECK(attached(consumer + "custom_id: id7\nusername: bob\n") == Attached{"consumer:bob"});
+    CHECK(attached(consumer + "custom_id: id7\n") == Attached{"consumer:id7"});
+    CHECK(attached(consumer) == Attached{"consumer:c"});
+  }
 }
 
 }  // namespace starling

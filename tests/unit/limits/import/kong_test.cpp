@@ -246,6 +246,41 @@ TEST_SUITE("import.kong") {
     CHECK(import_good(ImportFrom::kong, kept + resource + "disabled: true, config: {day: 2}}\n")
               .rules.rules.size() == import_good(ImportFrom::kong, kept).rules.rules.size());
   }
+
+  TEST_CASE("`instance_name` names the rule, and a setting is lost only if it has an effect") {
+    const std::string config = "minute: 1, limit_by: ip, hide_client_headers: true, a: {b: false}, c: {d: 1}";
+    const Imported imported = import_good(ImportFrom::kong, plugins(plugin(config, ", instance_name: mine")));
+    CHECK(imported.rules.rules.at(0).name == "mine");
+    check_lines(notes_of(imported), {"3:33 note: hide_client_headers: not part of a rule",
+                                     R"(3:101 not carried over: config: "c" has no counterpart)"});
+  }
+
+  TEST_CASE("a wrong route, a wrong type of window and the values of the Helm chart are errors") {
+    const auto errors = [](const std::string& text) { return import_errors(ImportFrom::kong, text); };
+    const std::string advanced = "- {name: rate-limiting-advanced, config: {limit: [1], window_size: [60], ";
+    check_lines(errors(plugins(plugin("minute: 1", ", route: [a]"))),
+                {"3:53 plugin: route: expected a name, found a list"});
+    check_lines(errors(plugins(advanced + "window_type: rolling}}")),
+                {"3:87 config: window_type: expected fixed or sliding"});
+    check_lines(errors("dblessConfig: {config: a}"),
+                {"1:1 expected Kong's declarative configuration, found values of its Helm chart"});
+  }
+
+  TEST_CASE("more limits than a rule can have are an error") {
+    const std::string nine = "[1, 2, 3, 4, 5, 6, 7, 8, 9]";
+    const std::string config = fmt::format("{{identifier: ip, limit: {0}, window_size: {0}}}", nine);
+    check_lines(
+        import_errors(ImportFrom::kong, plugins("- {name: rate-limiting-advanced, config: " + config + "}")),
+        {R"(0:0 the rule "global": expected at most 8 limits, found 9)"});
+  }
+
+  TEST_CASE("plugins that would replace each other too often are refused") {
+    std::string list;
+    for (int i = 0; i < 320; ++i)
+      for (const std::string_view owner : {"consumer", "route"})
+        list += plugin("minute: 1, limit_by: ip", fmt::format(", {}: n{}", owner, i));
+    check_lines(import_errors(ImportFrom::kong, plugins(list)), {"0:0 expected at most 100000 `replaces`"});
+  }
 }
 
 }  // namespace starling

@@ -218,6 +218,15 @@ TEST_SUITE("import.spinnaker") {
           rules_of(profile));
     CHECK_FALSE(import_errors(ImportFrom::spinnaker, resource + "files: {profiles__gate.yml: '{'}").empty());
   }
+
+  TEST_CASE("capacities must be a list, and an unknown key in one is named") {
+    const std::string start = "rateLimit:\n  enabled: true\n  capacityByPrincipal: ";
+    check_lines(import_errors(ImportFrom::spinnaker, start + "{a: 1}"),
+                {"3:24 capacityByPrincipal: expected a list of maps"});
+    check_lines(
+        notes_of(import_good(ImportFrom::spinnaker, start + "[{principal: a, override: 1, note: x}]")),
+        {R"(3:53 not carried over: capacityByPrincipal: unknown key "note")"});
+  }
 }
 
 }  // namespace starling

@@ -215,6 +215,16 @@ TEST_SUITE("rules_file.config_file_hostile") {
     CHECK(good_count > 100);
     CHECK(bad_count > 1000);
   }
+
+  TEST_CASE("long texts that aliases repeat are refused by their bytes, although the values are few enough") {
+    std::string names;
+    for (int i = 0; i < 2000; ++i) names += fmt::format("{:x>250},", i);
+    std::string text = "rules:\n";
+    for (int i = 0; i < 200; ++i)
+      text += fmt::format("- {{name: r{}, match: {{principal: '*'}}, unlimited: true, ignoring: {}}}\n", i,
+                          i == 0 ? "&names [" + names + "]" : "*names");
+    CHECK(first_error(text).find("67108864 bytes after its aliases are expanded") != std::string::npos);
+  }
 }
 
 }  // namespace

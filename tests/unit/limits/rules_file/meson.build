@@ -10,4 +10,5 @@ unit_sources = files(
   'pattern_advice_test.cpp',
   'prices_reader_test.cpp',
   'replacement_check_test.cpp',
+  'sent_reader_test.cpp',
 )

@@ -3,7 +3,9 @@
 #include <doctest/doctest.h>
 
 #include <string>
+#include <vector>
 
+#include "base/base64.hpp"
 #include "base/random.hpp"
 
 namespace starling {
@@ -89,6 +91,27 @@ TEST_SUITE("usage.lease") {
     CHECK(left_out > 0);
     REQUIRE(lease.read(text, KeyedHash("test")));
     CHECK(lease.budgets.size() + left_out == Lease::budgets_max);
+  }
+
+  TEST_CASE("a lease that is cut within a field is refused, also with the right signature") {
+    const KeyedHash hash("test");
+    Lease lease{.lender = OriginId{1}, .number = 1, .taken_s = 1'800'000'000, .lease_s = 60, .budgets = {}};
+    lease.budgets.push_back({.holder = {.caller = 7}, .limits = {{.requests = 5, .window_s = 60}}});
+    std::string text;
+    lease.write(hash, text);
+    std::vector<std::byte> whole(text.size());
+    whole.resize(read_base64(text, whole) - 4);  // without its signature
+    std::vector<std::size_t> accepted;
+    for (std::size_t size = 0; size <= whole.size(); ++size) {
+      std::vector<std::byte> bytes = whole;
+      bytes.resize(size);
+      const std::uint64_t signature = hash(std::span<const std::byte>(bytes));
+      for (unsigned i = 0; i < 4; ++i) bytes.push_back(static_cast<std::byte>(signature >> (8U * i)));
+      write_base64(bytes, text);
+      if (Lease read; read.read(text, hash)) accepted.push_back(size);
+    }
+    // The first 25 bytes are a lease without budgets.
+    CHECK(accepted == std::vector<std::size_t>{25, whole.size()});
   }
 }
 
