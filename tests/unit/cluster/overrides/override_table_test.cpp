@@ -288,6 +288,23 @@ TEST_SUITE("overrides.override_table") {
     REQUIRE(held.size() == sorted.size());
     for (std::size_t i = 0; i < sorted.size(); ++i) CHECK(held[i]->what == sorted[i]);
   }
+
+  TEST_CASE("of two subjects with one hash, the second is refused and does not replace the first") {
+    // A birthday search under the tests' key has found this pair.
+    const RuntimeOverride first = ignoring("mapebldfoipclfpa");
+    const RuntimeOverride second = ignoring("chinoeabhgeihihj");
+    REQUIRE(place_of(first, hash) == place_of(second, hash));
+    OverrideTable table = table_of(1);
+    REQUIRE(table.set(entry_of(first), noon));
+    const WallTime later = noon + seconds(1);
+    CHECK_FALSE(table.join(stamped(second, later), later));
+    CHECK_FALSE(table.set(entry_of(second), later));
+    CHECK(table.clear(second, "", "", later) == nullptr);
+    const std::vector<OverrideEntry> all = all_of(table);
+    REQUIRE(all.size() == 1);
+    CHECK(all[0].what == first);
+    CHECK_FALSE(all[0].deleted);
+  }
 }
 
 }  // namespace starling
