@@ -48,6 +48,17 @@ class OnCall(ClusterCase):
         self.assertIn("limit_spent", self.codes(first))
         self.assertNotIn("denies_many", self.codes(first))
 
+    def test_a_mistyped_quota_is_harm_also_if_the_rollout_stops_the_old_node_at_once(self):
+        text = 'rules: [{name: free, match: {customer: "*"}, limits: [{requests: 100, per: 1year}]}]'
+        (old,) = self.cluster(1, config=self.rules(text), neighborhood_host=self.neighborhood(2))
+        typo = self.rules(text.replace("100", "1"), "typo.yaml")
+        new = self.node(2, config=typo, neighborhood_host=self.neighborhood(2)).wait_ready()
+        old.terminate()
+        with new.session() as session:
+            for number in range(200):
+                session.check(customer=f"c{number % 50}")
+        wait_until("the verdict", lambda: "denies_many" in self.codes(new))
+
     def test_thousands_of_bans_are_counted_and_lifted_at_a_node_that_knows_no_names(self):
         text = 'rules: [{name: shop, match: {ip: "*"}, limits: [{requests: 1, per: 1year}], ban: 1d}]'
         first, second = self.cluster(2, config=self.rules(text))

@@ -143,7 +143,7 @@ class Incidents(PageCase):
         self.look(self.first)
         self.send("customer", 50, 10)
         self.wait_incident("denies_many", 'Rule "free-plan" has denied 100 %')
-        self.assertIn("has started with new rules. Check the quota for a typo", self.do("status").stdout)
+        self.assertIn("with other rules than its peers. Check the quota for a typo", self.do("status").stdout)
 
     def test_switches_that_contradict_the_file(self):
         self.do("learning on --rule api")

@@ -142,10 +142,6 @@ void Monitor::watch(const SavedCounts& saved, Effects& effects) {
   const NodeStatus current = status(saved);
   history_.offer({current.uptime_ms, counts.allowed, counts.denied, counts.learned, current.reloads.ok});
   differing_rules_.look(current.peers, counts.rules_digest, now);
-  // A later difference comes from a reload, here or at a peer. `RuleWatch` knows what a reload has changed.
-  if (differing_rules_.differ_from_the_start() && now - started_ < std::chrono::minutes(1) &&
-      current.reloads.ok == 0)
-    rules_.on_rollout(now);
   if (has_names(settings_.neighbors)) unlisted_.look(current.peers, now);
   if (current.state == EngineState::joining && now - started_ >= settings_.join_timeout)
     log_join(current, now);
@@ -331,6 +327,14 @@ void Monitor::log_resolution(const Resolution& resolution) {
       "neighborhood");
 }
 
+void Monitor::look_for_rollout() {
+  const std::uint64_t own = engine_->counts().rules_digest;
+  const auto differs = [&](const PeerView& peer) { return has_other_rules(peer, own); };
+  if (std::ranges::none_of(engine_->peers(Loop::now()), differs)) return;
+  rules_.on_rollout(Loop::now());
+  overshoot_.on_limits_changed(Loop::wall());
+}
+
 void Monitor::log_override(const Notice& notice, std::string_view change) {
   overshoot_.on_limits_changed(Loop::wall());
   const OverrideView& view = *notice.changed;
@@ -368,6 +372,8 @@ void Monitor::notify(const Notice& notice) {
           "lost");
     }
   }
+  if (notice.kind == Notice::Kind::became_ready || notice.kind == Notice::Kind::join_timed_out)
+    look_for_rollout();
   switch (notice.kind) {
     case Notice::Kind::peer_alive:
       return about_peer(LogLevel::info, "peer alive");

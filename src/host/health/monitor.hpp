@@ -107,6 +107,9 @@ class Monitor {
   Standstill::Clocks clocks() const;
   /// Call this when new rules are in force.
   void look_at_rules();
+  /// Call this at the end of the join. Afterwards a rollout may stop the old peers at once, and a peer's
+  /// reload looks like a rollout.
+  void look_for_rollout();
   /// Restarts the checks for rules that no request can match.
   void compare_keys();
 

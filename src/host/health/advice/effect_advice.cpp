@@ -55,8 +55,8 @@ std::string likely_cause(const RuleEffect& effect, std::string_view flag) {
                        flag);
   const bool has_jumped = effect.harm == RuleEffect::Harm::denials_jumped;
   if (!has_jumped && effect.recent.spent_callers > effect.recent.unplanned_callers)
-    return "Their quotas are spent, and this node has started with new rules. Check the quota for a typo. If "
-           "it is right, this report ends within an hour.";
+    return "Their quotas are spent, and this node has started with other rules than its peers. Check the "
+           "quota for a typo. If it is right, this report ends within an hour.";
   return fmt::format(
       "{}{}",
       has_jumped ? "The log has the change: undo it if it was a mistake."

@@ -10,8 +10,6 @@ void DifferingRules::look(std::span<const PeerView> peers, std::uint64_t own, In
     since_.reset();
   else if (!since_)
     since_ = now;
-  const auto agrees = [&](const PeerView& peer) { return is_live(peer) && peer.rules_digest == own; };
-  have_agreed_ = have_agreed_ || (!since_ && own != 0 && std::any_of(peers.begin(), peers.end(), agrees));
 }
 
 std::optional<Duration> DifferingRules::lasted(Instant now) const {

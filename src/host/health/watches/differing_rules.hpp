@@ -34,12 +34,9 @@ class DifferingRules {
   void look(std::span<const PeerView> peers, std::uint64_t own, Instant now);
   /// How long rules have differed. Empty: the rules of all live peers are the same, or unknown.
   std::optional<Duration> lasted(Instant now) const;
-  /// True if they differ, and the peers have never had this node's rules. Then the node has brought them.
-  bool differ_from_the_start() const { return since_ && !have_agreed_; }
 
  private:
   std::optional<Instant> since_;
-  bool have_agreed_ = false;
 };
 
 }  // namespace starling

@@ -45,21 +45,6 @@ TEST_SUITE("health.differing_rules") {
     rules.look(same, 2, begun + seconds(7));  // now it is this node that has other rules
     CHECK(rules.lasted(begun + seconds(7)) == seconds(0));
   }
-
-  TEST_CASE("a peer that reloads first is not a sign that this node has started with new rules") {
-    const auto differ_from_the_start_after = [](const std::vector<PeerView>& first, std::uint64_t own) {
-      DifferingRules rules;
-      rules.look(first, own, begun);
-      rules.look(std::vector{peer(1), peer(2)}, 1, begun + seconds(1));
-      return rules.differ_from_the_start();
-    };
-    CHECK_FALSE(differ_from_the_start_after({peer(1), peer(0)}, 1));
-    CHECK(differ_from_the_start_after({peer(1), peer(2)}, 1));
-    CHECK(differ_from_the_start_after({}, 1));
-    CHECK(differ_from_the_start_after({peer(0), peer(1, "dead")}, 1));
-    CHECK(differ_from_the_start_after({peer(0)}, 0));  // its rules come later, from an xDS server
-    CHECK_FALSE(DifferingRules().differ_from_the_start());
-  }
 }
 
 }  // namespace
