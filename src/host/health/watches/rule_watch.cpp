@@ -153,8 +153,10 @@ RuleEffect RuleWatch::effect_of(Watched& watched, const Rule& rule, const Terms&
   if (const std::size_t hash = hash_of_terms(rule, terms);
       std::exchange(watched.terms_hash, hash).value_or(hash) != hash) {
     const CallerSample::Sums before = std::exchange(watched.sample, {}).sums();
-    // A bad edit is no measure for the next one.
-    if (judge(watched, rule, before, now) == Harm::none && !watched.has_learned && before.checks > 0)
+    // A bad edit is no measure for the next one. But the node's first rules are the only measure that it has.
+    const bool is_measure =
+        judge(watched, rule, before, now) == Harm::none || watched.suspect_until == Instant{};
+    if (is_measure && !watched.has_learned && before.checks > 0)
       watched.part_before = before.part(before.denied_callers);
     watched.suspect_until = now + change_is_suspect_for;
   }

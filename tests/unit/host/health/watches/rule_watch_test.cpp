@@ -97,6 +97,17 @@ TEST_SUITE("health.rule_watch") {
     CHECK(site.harm() == RuleEffect::Harm::none);
   }
 
+  TEST_CASE("the edit that undoes the typo of a rollout is not blamed for the quotas that stay spent") {
+    WatchedSite site(1, 30 * 86'400);
+    site.watch.on_rollout(site.now);
+    site.send(100, 3);
+    REQUIRE(site.harm() == RuleEffect::Harm::denies_many);
+    site.deploy(10, 30 * 86'400);
+    site.send(100, 1);
+    site.send(60, 20);
+    CHECK(site.harm() == RuleEffect::Harm::none);
+  }
+
   TEST_CASE("spent quotas are noted at their first denials") {
     WatchedSite site(10, 86'400);
     site.send(50, 11);
