@@ -66,6 +66,7 @@ std::vector<PeerView> peer_views(const Membership& membership, const Gossip& gos
     view.expected = view.expected && !membership.is_vacant(candidate);
     view.refuses = candidate.absence.refuses();
     view.heard = is_heard(candidate) && !view.is_foreign;
+    view.is_new = view.heard && now - candidate.origin_since <= seconds(1);
     view.heard_ms_ago = ms_since(candidate.heard_sent_ns == 0 ? candidate.last_vouched : candidate.heard_at);
     views.push_back(std::move(view));
   }

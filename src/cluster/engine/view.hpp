@@ -52,6 +52,8 @@ struct PeerView {
   std::int64_t heard_ms_ago = 0;
   /// Its heartbeats have arrived in the last 10 s, but they do not prove that ours arrive there.
   bool heard = false;
+  /// A candidate whose heartbeats have just begun. It has had no time to answer this node.
+  bool is_new = false;
   std::optional<std::int64_t> rtt_us;
   /// How long counts that it should have sent have been missing here; 0: none are.
   std::int64_t lag_ms = 0;

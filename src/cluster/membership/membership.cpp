@@ -188,6 +188,7 @@ Result<Membership::Heard> Membership::on_heartbeat(const Endpoint& from, const w
   const bool proven =
       is_direct || (is_indirect && known != nullptr && known->live() && known->heartbeat == from);
 
+  if (candidate->origin != heartbeat.sender) candidate->origin_since = now;
   census_.set_origin(*candidate, heartbeat.sender);
   census_.invalidate_if(candidate->absence.on_heard(now));
   // A foreigner is answered, so that it can decide about this node.

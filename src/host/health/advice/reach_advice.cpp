@@ -58,6 +58,8 @@ ReachAdviser::ReachAdviser(const NodeStatus& status, AdviceList& out) : status_(
     if (peer.is_foreign) foreign_.add(text);
     if (const auto found = refused_at.find(peer.heartbeat.address); found != refused_at.end()) {
       found->second = &peer;
+    } else if (peer.is_new) {
+      missing_.add(text);
     } else if (peer.heard && peer.state != "left") {
       deaf_.add(text);
     } else if (peer.state == "suspect" && peer.heard_ms_ago > unheard_ms_min) {

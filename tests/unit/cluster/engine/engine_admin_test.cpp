@@ -141,6 +141,22 @@ TEST_SUITE("engine.admin") {
     CHECK(lifted.error().code == ErrorCode::bad_field);
     CHECK(net.admin.top({.by = TopQuery::By::ban}, net.now, net.wall(), net.node).rows.size() == 1);
   }
+
+  TEST_CASE("an address that is heard has a second to answer, also after a long silence") {
+    Administered net(one_limit(10, 3600));
+    const Net::Side& deaf = net.add();
+    bool is_up = false;
+    net.copies = [&](const Net::Datagram&, std::size_t to) { return is_up && to != deaf.index ? 1 : 0; };
+    net.settle();
+    net.pass(3s);
+    is_up = true;
+    const auto view = [&] { return net.node.engine->peers(net.now).at(0); };
+    for (int i = 0; i < 1000 && !view().heard; ++i) net.pass(10ms);
+    CHECK(view().is_new);
+    net.pass(1100ms);
+    CHECK(view().heard);
+    CHECK_FALSE(view().is_new);
+  }
 }
 
 }  // namespace

@@ -143,6 +143,8 @@ TEST_SUITE("health.status") {
         contains(only_advice(status),
                  "Heartbeats of 10.0.0.3 arrive here, but those of this node do not arrive there. Open UDP"));
     CHECK(only_code(status) == "one_way");
+    status.peers.back().is_new = true;
+    CHECK(advice_of(status).empty());
   }
 
   TEST_CASE("a list of ourselves alone is worth knowing, and not wrong") {
