@@ -372,14 +372,18 @@ TEST_SUITE("top.top") {
     const Descriptor refund{.entries = std::span(&entry, 1), .hits = 15, .is_refund = true};
     older.engine->decide({.descriptors = std::span(&refund, 1)}, net.now, net.wall());
     net.pass(seconds(1));
-    CHECK(used(look_twice(net, a)) == Used{{"principal=alice", 25}});
+    const TopView view = look_twice(net, a);
+    CHECK(used(view) == Used{{"principal=alice", 25}});
+    CHECK(view.unnamed == 0);
   }
 
   TEST_CASE("counts without labels show a caller whose window is as long as one of calls") {
     RuleSet set = one_limit(1000, call_window_s(60));
+    Used without_name{{"?", 40}};
     SUBCASE("of its own rule") {
       set.rules[0].at_once = 5;
       set.rules[0].lease_s = 60;
+      without_name.clear();  // it may be a counter of calls
     }
     SUBCASE("of no rule") {}
     Net net(set);
@@ -389,6 +393,7 @@ TEST_SUITE("top.top") {
     net.settle();
     net.ask(older, "alice", 40);
     net.pass(seconds(1));
+    CHECK(used(look(net, a)) == without_name);
     CHECK(used(look_twice(net, a)) == Used{{"principal=alice", 40}});
   }
 
