@@ -36,9 +36,9 @@ struct Candidate {
   bool proven = false;     ///< a node here has answered us, so replies may be larger than requests
   /// The last sender of a heartbeat from here, or a node that was reached here; 0: none.
   OriginId origin;
-  Instant origin_since;  ///< when heartbeats from here last changed their sender
-  OriginId tenant;       ///< the last peer that was sent heartbeats at this address; 0: none
-  Instant last_vouched;  ///< when it was added, or DNS or a heartbeat last confirmed it
+  Instant origin_since;          ///< when heartbeats from here last changed their sender
+  OriginId tenant;               ///< the last peer that was sent heartbeats at this address; 0: none
+  Instant last_vouched;          ///< when it was added, or DNS or a heartbeat last confirmed it
   Instant listed_since = never;  ///< by DNS, without a break
   Instant suggested_at;          ///< when a peer last reported it
   Instant next_heartbeat;
