@@ -38,7 +38,7 @@ class Cli(ClusterCase):
         self.assertEqual(table[0].split(), columns)
         self.assertEqual([line.split()[0] for line in table[1:2]], ["n2"])
         self.assertIn("1 alive seen by n1", table[2])
-        for word in ("n2", second.address, "alive", "0.7.0"):
+        for word in ("n2", second.address, "alive", "0.8.0"):
             self.assertIn(word, table[1])
         self.assertEqual(self.output("peers", *self.server(first), "-o", "table").splitlines()[0].split(), columns)
         wide = self.output("peers", *self.server(first), "-o", "wide").splitlines()
