@@ -5,6 +5,8 @@
 #include <string>
 #include <vector>
 
+#include "advised.hpp"
+
 namespace starling {
 namespace {
 
@@ -103,6 +105,16 @@ TEST_SUITE("health.key_advice") {
     CHECK(mentions(all.notes[0].text, "If it is a new key"));  // who has done the first step must not undo it
     status.peers = {keyed_peer("n2", one), keyed_peer("n3", two)};
     CHECK(said(status).notes.empty());
+  }
+
+  TEST_CASE("the first key is unused too while this node sends plain packets") {
+    NodeStatus status = sealed();
+    status.counts.keys.ids = {two, one};
+    status.counts.keys.plain = wire::PlainPackets::accepted;
+    CHECK(advised(status) == "to_do plain_accepted");
+    status.counts.keys.plain = wire::PlainPackets::sent;
+    CHECK(advised(status) == "to_do plain_sent, note keys_unused");
+    CHECK(advice_says(status, "No peer seals with key 22222222."));
   }
 }
 

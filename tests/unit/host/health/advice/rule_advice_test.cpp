@@ -6,6 +6,8 @@
 #include <string>
 #include <string_view>
 
+#include "advised.hpp"
+
 namespace starling {
 namespace {
 
@@ -122,6 +124,15 @@ TEST_SUITE("health.rule_advice") {
     CHECK(describe_unmatched(status.unmatched) == "they were for domain x; rules are for domain d");
     of(status, UnmatchedReason::keys) = {.recent = 3, .domain = "d", .brought = "a", .asked = {"b"}};
     CHECK(has_part(describe_unmatched(status.unmatched), "they sent a (domain d)"));
+  }
+
+  TEST_CASE("unmatched requests are no mistake until the rules of the xDS server have arrived") {
+    NodeStatus status = well_node();
+    of(status, UnmatchedReason::domain) = {.recent = 3, .domain = "shop"};
+    status.xds.server = "control:18001";
+    CHECK(advised(status).empty());
+    status.xds.from = "disk";
+    CHECK(advised(status) == "to_do unmatched_domain");
   }
 }
 

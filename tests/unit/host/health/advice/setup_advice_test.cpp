@@ -2,6 +2,7 @@
 
 #include <doctest/doctest.h>
 
+#include "advised.hpp"
 #include "health/advice/caller_naming.hpp"
 #include "health/watches/unlisted_peers.hpp"
 
@@ -70,6 +71,14 @@ TEST_SUITE("health.setup_advice") {
     entry.expires_at = wall + std::chrono::hours(48);
     REQUIRE(table.set(entry, wall));
     CHECK(lifted_rules(table, wall + std::chrono::hours(25)).empty());
+  }
+
+  TEST_CASE("an unlimited override is unfinished for some callers, and to do for all") {
+    NodeStatus status;
+    status.lifted = {{.rule = "plan"}};
+    CHECK(advised(status) == "unfinished unlimited_override");
+    status.lifted.push_back({.rule = "login", .is_for_all = true});
+    CHECK(advised(status) == "to_do unlimited_override");
   }
 }
 

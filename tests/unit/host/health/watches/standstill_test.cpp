@@ -44,6 +44,18 @@ TEST_SUITE("health.standstill") {
     CHECK(loop.spend({.working = 100, .waiting = 900}).stood == Duration{});
     CHECK(loop.spend({.working = 100, .waiting = 900}).stood == std::chrono::milliseconds(2700));
   }
+
+  TEST_CASE("a loop that does not measure its sleep is never overloaded, but its pauses are found") {
+    Standstill::Clocks clocks;
+    Standstill standstill(clocks);
+    clocks.now += std::chrono::seconds(5);
+    const Standstill::Found found = standstill.look(clocks);
+    CHECK(found.stood == Duration{});
+    CHECK_FALSE(found.is_overloaded);
+    standstill.on_turn(clocks.now, clocks.now);
+    clocks.now += std::chrono::seconds(5);
+    CHECK(standstill.look(clocks).stood == std::chrono::seconds(5));
+  }
 }
 
 }  // namespace
