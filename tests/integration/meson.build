@@ -64,6 +64,7 @@ foreach theme : [
   'pods',
   'regions',
   'overrides',
+  'admin_api',
   'customer_overrides',
   'estimates',
   'cli',

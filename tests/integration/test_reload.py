@@ -3,6 +3,8 @@
 
 import http.client
 import itertools
+import os
+import re
 import signal
 import threading
 import time
@@ -290,6 +292,33 @@ class Reload(ClusterCase):
         self.assertLess(load.slowest_s, took_s / 2, f"in a reload of {took_s:.2f} s")
         self.assertEqual(load.stop(), [])
         self.assertEqual(self.limit_of(node), 2000)
+
+    def test_changes_are_logged_only_between_rules_of_at_most_5000_items(self):
+        def write(requests, items_count):
+            ignored = ", ".join(f"c{number}" for number in range(items_count - 3))  # the rule itself is an item too
+            path = self.rules(f"""rules:
+  - name: each
+    match: {{principal: "*"}}
+    limits: [{{requests: {requests}, per: 1h}}]
+    overrides: [{{match: {{principal: a}}, unlimited: true}}]
+    enforcing: [b]
+    ignoring: [{ignored}]
+""", "next")
+            os.replace(path, self.directory / "rules.yaml")
+
+        def logged():
+            return re.findall("rule changed.*|the rules are too many.*", node.log())
+
+        write(1, 5000)
+        node = self.node(1, config=self.directory / "rules.yaml").wait_ready()
+        changed = 'rule changed rule=each setting=limits old="{} per 1h" new="{} per 1h"'
+        too_many = "the rules are too many to log their changes; `starling config diff` shows them"
+        reloads = [(5000, changed.format(1, 2)), (5001, too_many), (5000, too_many), (5000, changed.format(4, 5))]
+        lines = []
+        for requests, (items_count, line) in enumerate(reloads, 2):
+            write(requests, items_count)  # no SIGHUP, which could reload the same file a second time
+            lines.append(line)
+            wait_equal("the changes in the log", logged, lines)
 
     def test_a_node_without_the_rule_counts_and_relays_what_others_admit(self):
         """A config rollout: one node does not know the rule yet, and still holds its counts when it learns it."""

@@ -80,6 +80,35 @@ struct FakeNode final : AdminService, CheckService {
                                            std::string_view /*by*/) override {
     return false;
   }
+  Result<LiftedBans> lift_bans(std::uint32_t /*rule*/) override { return fail(ErrorCode::table_full); }
+  std::optional<WallTime> previewed_end;
+  tl::expected<OverrideView, std::string> preview_override(const OverrideChange& change) const override {
+    OverrideView view{.what = change.what};
+    view.expires_at = previewed_end;
+    return view;
+  }
+  std::optional<std::string> unresolved_domain;
+  tl::expected<std::span<const Entry>, std::string> resolve(std::string_view domain,
+                                                            std::span<const Entry> given,
+                                                            std::string_view /*only_rule*/) override {
+    if (unresolved_domain == domain) return tl::unexpected<std::string>("unknown fingerprint");
+    return given;
+  }
+  std::vector<LimitView> applying;
+  std::vector<LimitView> limits(const Request& /*request*/) override { return applying; }
+  std::vector<Suggestion> suggest(const SuggestQuery& /*query*/) override {
+    Suggestion suggestion;
+    suggestion.window_s = 60;
+    return {suggestion};
+  }
+  tl::expected<UsagePage, UsageRefusal> usage(const UsageQuery& /*query*/) override { return UsagePage{}; }
+  /// Replaces the rules by one that is named "r".
+  Rule& only_rule() {
+    const auto set = std::make_shared<RuleSet>();
+    now.rules = set;
+    set->rules.emplace_back().name = "r";
+    return set->rules.back();
+  }
   std::vector<OverrideView> corrections() const override { return {}; }
   std::optional<OverrideView> clear_override(const RuntimeOverride& subject, const std::string& by) override {
     cleared.push_back(subject.rule + " by " + by);
@@ -118,7 +147,7 @@ struct ApiFixture {
     static const std::vector<http::Header> usual{{"Host", "127.0.0.1:9090"},
                                                  {"Content-Type", "application/json"}};
     request.method = method;
-    request.path = "/v1/overrides";
+    if (request.path.empty()) request.path = "/v1/overrides";
     request.body = body;
     if (request.headers.empty()) request.headers = usual;
     if (request.from == Endpoint{}) request.from = {.address = Address::v4(127, 0, 0, 1), .port = 5};
@@ -503,6 +532,92 @@ TEST_SUITE("admin.admin_api") {
     CHECK(f.get("/v1/top", "n=0") == 400);
     CHECK(f.document()["message"].get<std::string>().starts_with("n: expected"));
     CHECK(f.get("/v1/top", {}, "POST") == 405);
+  }
+
+  TEST_CASE("a change names a dead peer as unreached, unless DNS lists this node and not that peer") {
+    for (const bool lists_self : {false, true}) {
+      ApiFixture f;
+      PeerView& peer = f.node.now.peers.emplace_back();
+      peer.state = "dead";
+      peer.is_listed = false;
+      f.node.now.counts.lists_self = lists_self;
+      REQUIRE(f.write("PUT", R"({"kind":"ignoring","principal":"a"})") == 200);
+      CHECK(f.document().contains("unreached") == !lists_self);
+    }
+  }
+
+  TEST_CASE("a change on an isolated node without peers names the neighborhood as unreached") {
+    ApiFixture f;
+    f.node.now.counts.isolated = true;
+    f.node.now.neighborhood.host = "starling.test";
+    REQUIRE(f.write("PUT", R"({"kind":"ignoring","principal":"a"})") == 200);
+    CHECK(f.document()["unreached"] == json::array({"the nodes of starling.test"}));
+  }
+
+  TEST_CASE("batch: an entry that expires before it is written is no error") {
+    ApiFixture f;
+    f.node.refuses = "refused";
+    const std::string_view body = R"({"overrides":[{"kind":"ignoring","principal":"a","expires":"1s"}]})";
+    CHECK(f.write("PUT", body, {.path = "/v1/overrides/batch"}) == 400);
+    f.node.previewed_end = WallTime{};
+    CHECK(f.write("PUT", body, {.path = "/v1/overrides/batch"}) == 200);
+  }
+
+  TEST_CASE("load: the room for blocks is told only if they have their own") {
+    ApiFixture f;
+    f.node.now.counts.overrides.max = 10;
+    const auto rooms = [&] {
+      REQUIRE(f.write("PUT", R"({"step":"begin","mode":"add","set_by":"a","began_ms":0})",
+                      {.path = "/v1/overrides/load"}) == 200);
+      return f.response.body().substr(f.response.body().find('\t') + 1);
+    };
+    CHECK(rooms() == "10\n");
+    f.node.now.counts.overrides.blocks_max = 50;
+    CHECK(rooms() == "10\t50\n");
+  }
+
+  TEST_CASE("bans: lifting all is refused if the table of counters is full") {
+    ApiFixture f;
+    f.node.only_rule().ban_s = {60};
+    CHECK(f.write("DELETE", R"({"rule":"r","all":true})", {.path = "/v1/bans"}) == 400);
+    CHECK(f.message().starts_with("not all bans are lifted, because the table of counters is full"));
+  }
+
+  TEST_CASE("counters: a fingerprint that the rules do not know is 404, unless a sent limit denies it") {
+    ApiFixture f;
+    Rule& rule = f.node.only_rule();
+    rule.is_sent = true;
+    rule.domain = "sent";
+    rule.by.emplace().emplace_back("user");
+    f.node.unresolved_domain = "";
+    LimitView& limit = f.node.applying.emplace_back();
+    limit.per_s = 60;
+    CHECK(f.get("/v1/counters", "user=a") == 404);
+    limit.denial = Denial::banned;
+    REQUIRE(f.get("/v1/counters", "user=a") == 200);
+    CHECK(f.document()["limits"][0]["denial"] == "banned");
+  }
+
+  TEST_CASE("suggest: the figures are incomplete beside a peer that sends no labels") {
+    ApiFixture f;
+    f.node.only_rule();
+    for (const bool has_older_peer : {false, true}) {
+      if (has_older_peer) f.node.now.peer_without_labels = "n2";
+      REQUIRE(f.get("/v1/suggest", "rule=r") == 200);
+      CHECK(f.document()["limits"][0]["incomplete"] == has_older_peer);
+    }
+  }
+
+  TEST_CASE("usage: the list is incomplete if a neighbor is refused because of its keys") {
+    for (const ErrorCode reason :
+         {ErrorCode::unknown_key, ErrorCode::sealed, ErrorCode::not_sealed, ErrorCode::bad_field}) {
+      ApiFixture f;
+      PeerView& peer = f.node.now.peers.emplace_back();
+      peer.state = "dead";
+      f.node.now.refused.push_back({.from = peer.heartbeat.address, .reason = reason});
+      REQUIRE(f.get("/v1/usage") == 200);
+      CHECK(f.document()["complete"] == (reason == ErrorCode::bad_field));
+    }
   }
 
   TEST_CASE("unknown paths are 404, other methods 405; checks are answered here too") {

@@ -48,6 +48,14 @@ TEST_SUITE("admin.token_file") {
     CHECK(read_token_file(grouped.path).has_value());
   }
 
+  TEST_CASE("a byte order mark and leading blanks are no part of the token") {
+    for (const char* start : {"\xEF\xBB\xBF", " \t\r\n"}) {
+      const ScratchFile file(start + good);
+      CHECK(read_token_file(file.path).value_or("") == good);
+    }
+    CHECK(contains(fault(ScratchFile("\xFF\xFE" + good)), "found UTF-16 (save the file as UTF-8)"));
+  }
+
   TEST_CASE("an invalid token is refused, with what was expected and found") {
     CHECK(contains(fault(ScratchFile("")), "found 0 bytes"));
     CHECK(contains(fault(ScratchFile(good.substr(1) + "\n")), "found 15 bytes"));
