@@ -243,7 +243,7 @@ class Cli(ClusterCase):
 
     def test_version_and_help(self):
         for spelling in ("version", "--version"):
-            self.assertRegex(self.output(spelling), r"^starling 0\.7\.0( \(commit [0-9a-f]{12}(-dirty)?\))?\n$")
+            self.assertRegex(self.output(spelling), r"^starling 0\.8\.0( \(commit [0-9a-f]{12}(-dirty)?\))?\n$")
         for command in ([], ["node"], ["peers"], ["status"], ["check"], ["simulate"], ["version"], ["rules"], ["override"],
                         ["override", "set"], ["override", "list"], ["override", "delete"], ["learning"], ["learning", "on"],
                         ["learning", "status"], ["enforce", "add"], ["ignore", "remove"]):
