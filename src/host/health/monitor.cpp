@@ -139,7 +139,8 @@ void Monitor::watch(const SavedCounts& saved, Effects& effects) {
   facts_.effects = rules_.look(engine_->rules(), engine_->admin(), now, Loop::wall());
   facts_.blocked = rules_.blocked();
   const NodeStatus current = status(saved);
-  history_.offer({current.uptime_ms, counts.allowed, counts.denied, counts.learned, current.reloads.ok});
+  history_.offer({current.uptime_ms, counts.allowed, counts.denied, counts.learned, current.reloads.ok},
+                 facts_.blocked.denies_all());
   facts_.service = history_.service();
   differing_rules_.look(current.peers, counts.rules_digest, now);
   if (differing_rules_.lasted(now)) overshoot_.on_limits_changed(current.wall);

@@ -32,13 +32,14 @@ class RateHistory {
   static constexpr std::int64_t step_ms = 20'000;
   static constexpr std::size_t points_max = 3'600'000 / step_ms + 1;
 
-  void offer(const RatePoint& point);
+  /// While blocks deny all callers, a loss goes on, because nothing ends it by itself.
+  void offer(const RatePoint& point, bool blocks_deny_all);
   /// Empty until there are two minutes of traffic.
   std::optional<Service> service() const { return service_; }
   std::vector<RatePoint> points() const { return {points_.begin(), points_.end()}; }
 
  private:
-  std::optional<Service> measure() const;
+  std::optional<Service> measure(std::optional<double> lost_per_s) const;
 
   std::optional<Service> service_;
   std::deque<RatePoint> points_{RatePoint{}};

@@ -212,7 +212,7 @@ struct SituatedNode : Net {
         if (random.chance(each.per_s / 50)) visit(each);
     }
     totals.uptime_ms = (now - started) / std::chrono::milliseconds(1);
-    history.offer(totals);
+    history.offer(totals, watch.blocked().denies_all());
     status.service = history.service();
     status.effects = watch.look(engine.rules(), engine.admin(), now, wall());
     status.blocked = watch.blocked();
@@ -223,6 +223,23 @@ struct SituatedNode : Net {
 };
 
 TEST_SUITE("health.situations") {
+  TEST_CASE("a block of everybody stays a fault beyond the history, until callers pass again") {
+    SituatedNode node;
+    const auto faulty_s_of = [&](int minutes, const std::string& callers) {
+      int faulty_s = 0;
+      for (int second = 0; second < minutes * 60; ++second)
+        faulty_s += worst_level(node.live_a_second({{callers, 200, 6}})) == "harm" ? 1 : 0;
+      return faulty_s;
+    };
+    node.deploy("");
+    CHECK(faulty_s_of(3, "user") == 0);
+    node.begin_event({"", Expected::fault, "", {}, {}, "", "user*"});
+    CHECK(faulty_s_of(1, "user") > 0);
+    CHECK(faulty_s_of(70, "user") == 70 * 60);
+    CHECK(faulty_s_of(1, "other") < 60);
+    CHECK(faulty_s_of(5, "other") == 0);
+  }
+
   TEST_CASE("traffic alone is no fault, and in each outage the headline names the rule and its figures") {
     for (const Situation& situation : situations()) {
       SituatedNode node;

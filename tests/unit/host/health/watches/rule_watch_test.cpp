@@ -105,7 +105,8 @@ TEST_SUITE("health.rule_watch") {
 
   TEST_CASE("the history has one hour after a day") {
     RateHistory history;
-    for (std::int64_t second = 0; second <= 86'400; ++second) history.offer({.uptime_ms = 1000 * second});
+    for (std::int64_t second = 0; second <= 86'400; ++second)
+      history.offer({.uptime_ms = 1000 * second}, false);
     CHECK(history.points().size() == RateHistory::points_max);
     CHECK(history.points().front().uptime_ms == 23 * 3'600'000);
   }
