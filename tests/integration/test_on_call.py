@@ -33,6 +33,20 @@ class OnCall(ClusterCase):
             guide.run_remaining()
             self.assertEqual(node.check(client_ip="192.0.2.1").status, 200)
 
+    def test_doctor_does_not_call_it_ok_that_all_callers_are_blocked(self):
+        node = self.node(1, config=self.one_rule(1000)).wait_ready()
+        self.starling("block", "add", "principal=192.0.2.0/24", "--server", node.address)
+
+        def is_noted():
+            for number in range(50):
+                node.check(principal=f"192.0.2.{number}")
+            return "blocks_deny_all" in self.codes(node)
+
+        wait_until("the note", is_noted)
+        done = self.starling("doctor", "-o", "json", "--server", node.address)
+        results = [each["result"] for each in json.loads(done.stdout)["checks"] if each["name"] == "callers"]
+        self.assertEqual((done.returncode, results), (0, ["note"]), done.stdout)
+
     def test_spent_quotas_are_no_harm_at_a_young_node_whose_peer_reloads_first(self):
         text = 'rules: [{name: free, match: {customer: "*"}, limits: [{requests: 1, per: 1year}]}]'
         first = self.node(1, config=self.rules(text, "first.yaml"), neighborhood_host=self.neighborhood(2))

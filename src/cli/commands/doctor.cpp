@@ -43,11 +43,14 @@ std::string as_target(const std::string& listener) {
   return fmt::format("port {} of this node", listener.substr(listener.rfind(':') + 1));
 }
 
+bool is_about_denials(std::string_view code) {
+  return code == "lost_service" || code == "denies_many" || code == "denials_jumped" ||
+         code == "blocks_deny_all";
+}
+
 std::string_view row_of_note(std::string_view code) {
   if (code.starts_with("token_")) return "write access";
-  if (code.starts_with("callers_") || code == "limit_spent" || code == "lost_service" ||
-      code == "denies_many" || code == "denials_jumped" || code == "blocks_deny_all")
-    return "callers";
+  if (code.starts_with("callers_") || code == "limit_spent" || is_about_denials(code)) return "callers";
   if (code.starts_with("gateway_")) return "gateway";
   if (code == "no_neighborhood" || code == "not_headless") return "neighborhood";
   const std::set<std::string_view> matching{"source_unused", "one_private_address", "rule_never_matched",
@@ -220,6 +223,9 @@ void Doctor::check_callers() {
       told_.insert({text_of(item, "code"), "harm_elsewhere"});
     }
   if (told_.contains("harm_elsewhere") || fails("callers", {"harm_elsewhere"})) return;
+  // The note takes this row. The node cannot tell whether such denials are wanted.
+  for (const Json& item : member_of(status_, "advice_items"))
+    if (is_about_denials(text_of(item, "code"))) return;
   SomeOf denying;
   for (const Json& effect : member_of(status_, "rule_effects"))
     denying.add([&] { return effect_text(effect); });
