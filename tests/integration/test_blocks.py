@@ -47,6 +47,9 @@ class Blocks(Case):
         for value in ("192.0.2.7:80", "[2001:db8::a]", "192.0.2.0/24;SBL1", "192.000.002.007"):
             self.assertIn("no plain address", self.do(f"block add client_ip={value}", 1))
         self.do("block add host=192.0.2.7:80")
+        self.load([block("192.0.2.7 alice")])
+        self.assertEqual(self.reason(customer="192.0.2.7 alice"), "blocked")
+        self.assertIn("no plain address", self.do("block add customer=192.0.2.7#office", 1))
 
     def test_a_long_token_is_blocked_by_the_fingerprint_of_the_refusal(self):
         token = "eyJ" + "Ab3x" * 200
@@ -81,6 +84,8 @@ class Blocks(Case):
         self.asked = self.node(3, **settings).wait_ready()
         self.do(f"override load {self.rules(text, 'saved.json')}")
         self.assertEqual(self.listed()[1], before)
+        audit = re.findall(r"audit .* by=(\S+)", self.asked.wait_log("action=override_set"))
+        self.assertEqual({"@" in author for author in audit}, {True})
 
     def test_a_blocked_scanner_is_one_caller(self):
         self.asked = self.node(2, config=self.rules(rules), log_denials="on", log_level="info").wait_ready()

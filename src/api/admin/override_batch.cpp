@@ -265,16 +265,18 @@ void OverrideBatch::plan_deletions() {
 }
 
 tl::expected<void, std::string> OverrideBatch::write(const Subject& subject, const Endpoint& client) {
+  // The audit log names who loads a saved list, although its entries keep their authors.
+  const std::string by = options_.author.value_or(subject.author);
   const auto clear_top_layer = [&] {
     if (const auto was = service_.clear_override(subject.given, subject.author))
-      service_.on_changed(record_of_deleting(*was, subject.author, client));
+      service_.on_changed(record_of_deleting(*was, by, client));
   };
   const auto set = [&](const OverrideView& view) -> tl::expected<void, std::string> {
     OverrideChange change{.what = view.what, .set_by = view.set_by, .expires_at = view.expires_at};
     change.what.match = subject.given.match;
     change.what.principal = subject.given.principal;
     const auto done = service_.set_override(change);
-    if (done) service_.on_changed(record_of_setting(*done, subject.author, client));
+    if (done) service_.on_changed(record_of_setting(*done, by, client));
     // A temporary one may have just expired, which is no error.
     if (done || (view.expires_at && *view.expires_at <= Loop::wall())) return {};
     return tl::unexpected(done.error());

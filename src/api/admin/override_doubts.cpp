@@ -22,12 +22,13 @@ bool has_several_addresses(std::string_view value) {
          value.find_first_not_of("0123456789abcdefABCDEF.:/,;- ") == std::string_view::npos;
 }
 
-/// Under other keys, such as `host`, an address with a port is an ordinary value.
+/// Under other keys, such as `host`, an address with a port or a name is an ordinary value.
 bool is_spoilt_address(const Matcher& matcher) {
   constexpr std::array<std::string_view, 3> address_keys{"client_ip", "remote_address", "ip"};
   const std::string_view text = matcher.text;
   if (matcher.kind != Matcher::Kind::equal || Address::parse(text)) return false;
-  if (Network::parse_value(text.substr(0, text.find_first_of(" ;#")))) return true;
+  const bool has_comment = text.find_first_of(";#") != std::string_view::npos;
+  if (has_comment && Network::parse_value(text.substr(0, text.find_first_of(" ;#")))) return true;
   return std::ranges::count(address_keys, matcher.key) > 0 &&
          text.find_first_of(".:") != std::string_view::npos;
 }
