@@ -63,9 +63,9 @@ foreach theme : [
     is_parallel: true)
 endforeach
 
-foreach theme : ['addresses', 'contract', 'gateway_guides', 'ordinary_days', 'verify', 'verify_proofs']
+foreach theme : ['addresses', 'contract', 'gateway_guides', 'ordinary_days', 'verify', 'verify_answers', 'verify_proofs']
   test(theme.replace('_', ' '), python, args: files('test_@0@.py'.format(theme)), env: integration_env, depends: starling_exe,
-    suite: ['interop', 'long'], priority: 1, timeout: 600)
+    suite: ['interop', 'long'] + (theme.startswith('verify') ? ['verify'] : []), priority: 1, timeout: 600)
 endforeach
 
 # Debian's python3 finds Debian's selenium, grpc and yaml; another python3 in PATH may not.

@@ -213,7 +213,7 @@ class Safety(Nginx):
         self.start(lines=check.replace(";", " tier=a;"))
         self.set_override("--limit", "70/year")
         self.verify(0)
-        self.set_override("--limit", "80/year", "--match", "tier=a", "--expires", "1h")  # the first one is stronger
+        self.set_override("--limit", "80/year", "--match", "tier=a", "--expires", "1h")
         self.assert_next(1, "not_blocked", "temporary override", keys=[f"principal={self.test_key}", "tier=a"])
         self.assertEqual(self.limits_set(), [(70, "billing", False), (80, "billing", True)])
         self.set_override("--limit", "90/year", "--expires", "1h")
@@ -295,6 +295,7 @@ class Errors(Case):
     def test_each_gives_one_clear_line(self):
         self.start_nodes()
         self.enterContext(socket.create_server((self.address, gateway_port)))  # it never answers
+        (self.directory / "wide").write_text("X-Price: 5 €", encoding="utf-16")
         for exit_code, words, flags, more in (
             (1, "no response from .* --max-time", ["--max-time", 1], {}),
             (1, "cannot connect .* that the gateway runs", [], {"url": f"http://{self.address}:1/?{self.test_key}"}),
@@ -302,6 +303,8 @@ class Errors(Case):
             (2, "URL: .* send a password with -u", [], {"url": f"http://a:{self.test_key}@{self.address}/"}),
             (2, "-H: expected 'Name: value'", ["-H", self.test_key], {}),
             (2, "-H: expected 'Name: value'", ["-H", "A: b\r\nC: d"], {}),
+            (2, "-H: expected no Content-Length", ["-H", "Content-Length: 1"], {}),
+            (2, "-H: expected UTF-8, found UTF-16", ["-H", f"@{self.directory}/wide"], {}),
             (2, "-u: expected USER:PASSWORD", ["-u", self.test_key], {}),
             (2, "--resolve: expected .* and one address", ["--resolve", f"other:80:{self.address}"], {}),
             (2, "-X: expected a method", ["-X", "GET /"], {}),

@@ -69,6 +69,7 @@ class Claims(Nginx):
                     found = self.verify(0, "--flood", 200 if result == "ok" else 10_000)
                 self.assertEqual(found["checks"][3]["result"], result, found)
                 self.assertEqual("the flood" in str(found["not_tested"]), result == "skipped")
+                self.assertEqual("Use at most --flood" in str(found["not_tested"]), result == "skipped")
                 self.assertEqual(set.union(*statuses), {200})
 
     def test_a_domain_that_clients_choose(self):

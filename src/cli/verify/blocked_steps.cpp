@@ -247,29 +247,31 @@ bool BlockedSteps::passes_with_made_up_key() {
   const std::string key =
       fmt::format("starling-verify-{}", std::chrono::system_clock::now().time_since_epoch() / seconds(1));
   // Another key in its place would be another caller, whom the service would have to serve or refuse.
-  if (request.options.has_header("X-Api-Key")) {
-    untested_.emplace_back("whether a made-up API key passes");
-    return false;
+  if (!request.options.has_header("X-Api-Key") && request.is_safe_to_repeat()) {
+    request.options.headers.emplace_back("X-Api-Key", key);
+    const http::Fetched answer = probe_.try_to_send(as_blocked(request));
+    if (answer && AnswerForm::of(*answer) == AnswerForm::of(denial_)) return false;
+    if (answer && has_passed(*answer)) return true;
   }
-  request.options.headers.emplace_back("X-Api-Key", key);
-  const http::ClientResponse answer = send_blocked(request);
-  return AnswerForm::of(answer) != AnswerForm::of(denial_) && has_passed(answer);
+  // A site may refuse or drop an unknown key before the check, or after it.
+  untested_.emplace_back("whether a made-up API key passes");
+  return false;
 }
 
 VerifyStep BlockedSteps::check_flood() {
   const std::int64_t count = probe_.options().flood_count;
   const SideCosts::Room room = probe_.side_costs().room(SideCosts::For::flood);
-  if (room.requests_count < count && room.is_for_traffic) {
-    untested_.push_back("the flood. " + room.reason);
+  if (room.requests_count < count) {
+    const std::string remedy = fmt::format(
+        "{}. If the gateway sends all keys together, you can instead add that rule's keys to the command",
+        room.requests_count > 0 ? fmt::format("Use at most --flood {}", room.requests_count)
+                                : "Leave out --flood");
+    if (!room.is_for_traffic)
+      return {"unknown", "flood_unsafe",
+              fmt::format("{}, so the flood could lock out other callers. {}.", room.reason, remedy)};
+    untested_.push_back(fmt::format("the flood. {}. {}", room.reason, remedy));
     return {"skipped", "flood_unsafe", room.reason};
   }
-  if (room.requests_count < count)
-    return {"unknown", "flood_unsafe",
-            fmt::format("{}, so the flood could lock out other callers. {} If the gateway sends all keys "
-                        "together, you can instead add that rule's keys to the command.",
-                        room.reason,
-                        room.requests_count > 0 ? fmt::format("Use at most --flood {}.", room.requests_count)
-                                                : "Leave out --flood.")};
   if (steady_clock::now() + flood_ends_within + denial_arrives_within > block_ends_)
     return {"unknown", "flood_unsafe",
             "The gateway denies so slowly that the block could end during the flood. Leave out --flood."};
@@ -341,13 +343,17 @@ VerifyStep BlockedSteps::check_flood() {
 }
 
 http::ClientResponse BlockedSteps::send_blocked(TestRequest request) {
+  return probe_.send(as_blocked(std::move(request)));
+}
+
+TestRequest BlockedSteps::as_blocked(TestRequest request) {
   if (probe_.goes_on() && steady_clock::now() + denial_arrives_within > block_ends_)
     probe_.fail(
         "the gateway denies so slowly that the caller's block would end first; read the gateway's error log");
   request.options.total_timeout = denial_arrives_within;
   request.options.ends_with_head = true;
   ++blocked_count_;
-  return probe_.send(request);
+  return request;
 }
 
 bool BlockedSteps::await_denials(std::int64_t count) {

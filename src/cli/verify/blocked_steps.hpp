@@ -39,6 +39,8 @@ class BlockedSteps {
   VerifyStep explain_passed(const http::ClientResponse& answer);
 
   http::ClientResponse send_blocked(TestRequest request);
+  /// Counts the request, and limits its time so that it ends before the block.
+  TestRequest as_blocked(TestRequest request);
   /// True as soon as the cluster has denied so many checks since `Causes::on_sending`.
   bool await_denials(std::int64_t count);
   void measure_side_costs(std::int64_t requests_count);

@@ -21,6 +21,12 @@ Probe::Probe(const Asking& asking, VerifyOptions options)
       side_costs_([&asking](const std::string& target) { return ask(asking, target); }) {}
 
 http::ClientResponse Probe::send(const TestRequest& request) {
+  const http::Fetched answer = try_to_send(request);
+  if (goes_on() && !answer) error_ = answer.error();
+  return answer.value_or(http::ClientResponse{});
+}
+
+http::Fetched Probe::try_to_send(const TestRequest& request) {
   http::Fetched answer;
   const auto sent = http::fetch_many(
       request.url, request.options, 1, [&](const http::Fetched& each) { answer = each; },
@@ -28,8 +34,8 @@ http::ClientResponse Probe::send(const TestRequest& request) {
         if (steady_clock::now() >= looked_at_ + look_interval) look();
         return goes_on();
       });
-  if (goes_on() && (!sent || !answer)) error_ = sent ? answer.error() : sent.error();
-  return answer.value_or(http::ClientResponse{});
+  if (!sent) return tl::unexpected(sent.error());
+  return answer;
 }
 
 void Probe::watch_for(milliseconds time, const std::function<bool()>& is_done) {

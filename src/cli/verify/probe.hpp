@@ -34,6 +34,8 @@ class Probe {
   Probe(const Asking& asking, VerifyOptions options);
 
   http::ClientResponse send(const TestRequest& request);
+  /// The same, but the test goes on without a response.
+  http::Fetched try_to_send(const TestRequest& request);
   /// Follows the counts until `is_done`, or for this long.
   void watch_for(std::chrono::milliseconds time, const std::function<bool()>& is_done = {});
   void look();

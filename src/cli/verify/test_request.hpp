@@ -25,6 +25,8 @@ struct CurlFlags {
 struct TestRequest {
   http::Url url;
   http::ClientOptions options;
+
+  bool is_safe_to_repeat() const { return options.method == "GET" || options.method == "HEAD"; }
 };
 
 /// An error names the flag. It never repeats a header, a body or a query, because these may have secrets.

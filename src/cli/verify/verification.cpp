@@ -43,12 +43,11 @@ std::int64_t least_checks(const WatchedLimits& limits) {
 /// ban. Under rules that wait for reports, it would also hide what the first one has cost.
 bool may_send_again(const VerifyOptions& options, const WatchedLimits& limits,
                     const http::ClientResponse& first) {
-  const std::string& method = options.request.options.method;
   const std::string* remaining = first.find("x-ratelimit-remaining");  // also tells of rules with other keys
   const auto has_room = [&](const WatchedLimit& limit) {
     return limit.checks && !awaits_report(limit) && number_of(limit.shown, "remaining") > 2 * options.hits;
   };
-  return (method == "GET" || method == "HEAD") && options.hits > 0 && first.status < 300 &&
+  return options.request.is_safe_to_repeat() && options.hits > 0 && first.status < 300 &&
          (remaining == nullptr || std::strtoll(remaining->c_str(), nullptr, 10) > options.hits) &&
          !limits.empty() && std::ranges::all_of(limits, has_room);
 }

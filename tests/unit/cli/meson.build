@@ -7,6 +7,7 @@ unit_sources = files(
   'terminal/output_test.cpp',
   'terminal/paint_test.cpp',
   'terminal/watch_frame_test.cpp',
+  'verify/cluster_step_test.cpp',
   'verify/side_costs_test.cpp',
   'views/check_view_test.cpp',
   'views/counters_view_test.cpp',

@@ -24,6 +24,23 @@ struct SummingNode {
 };
 
 TEST_SUITE("cli.side_costs") {
+  TEST_CASE("a node that tells no sums leaves no room") {
+    SideCosts costs([](const std::string&) { return tl::unexpected<std::string>("404"); });
+    costs.begin({});
+    CHECK(costs.room(SideCosts::For::few).requests_count == 0);
+    CHECK_FALSE(costs.room(SideCosts::For::flood).is_for_traffic);
+  }
+
+  TEST_CASE_FIXTURE(SummingNode, "another caller at its limit prevents the flood, but not a few requests") {
+    costs.begin({});
+    for (const int count : {0, 1}) {
+      hits[{"search", 1}] += 60;
+      costs.after(count);
+    }
+    CHECK(costs.room(SideCosts::For::few).requests_count == 50);
+    CHECK(costs.room(SideCosts::For::flood).requests_count == 0);
+  }
+
   TEST_CASE_FIXTURE(SummingNode, "the limit with the least room bounds a flood") {
     costs.begin({});
     for (const int count : {1, 20}) {
