@@ -73,8 +73,9 @@ class Feeds(GatewayCase):
         path = f"{pathlib.Path(binary()).parent}:{os.environ['PATH']}"
         self.environment = free_of_settings() | {"PATH": path, "STARLING_SERVER": nodes[0].address}
         self.rules("".join(f"file://{self.directory}/{name}.txt\n" for name in "ab"), "lists.txt")
-        self.rules("10.0.0.0/8, 172.16.0.0/12\n", "own.txt")
-        self.assertRaisesRegex(AssertionError, "expected one IPv4 network per line", self.refresh, 0)
+        for typo in ("10.0.0.0/8, 172.16.0.0/12", "10.1/16", "10.1.0.0/33", "10.1.0.300", "010.1.0.0/16", "10.1.0.0/"):
+            self.rules(typo, "own.txt")
+            self.assertRaisesRegex(AssertionError, "expected one IPv4 network per line", self.refresh, 0)
         self.rules("# ours\r\n\r\n172.16.0.0/12 # the office\r\n", "own.txt")
         self.load_plans(0)
         by_hand = {"192.0.2.1": "", "192.0.2.2": "--expires 1d", networks(0)[0]: ""}
