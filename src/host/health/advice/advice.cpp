@@ -74,7 +74,7 @@ void Adviser::on_join() {
       at.address.to_string(), has_other_keys ? "uses other gossip keys" : "they do not arrive",
       has_other_keys
           ? "Give this node the neighbor's keys, or undo the rollout. Then change keys in three "
-            "steps (/usr/share/starling/docs/securing.md)."
+            "steps (/usr/share/starling/docs/securing.md). If it is of another cluster, stop listing it."
           : fmt::format("Check that this is the node's own address and not a virtual one, and that "
                         "UDP {} and {} are open in both directions.",
                         status_.listeners.sync.port, status_.listeners.heartbeat.port));
