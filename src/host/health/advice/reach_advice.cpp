@@ -335,8 +335,8 @@ void ReachAdviser::on_join() {
 void advise_on_virtual_address(const NodeStatus& status, AdviceList& out) {
   if (!status.neighborhood.is_one_foreign_address || (!status.ready() && !status.held_by)) return;
   const auto is_amiss = [](const PeerView& peer) {
-    return peer.state == "alive" ? is_sync_blocked(peer)
-                                 : peer.expected || (peer.is_listed && peer.state == "dead");
+    if (peer.state == "alive") return is_sync_blocked(peer);
+    return peer.state == "candidate" ? peer.expected : peer.is_listed && peer.state == "dead";
   };
   if (status.counts.lists_self || (status.held_by && !status.held_by->has_other_keys) ||
       std::ranges::any_of(status.peers, is_amiss))

@@ -50,6 +50,10 @@ TEST_SUITE("health.reach_advice") {
     CHECK(advised(status) == "to_do never_answered, check not_headless");
     status.peers = {{.state = "dead"}};
     CHECK(advised(status) == "to_do peers_dead, check not_headless");
+    status.peers[0].is_listed = false;
+    CHECK(advised(status) == "to_do peers_dead");
+    status.peers[0].state = "left";
+    CHECK(advised(status).empty());
   }
 
   TEST_CASE("the only address in DNS may be virtual if records do not arrive, unless keys explain that") {
