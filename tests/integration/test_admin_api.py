@@ -290,7 +290,9 @@ class Warnings(Case):
         self.assertEqual((answer["applies"], answer["note"]), (False, f"{obstacle}; {warning}"))
 
     def test_a_block_with_capitals_applies_where_a_rule_ignores_case(self):
-        self.assertTrue(self.put({"kind": "blocking", "rule": "mail", "match": {"mail": "Eve"}})["applies"])
+        answer = self.put({"kind": "blocking", "rule": "mail", "match": {"mail": "Eve"}})
+        self.assertTrue(answer["applies"])
+        self.assertIn("to block all spellings, give the value in lower case", answer["note"])
         self.assertEqual(self.asked.check(mail="Eve").headers["Starling-Reason"], "blocked")
 
     def test_a_principal_that_looks_like_a_pattern_gets_a_warning(self):
@@ -336,6 +338,7 @@ class Warnings(Case):
         notes = [self.put({"kind": "ignoring", "rule": "login", "match": {"user": each}})["note"] for each in "ab"]
         self.assertRegex(notes[0], r"^the caller is blocked \(override by fraud on n1 at \S+\), and stays denied; use")
         self.assertEqual(notes[1], "")
+        self.assertIn("is blocked", self.put({"kind": "ignoring", "match": {"user": "a"}})["note"])
 
     def test_a_doubtful_amount_and_a_doubtful_window_get_a_warning_each(self):
         answer = self.put(override("money", {"team": "a"}, limits=[{"requests": 5, "per": "31622399s"}]))

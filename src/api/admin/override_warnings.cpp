@@ -171,6 +171,9 @@ std::string odd_case(const RuntimeOverride& what, const RuleSet& set) {
     const auto is_odd_for_it = [&](const Matcher& each) {
       return rule.ignores_case(each.key) && !each.network && is_odd(each.text);
     };
+    if (what.kind == RuntimeOverride::Kind::blocking && std::ranges::any_of(what.match, is_odd_for_it))
+      return fmt::format("rule {} has `ignore_case`; to block all spellings, give the value in lower case",
+                         in_quotes(rule.name));
     if (std::ranges::any_of(what.match, is_odd_for_it) ||
         (is_odd(what.principal) && ignores_case_of_callers(rule)))
       return fmt::format(
@@ -212,7 +215,7 @@ std::string outranked(const OverrideView& view, AdminService& service) {
       service.overrides({.count_max = others_max, .caller = what.match}).value_or(OverridePage{});
   for (const OverrideView& each : page.overrides) {
     const RuntimeOverride& other = each.what;
-    if (!other.rule.empty() && other.rule != what.rule) continue;
+    if (!other.rule.empty() && !what.rule.empty() && other.rule != what.rule) continue;
     if (other.kind == Kind::blocking && other.match.size() <= what.match.size())
       return fmt::format("the caller is blocked ({}), and stays denied; use `starling block remove`",
                          story_of(each));

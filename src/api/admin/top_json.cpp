@@ -50,10 +50,9 @@ std::string hex(std::uint64_t number) {
 }
 
 /// By name, the units of the rules that count something else than requests.
-std::map<std::string_view, LimitUnit> units_of(const RuleSet* rules) {
+std::map<std::string_view, LimitUnit> units_of(const RuleSet& rules) {
   std::map<std::string_view, LimitUnit> units;
-  if (rules == nullptr) return units;
-  for (const Rule& rule : rules->rules)
+  for (const Rule& rule : rules.rules)
     if (rule.unit != LimitUnit::requests) units.emplace(rule.name, rule.unit);
   return units;
 }
@@ -110,7 +109,7 @@ Json top_document(const NodeStatus& status, const TopQuery& query, const TopView
   for (const PeerView& peer : status.peers)
     if (is_live(peer) && !peer.name.empty()) names.emplace(peer.counts_as, peer.name);
   Json rows = Json::array();
-  const auto units = units_of(status.rules.get());
+  const auto units = units_of(*status.rules);
   for (const TopRow& row : view.rows) {
     const auto unit = units.find(row.rule);
     rows.push_back(row_document(row, names, unit == units.end() ? LimitUnit::requests : unit->second));
