@@ -47,9 +47,11 @@ class Blocks(Case):
         for value in ("192.0.2.7:80", "[2001:db8::a]", "192.0.2.0/24;SBL1", "192.000.002.007"):
             self.assertIn("no plain address", self.do(f"block add client_ip={value}", 1))
         self.do("block add host=192.0.2.7:80")
-        self.load([block("192.0.2.7 alice")])
-        self.assertEqual(self.reason(customer="192.0.2.7 alice"), "blocked")
-        self.assertIn("no plain address", self.do("block add customer=192.0.2.7#office", 1))
+        for value in ("192.0.2.7 alice", "192.0.2.7;bob"):
+            self.load([block(value)])
+            self.assertEqual(self.reason(customer=value), "blocked")
+        done = self.starling("block", "add", "customer=192.0.2.7 # office", "--server", self.asked.address)
+        self.assertIn("no plain address", done.stderr)
 
     def test_a_long_token_is_blocked_by_the_fingerprint_of_the_refusal(self):
         token = "eyJ" + "Ab3x" * 200

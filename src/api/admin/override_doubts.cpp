@@ -27,8 +27,8 @@ bool is_spoilt_address(const Matcher& matcher) {
   constexpr std::array<std::string_view, 3> address_keys{"client_ip", "remote_address", "ip"};
   const std::string_view text = matcher.text;
   if (matcher.kind != Matcher::Kind::equal || Address::parse(text)) return false;
-  const bool has_comment = text.find_first_of(";#") != std::string_view::npos;
-  if (has_comment && Network::parse_value(text.substr(0, text.find_first_of(" ;#")))) return true;
+  const bool has_comment = std::min(text.find(" ;"), text.find(" #")) != std::string_view::npos;
+  if (has_comment && Network::parse_value(text.substr(0, text.find(' ')))) return true;
   return std::ranges::count(address_keys, matcher.key) > 0 &&
          text.find_first_of(".:") != std::string_view::npos;
 }
