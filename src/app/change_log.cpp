@@ -19,16 +19,21 @@ bool is_small_enough_to_compare(const RuleSet& set) {
   return true;
 }
 
-cli::LoadedConfig as_loaded(const RuleSet& rules, const Settings& settings) {
+std::shared_ptr<const RuleSet> without_sent_rules(std::shared_ptr<const RuleSet> set) {
+  if (std::ranges::none_of(set->rules, &Rule::is_sent)) return set;
+  auto copy = std::make_shared<RuleSet>(*set);
+  std::erase_if(copy->rules, [](const Rule& rule) { return rule.is_sent; });
+  return copy;
+}
+
+/// Gateways can mark any key as secret, so all callers that look like credentials are hidden.
+cli::LoadedConfig with_hidden_callers(const RuleSet& set, const Settings& settings) {
   cli::LoadedConfig config{.settings = settings};
-  config.file.rules = rules;
-  std::erase_if(config.file.rules.rules, [](const Rule& rule) { return rule.is_sent; });
-  // Gateways can mark any key as secret, so all callers that look like credentials are hidden.
   SecretKeys& secrets = config.settings.secret_keys;
   const auto hide = [&](std::string_view key) {
     if (key != "path" && !secrets.has_partly(key)) secrets.add_partly(key);
   };
-  for (const Rule& rule : config.file.rules.rules) {
+  for (const Rule& rule : set.rules) {
     for_each_caller_key(rule, hide);
     for (const auto* callers : {&rule.enforcing, &rule.ignoring})
       for (const Caller& caller : *callers)
@@ -66,8 +71,10 @@ void ChangeLog::compare() {
   if (job_.is_running() || compared_ == latest_) return;
   job_.start([this, before = std::exchange(compared_, latest_), after = latest_, settings = settings_,
               wall = Loop::wall()]() -> BackgroundJob::Sequel {
-    const cli::Json diff =
-        cli::diff_document({as_loaded(*before, settings), as_loaded(*after, settings)}, wall);
+    const auto was = without_sent_rules(before);
+    const auto is = without_sent_rules(after);
+    const cli::Json diff = cli::diff_document(
+        {with_hidden_callers(*was, settings), with_hidden_callers(*is, settings), *was, *is}, wall);
     return [this, changes = diff.at("changes")] {
       log_changes(changes, *log_);
       compare();

@@ -78,6 +78,15 @@ class OnCall(ClusterCase):
         caller = str(node.status()["node"]["uptime_ms"])
         return [node.check(ip=caller) for _ in range(2)][-1].headers["Starling-Reason"] == "banned"
 
+    def test_the_log_of_a_reload_leaves_out_limits_that_gateways_send(self):
+        text = 'rules: [{name: api, match: {principal: "*"}, limits: [{requests: 1, per: 1h}]}]'
+        node = self.node(1, config=self.rules(text), log_level="info").wait_ready()
+        self.assertEqual(node.check(user="a", **{"starling-name": "sent", "starling-limit": "5/1h"}).status, 200)
+        for amount in (2, 3):
+            self.reload(node, text.replace("1,", f"{amount},"))
+            node.wait_log(f'new="{amount} per 1h"')
+        self.assertEqual(node.log().count("rule changed"), 2)
+
     def test_the_log_of_a_reload_hides_what_may_be_an_api_key(self):
         text = 'rules: [{name: api, match: {principal: "*"}, limits: [{requests: 1, per: 1h}], ignoring: [a]}]'
         node = self.node(1, config=self.rules(text), log_level="info").wait_ready()

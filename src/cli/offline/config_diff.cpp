@@ -63,10 +63,10 @@ bool matches_fewer(const EditedRule& rule) {
 }
 
 /// What belongs to no rule.
-std::vector<RuleValue> values_of_file(const ConfigFile& file) {
-  std::vector<RuleValue> values{{"default domain", "", printable(file.rules.domain), ""},
-                                {"learning", "", file.rules.learning ? "yes" : "no", ""}};
-  for (const Json& price : admin::whole_prices_document(file.rules))
+std::vector<RuleValue> values_of_file(const ConfigFile& file, const RuleSet& rules) {
+  std::vector<RuleValue> values{{"default domain", "", printable(rules.domain), ""},
+                                {"learning", "", rules.learning ? "yes" : "no", ""}};
+  for (const Json& price : admin::whole_prices_document(rules))
     for (const auto& member : price.items())
       if (const std::string& key = member.key(); key != "model" && key != "currency" && key != "from")
         values.push_back(
@@ -81,10 +81,11 @@ std::vector<RuleValue> values_of_file(const ConfigFile& file) {
 class ConfigDiff {
  public:
   ConfigDiff(const ConfigChange& change, WallTime wall)
-      : change_(change), before_(change.before.file.rules), after_(change.after.file.rules), wall_(wall) {}
+      : change_(change), before_(change.rules_before), after_(change.rules_after), wall_(wall) {}
 
   Json document() && {
-    compare_values({}, {values_of_file(change_.before.file), values_of_file(change_.after.file)});
+    compare_values(
+        {}, {values_of_file(change_.before.file, before_), values_of_file(change_.after.file, after_)});
     note_losses_by_settings();
     if (before_.domain != after_.domain)
       stops_.push_back({{"rule", nullptr},

@@ -14,6 +14,9 @@ namespace starling::cli {
 struct ConfigChange {
   const LoadedConfig& before;
   const LoadedConfig& after;
+  /// A node passes its rules here, so that it need not copy them.
+  const RuleSet& rules_before = before.file.rules;
+  const RuleSet& rules_after = after.file.rules;
 };
 
 /// The lists `changes`, `lost_counts`, `orphaned_overrides` and `stops_denying`, for a reload at `wall`.
