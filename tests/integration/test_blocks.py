@@ -5,6 +5,7 @@ import json
 import re
 
 from harness import main
+from harness.transcript import repeat_if_window_ends
 from test_billing import Case, later, plan, rules
 
 
@@ -89,6 +90,7 @@ class Blocks(Case):
         audit = re.findall(r"audit .* by=(\S+)", self.asked.wait_log("action=override_set"))
         self.assertEqual({"@" in author for author in audit}, {True})
 
+    @repeat_if_window_ends(60)
     def test_a_blocked_scanner_is_one_caller(self):
         self.asked = self.node(2, config=self.rules(rules), log_denials="on", log_level="info").wait_ready()
         self.do("block add client_ip=192.0.2.0/24")
@@ -98,8 +100,9 @@ class Blocks(Case):
             self.asked.check(customer="eve", session=f"secret{number}")
         top = json.dumps(json.loads(self.do("top --by denied -o json")))
         self.assertEqual(set(re.findall(r'"principal": "(.*?)"', top)), {"client_ip=192.0.2.9", "customer=eve"})
+        self.assertRegex(self.do("top --by denied"), "customer=eve +block +0/1m ")
         self.asked.terminate()
-        self.assertIn(self.asked.log().count("reason=blocked"), (2, 3, 4))  # an hour may have ended
+        self.assertIn(self.asked.log().count("reason=blocked"), (2, 3, 4))  # a minute may have ended
         self.assertNotIn("secret1", self.asked.log())
 
     def test_the_log_of_a_reload_hides_callers_but_no_host(self):

@@ -217,7 +217,8 @@ void explain(AppliedLimits& applied, const Usage& usage, const ClusterState& aro
   if (applied.traits.is_blocked) {
     applied.all.back().status.denial = Denial::blocked;
     // Nothing is counted there, but the log and `top` remember a caller for as long as its window lasts.
-    applied.counters[applied.all.size() - 1].window = Window::at(around.wall, 3600);
+    // With a longer one, the past callers of a large list would crowd out those who are denied now.
+    applied.counters[applied.all.size() - 1].window = Window::at(around.wall, 60);
     decision.tightest = &applied.all.back().status;
   } else if (const AppliedLimit* longest = longest_wait(applied)) {
     decision.tightest = &longest->status;
