@@ -105,6 +105,15 @@ class Blocks(Case):
         self.assertIn(self.asked.log().count("reason=blocked"), (2, 3, 4))  # a minute may have ended
         self.assertNotIn("secret1", self.asked.log())
 
+    @repeat_if_window_ends(60)
+    def test_many_blocked_callers_hide_no_customer_in_top(self):
+        self.do("block add client_ip=192.0.2.0/24")
+        for number in range(30):
+            self.asked.check(client_ip=f"192.0.2.{number}")
+        self.asked.check(customer="alice")
+        keys = re.findall(r"(?m)^(\w+)=", self.do("top"))
+        self.assertEqual((len(keys), keys[:4]), (20, ["client_ip"] * 3 + ["customer"]))
+
     def test_the_log_of_a_reload_hides_callers_but_no_host(self):
         text = "rules: [{name: a, match: {host: %s, user: '*'}, limits: [{requests: 5, per: 1m}], ignoring: [%s]}]"
         node = self.node(2, config=self.rules(text % ("a", "b")), log_level="info").wait_ready()

@@ -95,9 +95,16 @@ std::string shares_of(const Json& row) {
 Json joined_top(std::span<const Json> lists, std::size_t rows_max) {
   Json rows = Json::array();
   std::set<std::string> keys;
-  for (const Json& list : lists)
-    for (const Json& row : member_of(list, "rows"))
-      if (rows.size() < rows_max && keys.insert(text_of(row, "key")).second) rows.push_back(row);
+  // A public list blocks many callers once each. They must not hide those whom limits deny.
+  for (const std::size_t blocked_max : {std::size_t{3}, rows_max}) {
+    std::size_t blocked_count = 0;
+    for (const Json& list : lists)
+      for (const Json& row : member_of(list, "rows")) {
+        const bool is_blocked = text_of(row, "rule") == "block" && number_of(row, "limit") == 0;
+        if (is_blocked && ++blocked_count > blocked_max) continue;
+        if (rows.size() < rows_max && keys.insert(text_of(row, "key")).second) rows.push_back(row);
+      }
+  }
   Json document = lists.back();
   document["by"] = "denials and usage";
   document["rows"] = std::move(rows);
