@@ -113,6 +113,8 @@ class Blocks(Case):
         self.asked.check(customer="alice")
         keys = re.findall(r"(?m)^(\w+)=", self.do("top"))
         self.assertEqual((len(keys), keys[:4]), (20, ["client_ip"] * 3 + ["customer"]))
+        self.assertIn("showing 20 of 20 ", self.do("top"))
+        self.assertNotIn("client_ip", self.do("top --by denied --rule plan"))
 
     def test_the_log_of_a_reload_hides_callers_but_no_host(self):
         text = "rules: [{name: a, match: {host: %s, user: '*'}, limits: [{requests: 5, per: 1m}], ignoring: [%s]}]"

@@ -133,8 +133,10 @@ std::string render_top(const Json& document, bool wide, const Paint& paint) {
     return column == usage_column ? hue_of_usage(cell) : Hue::plain;
   };
   std::string out = render_table(header, rows, paint, hue_of);
+  // A blocked caller has a row, but no counter.
+  const auto count = std::max<std::int64_t>(number_of(document, "scanned"), std::ssize(rows));
   out += fmt::format("showing {} of {} counters in the current windows, sorted by {}, as seen by {}",
-                     rows.size(), text_of(document, "scanned"), by == "denied" ? "denials" : by, node);
+                     rows.size(), count, by == "denied" ? "denials" : by, node);
   if (document.contains("decisions_per_s"))
     out += fmt::format("; that node makes {} decisions/s, {}/s denied", text_of(document, "decisions_per_s"),
                        text_of(document, "denied_per_s"));
