@@ -246,6 +246,7 @@ class Models(for_models.ByNginx, Case):
                     "rule per-address",
                     "whether the gateway caches its checks",
                     "whether that cost is the service's own figure",
+                    "whether a made-up API key passes",
                 ],
             )
 
