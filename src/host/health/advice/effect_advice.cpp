@@ -160,7 +160,7 @@ void advise_on_effects(const NodeStatus& status, AdviceList& out) {
   const bool blocks_all = status.blocked.denies_all();
   const std::string blocks = fmt::format(
       "Blocks deny {:.0f} % of all callers. One may be too wide, or cover a load balancer's address: see "
-      "`starling block list`. `starling block remove` ends it.",
+      "`starling block list`.",
       100 * status.blocked.part(status.blocked.denied_callers));
   if (blocks_all && has_lost_service(status))
     out.harm("blocks_deny_all", "block", blocks);
