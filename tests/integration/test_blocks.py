@@ -116,6 +116,25 @@ class Blocks(Case):
         self.assertIn("showing 20 of 20 ", self.do("top"))
         self.assertNotIn("client_ip", self.do("top --by denied --rule plan"))
 
+    @repeat_if_window_ends(60)
+    def test_many_blocked_callers_hide_no_denied_customer(self):
+        def rows(flags=""):
+            found = json.loads(self.do(f"top --by denied -n 5 -o json {flags}"))["rows"]
+            return [(row["rule"], row["denied_here"]) for row in found]
+
+        closed = "rules: [{name: api, match: {user: '*'}, limits: [{requests: 0, per: year}]}]"
+        self.asked = self.node(2, config=self.rules(closed)).wait_ready()
+        self.assertIn("showing 0 of", self.do("top --rule block"))
+        self.do("block add client_ip=192.0.2.0/24")
+        for number in range(2, 10):
+            for _ in range(number):
+                self.asked.check(client_ip=f"192.0.2.{number}")
+        blocked = [("block", count) for count in (9, 8, 7, 6, 5)]
+        for user, rows_count in (("a", 1), ("b", 2), ("c", 2)):
+            self.asked.check(user=user)
+            self.assertEqual(rows(), blocked[:-rows_count] + [("api", 1)] * rows_count)
+        self.assertEqual(rows("--rule block"), blocked)
+
     def test_the_log_of_a_reload_hides_callers_but_no_host(self):
         text = "rules: [{name: a, match: {host: %s, user: '*'}, limits: [{requests: 5, per: 1m}], ignoring: [%s]}]"
         node = self.node(2, config=self.rules(text % ("a", "b")), log_level="info").wait_ready()

@@ -124,7 +124,7 @@ Json top_document(const NodeStatus& status, const TopQuery& query, const TopView
                    {"scanned", view.scanned},
                    {"decisions_per_s", status.figures.decisions_per_s},
                    {"denied_per_s", status.figures.denied_per_s}};
-  if (!query.rule.empty() && view.rows.empty() && status.rules &&
+  if (!query.rule.empty() && query.rule != "block" && view.rows.empty() && status.rules &&
       std::ranges::count(status.rules->rules, query.rule, &Rule::name) == 0)
     document["rule_unknown"] = true;
   return document;

@@ -251,6 +251,7 @@ TopView TopBoard::top(const TopQuery& query, const ClusterState& around, Effects
   TopView view;
   const bool needs_name = query.by == TopQuery::By::usage || !query.rule.empty() || query.one_per_rule;
   std::vector<Ranked> ranked;
+  std::vector<Ranked> blocked;
   std::vector<Ranked> unnamed;
   std::vector<CounterId> doubtful;
   reader_.prepare(around);
@@ -271,11 +272,15 @@ TopView TopBoard::top(const TopQuery& query, const ClusterState& around, Effects
     }
     if (name && !query.rule.empty() && name->rule != query.rule) continue;
     const double score = score_of(query.by, *reading);
-    if (score > 0) ranked.push_back({score, id});
+    const bool is_blocked = name && name->rule == "block" && name->limit == 0;
+    if (score > 0) (is_blocked ? blocked : ranked).push_back({score, id});
   }
   const auto hotter = [](const Ranked& a, const Ranked& b) {
     return a.score != b.score ? a.score > b.score : a.counter < b.counter;
   };
+  std::sort(blocked.begin(), blocked.end(), hotter);
+  for (std::size_t i = 0; i < blocked.size() && (i < top_blocked_rows || ranked.size() < query.rows_max); ++i)
+    ranked.push_back(blocked[i]);
   std::sort(ranked.begin(), ranked.end(), hotter);
   std::sort(unnamed.begin(), unnamed.end(), hotter);
   // Several rows may lead to one account.

@@ -14,6 +14,8 @@
 namespace starling {
 
 inline constexpr std::size_t top_rows_max = 1000;
+/// A public list blocks many callers. Beyond this number, they get only the rows that no other caller needs.
+inline constexpr std::size_t top_blocked_rows = 3;
 
 struct TopQuery {
   enum class By : std::uint8_t {
