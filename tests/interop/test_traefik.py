@@ -32,6 +32,12 @@ class Relay(Traefik):
     file = "traefik/relay.yaml"
     fails_open, unavailable_status, has_timeout = True, None, True
 
+    def test_parallel_checks_keep_their_connections_to_the_node(self):
+        node = self.beside(5, log_level="info")
+        self.gateway(node)
+        self.flood("alice", requests_count=2000, connections_count=50)
+        self.assertLess(node.metrics().value("starling_connections_accepted_total", front_end="http"), 300)
+
 
 if __name__ == "__main__":
     main()

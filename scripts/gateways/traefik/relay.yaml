@@ -29,6 +29,7 @@ http:
       service: starling-node
   serversTransports:
     starling-node:
+      maxIdleConnsPerHost: 1024             # with the default of 2, most parallel checks open a new connection
       # These times are for a busy node: if they are short, a flood passes unchecked.
       forwardingTimeouts: {dialTimeout: 3s, responseHeaderTimeout: 3s}
   services:
