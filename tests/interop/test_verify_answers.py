@@ -2,11 +2,14 @@
 """What `starling verify` makes of responses that are neither the service's usual one nor Starling's denial."""
 
 import json
+import signal
 import subprocess
 import types
+from pathlib import Path
 
 from gateways import main, wait_until
 from gateways.case import gateway_port
+from gateways.lossy_admin import LossyAdmin
 from test_verify import Nginx, budget, check, rate, rule
 
 once = "limits: [{requests: 1, per: 1year}]"
@@ -18,6 +21,17 @@ def in_place_of_denials(lines):
 
 def of_one_replica(status):
     return f'if ($connection ~ "^[0-9]+[05]$") {{ return {status}; }} {check}'
+
+
+def suspend_between_requests(process):
+    """An open request would time out meanwhile."""
+    folder = Path(f"/proc/{process.pid}")
+    process.send_signal(signal.SIGSTOP)
+    wait_until("the stop", lambda: ") T " in (folder / "stat").read_text())
+    if not any(int(each.name) > 2 and each.is_socket() for each in (folder / "fd").iterdir()):
+        return True
+    process.send_signal(signal.SIGCONT)
+    return False
 
 
 class Denials(Nginx):
@@ -83,6 +97,21 @@ class Floods(Nginx):
         self.assert_next(1, "denial_unknown", "Some parallel requests got 404", "--flood", 50, "-H", "X-Case: 404")
         self.assertIn("got an error", self.verify(0, "--flood", 50, "-H", "X-Case: 503")["checks"][3]["text"])
 
+    def test_hits_that_a_large_table_holds_back_still_prevent_a_flood(self):
+        site = rule("limits: [{requests: 1000, per: year}]", "site", "site")
+        # The interval delays hits as thousands of active callers would, without their load.
+        self.start(rule(once), site, lines="starling_limit site=shop;" + check, sync_interval="6s")
+        for number in range(1100):
+            self.nodes[-1].check(principal=f"other-{number}")
+        holds = json.loads(self.run_verify("--flood", 1000, "-o", "json").stdout)["checks"][3]
+        self.assertEqual((holds["code"], self.status("other")), ("flood_unsafe", 200))
+
+    def test_a_shared_limit_without_room_leaves_no_flood(self):
+        site = rule("limits: [{requests: 3, per: year}]", "site", "site")
+        self.start(rule(), site, lines="starling_limit site=shop;" + check)
+        self.assertIn("Leave out --flood", self.run_verify("--flood", 20, "-X", "PUT", "-o", "json").stdout)
+        self.assertEqual(self.status("other"), 200)
+
     def test_too_few_files(self):
         self.start()
         command = ["prlimit", "--nofile=100", *self.verify_command("--flood", 200)]
@@ -104,6 +133,10 @@ class Floods(Nginx):
 
 
 class Counts(Nginx):
+    def test_a_key_that_the_command_lacks_is_named(self):
+        self.start(f'{{name: api, match: {{principal: "*", tier: "*"}}, {rate}}}', lines=check.replace(";", " tier=a;"))
+        self.assert_next(3, "no_rule", "Rule api also needs tier")
+
     def test_a_cached_response_is_no_fault(self):
         self.start(lines="add_header Age 1;")
         self.assert_next(1, "answered_elsewhere", "not counted here, but a cache")
@@ -140,6 +173,30 @@ class Blocks(Nginx):
         self.assert_next(1, "not_blocked", "temporary override")
         self.assertEqual([(each["at_once"], each["set_by"]) for each in self.overrides()], [(9, "support")])
 
+    def test_a_temporary_override_stays_also_if_it_does_not_apply(self):
+        self.test_key = "Caller-9"
+        self.start(rule(rate + ", ignore_case: [principal]"))
+        for flags in ("--unlimited", "--limit 70/year"):
+            words = f"override set --rule api principal={self.test_key} {flags} --expires 1h"
+            self.assertEqual(self.starling(*words.split(), "--server", self.nodes[-1].address).returncode, 0)
+            (before,) = self.overrides()
+            self.assert_next(1, "not_blocked", "temporary override")
+            (after,) = self.overrides()
+            for key in ("unlimited", "limits", "set_by"):
+                self.assertEqual(after.get(key), before.get(key))
+
+    def test_no_request_is_sent_after_the_block_has_expired(self):
+        self.start()
+        with subprocess.Popen(self.verify_command(), stderr=subprocess.PIPE, text=True) as process:
+            try:
+                wait_until("the first denial", lambda: self.nodes[0].status()["decisions"]["denied"], 60)
+                wait_until("a pause", lambda: suspend_between_requests(process))
+                wait_until("the end of the block", lambda: not self.overrides(), 120)
+            finally:
+                process.send_signal(signal.SIGCONT)
+            self.assertIn("block would end first", process.stderr.read())
+        self.assertEqual((process.returncode, self.backend().requests_count()), (1, 1))
+
     def test_a_block_without_effect_is_removed(self):
         self.test_key = "Caller-9"
         self.start(rule(rate + ", ignore_case: [principal]"))
@@ -160,6 +217,40 @@ class Blocks(Nginx):
         done = self.run_verify()
         self.assertEqual(done.returncode, 1)
         self.assertIn("too old", done.stderr)
+
+
+class LostRequests(Nginx):
+    """If the node misses a request about the block, the command says so, and does not blame the gateway."""
+
+    def assert_loss_is_named(self, *awaited):
+        self.nodes.append(LossyAdmin(self.subnet.host(50), self.nodes[-1], awaited))
+        self.addCleanup(self.nodes[-1].close)
+        self.assert_next(1, "not_blocked", "could not be blocked: .*closed the connection")
+
+    def test_the_look_before_the_block(self):
+        self.start()
+        self.assert_loss_is_named("GET /v1/rules", "GET /v1/counters")
+        self.assertEqual(self.overrides(), [])
+
+    def test_the_look_after_the_block(self):
+        self.start()
+        self.assert_loss_is_named("PUT", "GET /v1/counters")
+        self.assertEqual(self.overrides(), [])
+
+    def test_the_second_block(self):
+        self.start(lines=in_place_of_denials("return 403;"))
+        self.assert_loss_is_named("DELETE", "PUT")
+
+    def test_the_removal_of_a_block_without_effect(self):
+        self.test_key = "Caller-9"
+        self.start(rule(rate + ", ignore_case: [principal]"))
+        self.assert_loss_is_named("DELETE")
+
+    def test_the_return_of_a_temporary_override(self):
+        self.start(rule(rate + ", at_once: 5"))
+        words = f"override set --rule api principal={self.test_key} --at-once 9 --expires 1h"
+        self.assertEqual(self.starling(*words.split(), "--server", self.nodes[-1].address).returncode, 0)
+        self.assert_loss_is_named("PUT", "PUT")
 
 
 if __name__ == "__main__":
