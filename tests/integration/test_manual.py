@@ -111,9 +111,9 @@ class Examples(ClusterCase):
     def test_the_cluster_of_the_readme_runs_as_printed(self):
         (self.directory / "scripts").symlink_to(tree / "scripts")
         hosts = {"127.0.0.$n": self.subnet.host("$n")}
-        variables = {"STARLING_BINARY": binary(), "no_proxy": "*"}
+        folders = [os.path.abspath(f"{binary()}/{each}") for each in ("..", "../../../tests/load")]  # of any build
+        variables = {"STARLING_BINARY": binary(), "no_proxy": "*", "PATH": ":".join([*folders, os.environ["PATH"]])}
         with ShellTranscript(self, "README.md", stand_ins=hosts, environment=variables) as readme:
-            readme.environment["PATH"] += f":{os.path.abspath(binary() + '/../../../tests/load')}"  # in any build folder
             self.rules(readme.block("yaml"))
             readme.run("PATH=")
             readme.run("starling node")
