@@ -57,7 +57,8 @@ foreach theme : [
     args: files('test_@0@.py'.format(theme)),
     env: integration_env,
     depends: starling_exe,
-    suite: ['interop'] + (theme.startswith('nginx') or theme.startswith('haproxy') ? [] : ['long']),
+    suite: ['interop'] + (theme.startswith('nginx') or theme.startswith('haproxy') ? [] : ['long'])
+      + (theme in ['descriptions', 'feeds'] ? ['covered'] : []),
     priority: theme in ['haproxy', 'nginx_module'] ? 1 : 0,  # the plain run would end with these alone
     timeout: theme in ['applications', 'azure', 'descriptions', 'fair_shares', 'generators', 'models', 'llama', 'litellm', 'kong', 'kong_drawn'] ? 600 : 240,
     is_parallel: true)
@@ -65,7 +66,7 @@ endforeach
 
 foreach theme : ['addresses', 'contract', 'gateway_guides', 'ordinary_days', 'verify', 'verify_answers', 'verify_proofs']
   test(theme.replace('_', ' '), python, args: files('test_@0@.py'.format(theme)), env: integration_env, depends: starling_exe,
-    suite: ['interop', 'long'] + (theme.startswith('verify') ? ['verify'] : []), priority: 1, timeout: 600)
+    suite: ['interop', 'long'] + (theme.startswith('verify') ? ['covered'] : []), priority: 1, timeout: 600)
 endforeach
 
 # Debian's python3 finds Debian's selenium, grpc and yaml; another python3 in PATH may not.
@@ -86,7 +87,7 @@ foreach theme : ['page', 'incidents', 'xds', 'envoy_gateway', 'recipes', 'scanne
     args: files('test_@0@.py'.format(theme)),
     env: integration_env,
     depends: starling_exe,
-    suite: ['interop', 'long'],
+    suite: ['interop', 'long'] + (theme == 'incidents' ? ['covered'] : []),
     timeout: 240,
     is_parallel: true)
 endforeach

@@ -137,6 +137,13 @@ class Counts(Nginx):
         self.start(f'{{name: api, match: {{principal: "*", tier: "*"}}, {rate}}}', lines=check.replace(";", " tier=a;"))
         self.assert_next(3, "no_rule", "Rule api also needs tier")
 
+    def test_a_request_that_cannot_be_sent_is_no_fault_of_the_gateway(self):
+        self.start_nodes()
+        (self.directory / "ca.pem").write_text("no certificate")
+        done = self.run_verify("--cacert", self.directory / "ca.pem", url=f"https://{self.address}:8443/")
+        self.assertEqual((done.returncode, done.stdout), (1, ""))
+        self.assertIn("ca.pem", done.stderr)
+
     def test_a_cached_response_is_no_fault(self):
         self.start(lines="add_header Age 1;")
         self.assert_next(1, "answered_elsewhere", "not counted here, but a cache")
