@@ -8,7 +8,6 @@
 #include <set>
 
 #include "rules/duration_text.hpp"
-#include "top/top_view.hpp"
 
 namespace starling::cli {
 namespace {
@@ -96,7 +95,8 @@ std::string shares_of(const Json& row) {
 Json joined_top(std::span<const Json> lists, std::size_t rows_max) {
   Json rows = Json::array();
   std::set<std::string> keys;
-  for (const std::size_t blocked_max : {top_blocked_rows, rows_max}) {
+  // A public list blocks many callers once each. They must not hide those whom limits deny.
+  for (const std::size_t blocked_max : {std::size_t{3}, rows_max}) {
     std::size_t blocked_count = 0;
     for (const Json& list : lists)
       for (const Json& row : member_of(list, "rows")) {
