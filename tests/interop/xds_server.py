@@ -31,6 +31,7 @@ _keeps_grpc_running = grpc.insecure_channel("127.0.0.1:1")
 class XdsServer:
     def __init__(self, address, identity=None, authority=None):
         self.requests, self.headers, self._streams, self._current = [], {}, [], None
+        self._lock = threading.Lock()  # without it, a stream that opens during a send can get the message twice
         self._server = grpc.server(concurrent.futures.ThreadPoolExecutor(16), [grpc.method_handlers_generic_handler(
             "envoy.service.discovery.v3.AggregatedDiscoveryService",
             {"StreamAggregatedResources": grpc.stream_stream_rpc_method_handler(self._stream, DiscoveryRequest.FromString)})])
@@ -45,9 +46,10 @@ class XdsServer:
         self.send(response(version, domains))
 
     def send(self, message):
-        self._current = message
-        for stream in self._streams:
-            stream.put(message)
+        with self._lock:
+            self._current = message
+            for stream in self._streams:
+                stream.put(message)
 
     def answers(self, version):
         return [each for each in self.requests if each.response_nonce == "nonce-" + version]
@@ -65,8 +67,9 @@ class XdsServer:
         self.headers = dict(context.invocation_metadata())
         self.requests.append(next(requests))
         outgoing = queue.Queue()
-        self._streams.append(outgoing)
+        with self._lock:
+            self._streams.append(outgoing)
+            if self._current is not None:
+                outgoing.put(self._current)
         threading.Thread(target=listen, daemon=True).start()
-        if self._current is not None:
-            yield self._current
         yield from iter(outgoing.get, None)
