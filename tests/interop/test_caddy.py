@@ -1,11 +1,13 @@
 #!/usr/bin/env python3
 """Caddy, as scripts/gateways/caddy has it."""
 
+import re
 import subprocess
 import unittest
 
 from gateways import Contract, GatewayCase, main, need, shipped, wait_until
 from gateways.case import first_gateway_host
+from gateways.copied import gateways
 from gateways.process import program
 
 need("caddy", "caddy")
@@ -39,7 +41,7 @@ class Caddy(Contract, shipped.Caddy, GatewayCase):
             node.kill()
 
     def test_huge_headers_do_not_look_like_a_missing_node(self):
-        self.edits = {"auto_https off": "auto_https off\nservers {\nmax_header_size 25MB\n}", ":8079 {\n\t}": ":8079 {\nmax_header_size 25MB\n}",
+        self.edits = {"auto_https off": "auto_https off\nservers {\nmax_header_size 25MB\n}", "max_header_size 1MiB": "max_header_size 25MB",
                       "\tlog\n": ""}
         self.gateway(self.beside(0))
         for size in (70_000, 1_000_000, 8_000_000) * 15:
@@ -47,6 +49,14 @@ class Caddy(Contract, shipped.Caddy, GatewayCase):
                 answer = client.get(key="alice", X_Padding="x" * size)
             self.assertIsNone(answer.headers["Starling-Unchecked"], size)
         self.assertEqual(self.backend().requests_count(), 0)
+
+    def test_the_relay_takes_the_headers_that_the_site_takes(self):
+        self.edits = {"auto_https off": "auto_https off\nservers {\nmax_header_size 1MB\n}", "\tlog\n": ""}
+        self.gateway(self.beside(2))
+        with self.client() as client:
+            self.assert_allowed(client.get("/?q=" + "x" * 25_000, key="alice"), 1)
+            self.assert_allowed(client.get(key="alice", Authorization="Bearer " + "x" * 60_000), 0)  # the backend takes 64 KiB
+            self.assert_denied(client.get(key="alice", Authorization="Bearer " + "x" * 990_000))
 
     def test_the_relay_gives_its_files_back_after_a_flood(self):
         """If idle connections to the relay hold all of Caddy's files, it cannot open one to the node."""
@@ -86,6 +96,14 @@ class Caddy(Contract, shipped.Caddy, GatewayCase):
 @unittest.skipUnless(program("caddy_current"), "no current Caddy; scripts/interop --install brings one")
 class CurrentCaddy(Caddy):
     program_name = "caddy_current"
+
+    def test_it_is_a_version_that_the_guide_recommends(self):
+        def version_in(text):
+            return [int(part) for part in re.search(r"(\d+)\.(\d+)\.(\d+)", text).groups()]
+
+        advice = re.search(r"Prefer Caddy \S+", (gateways / "../../docs/caddy.md").read_text(encoding="utf-8"))[0]
+        found = re.search(r"caddy/v2\s+v\S+", subprocess.check_output([program(self.program_name), "build-info"], text=True))[0]
+        self.assertGreaterEqual(version_in(found), version_in(advice), "delete build/interop, and run scripts/interop --install")
 
 
 if __name__ == "__main__":

@@ -176,7 +176,7 @@ class Caddy(Way, GatewayCase):
         if node:
             snippets = replaced(between(shipped("caddy/Caddyfile"), "# BEGIN starling", "# END starling"), NODE, f"{node.address}:8080")
             snippets, line = re.sub(r"127\.0\.0\.1\b", listen, snippets), re.search("import .*", first_block(self.guide, "caddyfile"))[0]
-            ours = re.search(r"servers \S+ \{\s*\}", shipped(f"../../{self.guide}"))[0].replace("127.0.0.1", listen)
+            ours = re.search(r"servers \S+ \{[^}]*\}", shipped(f"../../{self.guide}"))[0].replace("127.0.0.1", listen)
         options = f"{{\n admin {listen}:2019\n skip_install_trust\n auto_https disable_redirects\n servers {{\n{self.servers}\n}}\n{ours}\n}}"
         snippets += self.other_sites.replace("LISTEN", listen)
         after = site.after.replace("CLOSED", "import starling_closed" if node else "")
