@@ -12,12 +12,13 @@ namespace starling {
 
 class AuditLog {
  public:
-  explicit AuditLog(Log log) : log_(std::move(log)) {}
+  /// `secret_keys` must outlive this.
+  AuditLog(Log log, const SecretKeys& secret_keys) : log_(std::move(log)), secret_keys_(secret_keys) {}
 
   void on_changed(const admin::AuditRecord& record) {
     log_->info({{"action", record.action},
                 {"rule", record.rule},
-                {"caller", record.caller},
+                {"caller", admin::logged_caller(record, secret_keys_)},
                 {"was", record.was},
                 {"now", record.now},
                 {"by", record.by},
@@ -45,6 +46,7 @@ class AuditLog {
   static constexpr std::uint64_t refusals_period_s = 5;
 
   Log log_;
+  const SecretKeys& secret_keys_;
   std::uint64_t refused_count_ = 0;
   std::uint64_t seconds_count_ = 0;
 };

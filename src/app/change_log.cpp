@@ -1,9 +1,10 @@
 #include "app/change_log.hpp"
 
+#include <set>
 #include <string>
 
+#include "base/secret_keys.hpp"
 #include "cli/offline/config_diff.hpp"
-#include "rules/matching.hpp"
 
 namespace starling {
 namespace {
@@ -26,20 +27,27 @@ std::shared_ptr<const RuleSet> without_sent_rules(std::shared_ptr<const RuleSet>
   return copy;
 }
 
-/// Gateways can mark any key as secret, so all callers that look like credentials are hidden.
-cli::LoadedConfig with_hidden_callers(const RuleSet& set, const Settings& settings) {
-  cli::LoadedConfig config{.settings = settings};
-  SecretKeys& secrets = config.settings.secret_keys;
-  const auto hide = [&](std::string_view key) {
-    if (key != "path" && !secrets.has_partly(key)) secrets.add_partly(key);
-  };
+using Values = std::set<std::string, std::less<>>;
+
+/// Adds the values of `set` that the node knows to be secrets, also short ones and those of harmless keys.
+void add_known_secrets(const RuleSet& set, const EngineDriver& node, Values& secrets) {
   for (const Rule& rule : set.rules) {
-    for_each_caller_key(rule, hide);
+    const auto look_at = [&](std::string_view key, const std::string& value) {
+      if (node.hides(rule.name, key, value)) secrets.insert(value);
+    };
+    const auto look_at_match = [&](const std::vector<Matcher>& match) {
+      for (const Matcher& matcher : match)
+        for (const Matcher& choice : matcher.alternatives()) look_at(matcher.key, choice.text);
+    };
+
+    look_at_match(rule.match);
+    for (const Override& other : rule.overrides) look_at_match(other.match);
     for (const auto* callers : {&rule.enforcing, &rule.ignoring})
-      for (const Caller& caller : *callers)
-        for (const Matcher& matcher : caller.match) hide(matcher.key);
+      for (const Caller& caller : *callers) {
+        look_at({}, caller.principal);
+        look_at_match(caller.match);
+      }
   }
-  return config;
 }
 
 void log_changes(const cli::Json& changes, Logger& log) {
@@ -69,12 +77,21 @@ void ChangeLog::on_rules(std::shared_ptr<const RuleSet> rules) {
 
 void ChangeLog::compare() {
   if (job_.is_running() || compared_ == latest_) return;
-  job_.start([this, before = std::exchange(compared_, latest_), after = latest_, settings = settings_,
+
+  // The thread must not read the engine, so the node is asked here.
+  Values secrets;
+  add_known_secrets(*compared_, node_, secrets);
+  add_known_secrets(*latest_, node_, secrets);
+
+  job_.start([this, before = std::exchange(compared_, latest_), after = latest_, secrets = std::move(secrets),
+              config = cli::LoadedConfig{.settings = settings_},
               wall = Loop::wall()]() -> BackgroundJob::Sequel {
+    const auto hides = [&](std::string_view key, std::string_view value) {
+      return may_be_credential(key, value) || secrets.contains(value);
+    };
     const auto was = without_sent_rules(before);
     const auto is = without_sent_rules(after);
-    const cli::Json diff = cli::diff_document(
-        {with_hidden_callers(*was, settings), with_hidden_callers(*is, settings), *was, *is}, wall);
+    const cli::Json diff = cli::diff_document({config, config, *was, *is, hides}, wall);
     return [this, changes = diff.at("changes")] {
       log_changes(changes, *log_);
       compare();

@@ -102,7 +102,7 @@ class NodeProcess {
   std::optional<Reloader> reloader_;
   std::optional<KeyReloader> key_reloader_;
   std::optional<TokenReloader> token_reloader_;
-  ChangeLog changes_{loop_, settings_, log_};
+  ChangeLog changes_{loop_, node_, settings_, log_};
   bool rules_awaited_ = false;  ///< SIGHUP has requested a reload that is not finished
   bool keys_awaited_ = false;   ///< likewise, for the key file
   Handle<uv_signal_t> on_hup_;

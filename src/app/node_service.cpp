@@ -136,8 +136,9 @@ tl::expected<OverrideView, std::string> NodeService::set_override(const admin::O
   const std::vector<OverrideView> live = overrides_related_to(view->what);
   const std::string said_otherwise = admin::OverrideReach(*rules, live).contradiction(view->what);
   if (!said_otherwise.empty())
-    node_.health().report(Incident::override_weak, 1,
-                          fmt::format("{}: {}", describe(view->what), said_otherwise));
+    node_.health().report(
+        Incident::override_weak, 1,
+        fmt::format("{}: {}", describe(logged_form(view->what, spelling_.secrets())), said_otherwise));
   return view;
 }
 

@@ -175,7 +175,7 @@ class NodeService final : public CheckService, public admin::AdminService {
   SecondTries second_tries_;
   const LoopMeter& loop_meter_;
   Log log_;
-  AuditLog audit_{log_};
+  AuditLog audit_{log_, spelling_.secrets()};
   Views views_;
   std::chrono::milliseconds strict_wait_;
   bool gets_client_ip_;

@@ -59,6 +59,11 @@ bool looks_like_credential(std::string_view value) {
   return !is_mail && !Address::parse(value.substr(0, value.find('/')));
 }
 
+bool may_be_credential(std::string_view key, std::string_view value) {
+  const bool is_harmless = key == "host" || key == "path" || key == "model";
+  return !is_harmless && !is_fingerprint(value) && looks_like_credential(value);
+}
+
 void mark_secrets(std::string_view list, std::span<Entry> entries) {
   for_each_listed(list, entries, [](Entry& entry) { entry.is_secret = true; });
 }

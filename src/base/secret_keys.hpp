@@ -60,6 +60,9 @@ bool is_credential_header(std::string_view name);
 /// For a value that may or may not be a secret: false for short names, addresses, networks and mail
 /// addresses.
 bool looks_like_credential(std::string_view value);
+/// For the log. A gateway can mark any key as secret, and a node learns that only from its first check. So
+/// only the values of a few keys are known to be harmless. `key` is empty if the value has none.
+bool may_be_credential(std::string_view key, std::string_view value);
 
 /// Marks the entries whose keys are in `list`, which has commas between them.
 void mark_secrets(std::string_view list, std::span<Entry> entries);

@@ -2,6 +2,7 @@
 """API keys are kept and shown as fingerprints, and operators name a caller by either."""
 
 import json
+import re
 from urllib.parse import urlencode
 
 from harness import ClusterCase, main, wait_equal, wait_until
@@ -158,6 +159,85 @@ class Secrets(ClusterCase):
         self.assertIn(IN_FILE, self.command(node, "rules"))
         self.assertIn(KEY, self.command(node, "ignore", "add", KEY))
         self.assertEqual(used(node, principal=self.fingerprint(KEY))["plan"], (1, 3))
+
+
+class Logs(ClusterCase):
+    """No setting names a secret here, so a node cannot know which keys a gateway will mark."""
+
+    KEYS = ("principal", "client_ip", "token", "user", "route", "method", "tenant")
+    PLAIN = {"host": "shop.eu.example.com", "path": "/api/v2/checkout", "model": "gpt-4o-mini-2024-07-18"}
+
+    @staticmethod
+    def rules_with(values):
+        """Each value is in each place where a file can name one, of a rule that counts by its key and of one that does not."""
+        limits = [{"requests": 5, "per": "1h"}]
+        rules = []
+        for key, value in values.items():
+            names = {
+                "overrides": [{"match": {key: f"{value}1"}, "unlimited": True}, {"match": {key: [f"{value}2", "b"]}, "limits": limits},
+                              {"match": {key: f"{value}3*"}, "learning": True}],
+                "enforcing": [{key: f"{value}4"}],
+                "ignoring": [{key: f"{value}5"}],
+            }
+            rules += [{"name": f"fixed-{key}", "match": {key: value}, "limits": limits},
+                      {"name": f"choice-{key}", "match": {key: [f"{value}6", f"*{value}7"], "id": "*"}, "limits": limits},
+                      {"name": f"other-{key}", "match": {"id": "*", "group": key}, "limits": limits, **names},
+                      {"name": f"own-{key}", "match": {key: "*"}, "limits": limits, **names, "ignoring": [f"{value}8", f"{value}*9"]}]
+        return json.dumps({"rules": rules})
+
+    def change_rules(self, nodes, text):
+        """Waits for the lines about the changes, which come from a thread."""
+        self.reloads_count += 1
+        rules = [*json.loads(text)["rules"], {"name": f"last-{self.reloads_count}", "match": {"last": "*"}, "unlimited": True}]
+        self.rules(json.dumps({"rules": rules}))
+        for node in nodes:
+            node.wait_log(f"rule changed rule=last-{self.reloads_count} ")
+
+    def begin(self, count):
+        self.reloads_count = 0
+        return self.cluster(count, config=self.rules(self.rules_with({"id": "a"}).replace('"id": "*", ', "")), log_level="debug")
+
+    def command(self, node, *arguments):
+        done = self.starling(*arguments, "--server", node.address)
+        self.assertEqual(done.returncode, 0, done.stderr + done.stdout)
+
+    def test_no_line_has_a_credential_of_a_file_or_an_override(self):
+        first, second = nodes = self.begin(2)
+        for key in self.KEYS:
+            # The rules are added, the credential is rotated, and then the next key's rules replace them.
+            for value in (f"{KEY}-{key}-old", f"{KEY}-{key}-new"):
+                self.change_rules(nodes, self.rules_with({key: value}))
+            caller, rule = f"{key}={OTHER}-{key}", ("--rule", f"other-{key}")
+            for arguments in (("override", "set", *rule, "--match", caller, "--limit", "9/1h"),
+                              ("override", "set", *rule, "--match", caller, "--unlimited", "--expires", "1h"),
+                              ("override", "set", *rule, "--match", f"{caller}*", "--limit", "9/1h"),
+                              ("override", "delete", *rule, "--match", caller),
+                              ("ignore", "add", "--rule", f"own-{key}", f"{OTHER}-{key}"),
+                              ("enforce", "add", "--rule", f"own-{key}", f"{OTHER}-{key}"),
+                              ("ignore", "add", *rule, "--match", caller),
+                              ("block", "add", caller),
+                              ("block", "remove", caller)):
+                self.command(first, *arguments)
+            second.wait_log(f"blocking rule=all {key}={self.fingerprint(f'{OTHER}-{key}')}")
+        self.rules(self.rules_with({"user": KEY}).replace(f'[{{"user": "{KEY}4"}}]', f'"{KEY}4"'))
+        for node in nodes:
+            node.wait_log("reload refused")
+            self.assertIn(self.fingerprint(f"{KEY}-token-old1"), node.log())
+            self.assertEqual([line for line in node.log().splitlines() if MARK in line], [])
+
+    def test_hosts_paths_and_models_are_readable_until_a_gateway_marks_them(self):
+        (node,) = nodes = self.begin(1)
+        for key, value in self.PLAIN.items():
+            self.change_rules(nodes, self.rules_with({key: value}))
+            self.command(node, "block", "add", f"{key}={value}-blocked")
+            wait_until("the audit", lambda name=f"{key}={value}-blocked": re.search(f"audit.*{name}", node.log()))
+            self.assertRegex(node.log(), f'rule changed rule=fixed-{key} .*{key}={value}"')
+
+        request(node.address, 8080, f"/v1/check?model={PRO}", headers={"Starling-Secret": "model"})
+        request(node.address, 8080, "/v1/check?model=short1", headers={"Starling-Secret": "model"})
+        for value in (KEY, "short"):
+            self.change_rules(nodes, self.rules_with({"model": value}))
+        self.assertNotRegex(node.log(), f"{MARK}|short1")
 
 
 if __name__ == "__main__":

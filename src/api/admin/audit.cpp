@@ -25,17 +25,24 @@ std::string layers_text(const std::vector<OverrideView>& first, const std::vecto
 
 }  // namespace
 
-AuditRecord record_of_setting(const OverrideView& view, const std::string& by, const Endpoint& from) {
-  std::string caller = view.what.principal;
-  for (const Matcher& matcher : view.what.match)
+std::string logged_caller(const AuditRecord& record, const SecretKeys& keys) {
+  if (!record.subject) return record.caller;
+  const RuntimeOverride subject = logged_form(*record.subject, keys);
+  std::string caller = subject.principal;
+  for (const Matcher& matcher : subject.match)
     caller += fmt::format("{}{}={}", caller.empty() ? "" : ",", matcher.key, matcher.to_string());
+  return caller;
+}
+
+AuditRecord record_of_setting(const OverrideView& view, const std::string& by, const Endpoint& from) {
   return {.action = "override_set",
           .rule = view.what.rule,
-          .caller = caller,
+          .caller = {},
           .was = layers_text(view.replaced, view.lasting),
           .now = layers_text({view}, view.lasting),
           .by = by,
-          .from = from};
+          .from = from,
+          .subject = view.what};
 }
 
 AuditRecord record_of_deleting(const OverrideView& view, const std::string& by, const Endpoint& from) {

@@ -1,11 +1,13 @@
 /// What the log says about each change that a client makes through the admin API.
 #pragma once
 
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
 
 #include "base/endpoint.hpp"
+#include "base/secret_keys.hpp"
 #include "engine/view.hpp"
 
 namespace starling::admin {
@@ -18,7 +20,10 @@ struct AuditRecord {
   std::string now;
   std::string by;  ///< as the client stated
   Endpoint from;
+  std::optional<RuntimeOverride> subject = {};  ///< of a changed override; then it names the caller
 };
+
+std::string logged_caller(const AuditRecord& record, const SecretKeys& keys);
 
 /// `view` is the result of the change.
 AuditRecord record_of_setting(const OverrideView& view, const std::string& by, const Endpoint& from);

@@ -14,9 +14,13 @@ namespace starling::admin {
 struct ShownValues {
   /// As `AdminService::hides`. Null: all values are shown.
   std::function<bool(std::string_view rule, std::string_view key, std::string_view value)> hides;
+  /// A pattern is usually a short prefix, but it can contain a whole secret.
+  bool hides_patterns = false;
 
   bool is_hidden(const Matcher& matcher) const {
-    return hides && matcher.kind == Matcher::Kind::equal && hides({}, matcher.key, matcher.text);
+    const bool is_pattern = matcher.kind == Matcher::Kind::prefix || matcher.kind == Matcher::Kind::pattern;
+    const bool may_hide = matcher.kind == Matcher::Kind::equal || (is_pattern && hides_patterns);
+    return hides && may_hide && hides({}, matcher.key, matcher.text);
   }
   std::vector<Matcher> of(std::vector<Matcher> match) const {
     const auto hide = [this](Matcher& matcher) {

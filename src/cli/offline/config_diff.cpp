@@ -128,16 +128,18 @@ class ConfigDiff {
 
   /// A key that is secret in one of the files is hidden in both.
   admin::ShownValues shown_in(const Rule& rule) const {
-    return {[this, &rule](std::string_view /*rule*/, std::string_view key, std::string_view value) {
+    const auto hides = [this, &rule](std::string_view /*rule*/, std::string_view key,
+                                     std::string_view value) {
       const auto is_secret = [&](std::string_view name) {
         const SecretKeys& was = change_.before.settings.secret_keys;
         const SecretKeys& is = change_.after.settings.secret_keys;
-        return was.has(name) || is.has(name) ||
+        return was.has(name) || is.has(name) || (change_.hides && change_.hides(name, value)) ||
                ((was.has_partly(name) || is.has_partly(name)) && looks_like_credential(value));
       };
       if (value.empty() || is_fingerprint(value)) return false;
       return key.empty() ? std::ranges::any_of(caller_keys_of(rule), is_secret) : is_secret(key);
-    }};
+    };
+    return {.hides = hides, .hides_patterns = change_.hides != nullptr};
   }
 
   Json match_in(const Rule& rule, const Override* other) const {

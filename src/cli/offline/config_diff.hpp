@@ -3,7 +3,9 @@
 /// Values are compared as `starling rules` prints them, so a new key of a rule needs no code here.
 #pragma once
 
+#include <functional>
 #include <string>
+#include <string_view>
 
 #include "base/time.hpp"
 #include "cli/offline/loaded_config.hpp"
@@ -17,6 +19,8 @@ struct ConfigChange {
   /// A node passes its rules here, so that it need not copy them.
   const RuleSet& rules_before = before.file.rules;
   const RuleSet& rules_after = after.file.rules;
+  /// If set, it selects further values and patterns to hide, beside those that the settings call secret.
+  std::function<bool(std::string_view key, std::string_view value)> hides = {};
 };
 
 /// The lists `changes`, `lost_counts`, `orphaned_overrides` and `stops_denying`, for a reload at `wall`.

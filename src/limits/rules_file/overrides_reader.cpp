@@ -30,7 +30,7 @@ std::string discreet(std::string_view value) {
 
 std::string discreet(const Matcher& matcher) {
   if (matcher.kind == Matcher::Kind::list) return "[...]";
-  return matcher.kind == Matcher::Kind::equal ? discreet(matcher.text) : matcher.to_string();
+  return discreet(matcher.to_string());
 }
 
 /// Says why no descriptor that `rule` matches can fit `matcher`; empty if one can.
@@ -163,6 +163,9 @@ Override OverridesReader::read_override(const YamlNode& node, Matches& matches) 
 
 void OverridesReader::read_callers(const YamlNode& node, std::string_view list, std::vector<Caller>& out) {
   const std::string what = fmt::format("rule: {}", list);
+  if (node.is_text())
+    return reader_.error(node.place(), fmt::format("{}: expected a list of callers, found {}", what,
+                                                   in_quotes(discreet(node.text()))));
   if (!reader_.is_list(node, what, "callers", callers_per_list_max)) return;
   std::set<std::string> seen;
   for (const YamlNode& item : node.items()) {
@@ -202,8 +205,9 @@ Caller OverridesReader::read_principal(const YamlNode& node, std::string_view li
   caller.principal = ignores_case_of_callers(rule_) && !is_fingerprint(*name) ? lower_case(*name) : *name;
   const Reach reach = reach_of(rule_, *name);
   if (name->ends_with('*')) {
-    reader_.expected(node, what,
-                     fmt::format("a complete value (write a prefix as {{KEY: {}}})", in_quotes(*name)));
+    reader_.error(node.place(),
+                  fmt::format("{0}: expected a complete value (write a prefix as {{KEY: {1}}}), found {1}",
+                              what, in_quotes(discreet(*name))));
   } else if (rule_.match.empty() && reader_.errors_count() > 0) {
     // probably an error in `match`, which was reported already
   } else if (!reach.has_key) {
@@ -220,7 +224,7 @@ Caller OverridesReader::read_principal(const YamlNode& node, std::string_view li
   } else if (Matcher::read("", *name).kind != Matcher::Kind::equal) {
     reader_.warn(node.place(), fmt::format("{}: expected a complete value, found {}, which matches only this "
                                            "exact text; write a network or a pattern as {{KEY: {}}}",
-                                           what, in_quotes(*name), in_quotes(*name)));
+                                           what, in_quotes(discreet(*name)), in_quotes(discreet(*name))));
   }
   return caller;
 }
