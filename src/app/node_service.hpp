@@ -128,7 +128,7 @@ class NodeService final : public CheckService, public admin::AdminService {
     return node_.lift_ban(request, rule, by);
   }
   Result<LiftedBans> lift_bans(std::uint32_t rule) override { return node_.lift_bans(rule); }
-  RuleSums sums(std::size_t from) override { return node_.sums(from); }
+  RuleSums sums(std::uint64_t from) override { return node_.sums(from); }
   std::vector<RatePoint> history() override { return node_.health().history(); }
   std::vector<OverrideView> corrections() const override { return node_.corrections(); }
   TopView top(const TopQuery& query) override { return node_.top(query); }

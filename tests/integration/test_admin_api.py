@@ -70,7 +70,7 @@ class Queries(Case):
         self.assert_refused(self.asked.get("/v1/overrides?after=1"), 400, message)
         self.assertEqual(self.asked.get("/v1/sums?from=1").status, 200)
         message = "query: expected only `from`, with the `next` of the previous answer"
-        for query in ("from=x", "from=1&n=2", "from=4294967296", "n=1"):
+        for query in ("from=x", "from=1&n=2", f"from={2**64}", "n=1"):
             self.assert_refused(self.asked.get(f"/v1/sums?{query}"), 400, message)
 
     def test_an_old_position_in_the_usage_list_is_refused(self):

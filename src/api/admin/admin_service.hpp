@@ -84,7 +84,7 @@ class AdminService {
                                                    std::string_view by) = 0;
   /// As `EngineAdmin::lift_bans`.
   virtual Result<LiftedBans> lift_bans(std::uint32_t /*rule*/) { return LiftedBans{}; }
-  virtual RuleSums sums(std::size_t /*from*/) { return {}; }
+  virtual RuleSums sums(std::uint64_t /*from*/) { return {}; }
   virtual std::vector<RatePoint> history() { return {}; }
   /// The callers with the highest usage, as far as this node knows them now. Missing names are requested from
   /// peers in the meantime.

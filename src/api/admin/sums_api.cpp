@@ -12,7 +12,7 @@ namespace starling::admin {
 
 void answer_sums(AdminService& service, std::string_view query, http::Response& response) {
   constexpr std::string_view name = "from=";
-  std::uint32_t from = 0;
+  std::uint64_t from = 0;
   if (query.starts_with(name)) std::from_chars(query.data() + name.size(), query.data() + query.size(), from);
   if (!query.empty() && query != std::string(name) + std::to_string(from)) {
     response.set_message(400, "query: expected only `from`, with the `next` of the previous answer");

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "cli/client/server_url.hpp"
+#include "cli/verify/side_costs.hpp"
 
 namespace starling::cli {
 namespace {
@@ -74,11 +75,13 @@ std::string Causes::of_uncounted() const {
 }
 
 bool Causes::has_other_sent_limits(std::string_view rule) const {
-  const Json sums = ask(asking_, "/v1/sums").value_or(Json());
-  const Json& windows = member_of(sums, "windows");
-  return std::any_of(windows.begin(), windows.end(), [&](const Json& window) {
-    return flag_of(window, "sent") && text_of(window, "rule") != rule;
-  });
+  bool has_other = false;
+  for_each_summed_window([&](const std::string& target) { return ask(asking_, target); },
+                         [&](const Json& window) {
+                           has_other =
+                               has_other || (flag_of(window, "sent") && text_of(window, "rule") != rule);
+                         });
+  return has_other;
 }
 
 std::string Causes::about_timeout() const {

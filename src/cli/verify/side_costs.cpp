@@ -9,6 +9,16 @@
 
 namespace starling::cli {
 
+bool for_each_summed_window(const SideCosts::Ask& ask, const std::function<void(const Json&)>& visit) {
+  for (std::int64_t from = 0, last = -1; from > last;) {
+    const auto page = ask(fmt::format("/v1/sums?from={}", from));
+    if (!page) return false;
+    for (const Json& window : member_of(*page, "windows")) visit(window);
+    last = std::exchange(from, number_of(*page, "next"));
+  }
+  return true;
+}
+
 void SideCosts::begin(std::set<std::string> own_rules) {
   own_rules_ = std::move(own_rules);
   after(0);
@@ -22,22 +32,18 @@ void SideCosts::look_if_due() {
 
 void SideCosts::look() {
   std::map<Name, Group> found;
-  for (std::int64_t from = 0, last = -1; from > last && error_.empty();) {
-    const auto page = ask_(fmt::format("/v1/sums?from={}", from));
-    if (!page) {
-      error_ = "The node does not tell what a blocked request costs other callers; it may need an upgrade";
-      break;
+  const auto add = [&](const Json& window) {
+    for (const Json& each : member_of(window, "groups")) {
+      Group& group = found[{text_of(window, "rule", "(limit in the request)"), number_of(window, "kind"),
+                            number_of(window, "window_s"), number_of(each, "group")}];
+      group.hits[number_of(window, "window_id")] += number_of(each, "hits");
+      group.limit = number_of(window, "limit");
+      group.most_used = std::max(group.most_used, number_of(each, "most_used"));
     }
-    for (const Json& window : member_of(*page, "windows"))
-      for (const Json& each : member_of(window, "groups")) {
-        Group& group = found[{text_of(window, "rule", "(limit in the request)"), number_of(window, "kind"),
-                              number_of(window, "window_s"), number_of(each, "group")}];
-        group.hits[number_of(window, "window_id")] += number_of(each, "hits");
-        group.limit = number_of(window, "limit");
-        group.most_used = std::max(group.most_used, number_of(each, "most_used"));
-      }
-    last = std::exchange(from, number_of(*page, "next"));
-  }
+  };
+  if (error_.empty() && !for_each_summed_window(ask_, add))
+    error_ = "The node does not tell what a blocked request costs other callers; it may need an upgrade";
+
   for (const auto& [name, now] : found) {
     if (std::get<2>(name) == CallerBlock::window_s) continue;
     Group& group = groups_[name];

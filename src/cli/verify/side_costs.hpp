@@ -61,4 +61,7 @@ class SideCosts {
   std::chrono::steady_clock::time_point next_look_ = std::chrono::steady_clock::time_point::max();
 };
 
+/// Calls `visit` for each window in all pages of `/v1/sums`. Returns false if the node refuses a page.
+bool for_each_summed_window(const SideCosts::Ask& ask, const std::function<void(const Json&)>& visit);
+
 }  // namespace starling::cli

@@ -115,7 +115,7 @@ class EngineAdmin {
     parts_.overrides.follow_clock(wall);
     return parts_.top.suggest(query, parts_.live_origins.cluster_state(now, wall), effects);
   }
-  RuleSums sums(std::size_t from, WallTime wall) {
+  RuleSums sums(std::uint64_t from, WallTime wall) {
     return sum_by_rule(parts_.limiter, parts_.counters, from, wall);
   }
   std::vector<Nearness> nearness() { return parts_.top.survey().nearness(); }

@@ -20,22 +20,52 @@ Hits usual_limit_of(const CounterId& id, const Rule& rule, const Terms& terms) {
   return id.label.kind() == RowKind::calls_opened ? lowest / std::max<Hits>(rule.expected_cost, 1) : lowest;
 }
 
+bool is_summed(RowKind kind) {
+  return kind == RowKind::hits || kind == RowKind::bucket_hits || kind == RowKind::calls_begun ||
+         kind == RowKind::calls_opened;
+}
+
+/// Where a page begins. Its number grows from page to page, because `starling verify` stops if it does not.
+struct SumsCursor {
+  static constexpr unsigned row_bits = 29;  // for the largest --max-counters
+  static constexpr unsigned page_bits = 13;
+  static constexpr std::uint64_t row_mask = (std::uint64_t{1} << row_bits) - 1;
+  static constexpr std::uint64_t page_mask = (std::uint64_t{1} << page_bits) - 1;
+
+  CounterTable::Bookmark at;
+  std::uint64_t page = 0;  ///< of its shelf; 0: the page begins with the shelf's first row
+
+  static SumsCursor of(std::uint64_t number) {
+    SumsCursor cursor{.page = number >> row_bits & page_mask};
+    cursor.at.shelf = static_cast<std::uint32_t>(number >> (row_bits + page_bits));
+    if (cursor.page > 0) cursor.at.row = CounterRow{static_cast<std::uint32_t>(number & row_mask)};
+    return cursor;
+  }
+  SumsCursor moved_to(CounterTable::Bookmark next) const {
+    if (next.row == no_counter_row) return {.at = next};
+    return {.at = next, .page = next.shelf == at.shelf ? page + 1 : 1};
+  }
+  std::uint64_t number() const {
+    const std::uint64_t row = page > 0 ? at.row.value : 0;
+    return (std::uint64_t{at.shelf} << page_bits | page) << row_bits | row;
+  }
+};
+
 }  // namespace
 
-RuleSums sum_by_rule(Limiter& limiter, const CounterTable& counters, std::size_t from, WallTime wall) {
+RuleSums sum_by_rule(Limiter& limiter, const CounterTable& counters, std::uint64_t from, WallTime wall) {
   // Each of the two bounds is about two milliseconds of work.
   constexpr std::size_t rows_max = 20'000;
   constexpr std::size_t sums_max = 2000;
-  constexpr std::size_t rows_per_step = 250;
   constexpr std::uint64_t groups_count = 64;
   std::map<std::tuple<RowLabel, std::uint32_t, std::uint64_t>, std::pair<CounterId, RuleSums::OfWindow>>
       windows;
+  std::size_t rows_count = 0;
   std::size_t sums_count = 0;
   const auto add = [&](const CounterId& id, Hits hits) {
+    ++rows_count;
     const RowKind kind = id.label.kind();
-    if (kind != RowKind::hits && kind != RowKind::bucket_hits && kind != RowKind::calls_begun &&
-        kind != RowKind::calls_opened)
-      return;
+    if (!is_summed(kind)) return;
     auto& [any, sums] = windows[{id.label, id.window.length_s, id.window.id.value}];
     any = id;
     RuleSums::Group& group = sums.groups[id.key.value % groups_count];
@@ -45,13 +75,21 @@ RuleSums sum_by_rule(Limiter& limiter, const CounterTable& counters, std::size_t
     if (kind == RowKind::hits && id.window.end_ms() > ms_since_epoch(wall))
       group.most_used = std::max(group.most_used, hits);
   };
-  std::size_t next = from;
-  for (; next < from + rows_max && sums_count < sums_max; next += rows_per_step)
-    counters.for_each_counter(next, rows_per_step, add);
+
+  // Rows that have come without a label can have got one since.
+  const auto is_wanted = [](RowLabel label) {
+    return is_summed(label.kind()) || label.kind() == RowKind::unknown;
+  };
+  const SumsCursor cursor = SumsCursor::of(from);
+  CounterTable::Bookmark at = cursor.at;
+  bool has_more = true;
+  while (has_more && rows_count < rows_max && sums_count < sums_max)
+    has_more = counters.read_shelf(at, rows_max - rows_count, is_wanted, add);
+
   std::map<RuleTag, std::uint32_t> positions;
   for (std::uint32_t i = 0; i < limiter.rules().rules.size(); ++i)
     positions.emplace(limiter.index().tag(i), i);
-  RuleSums all{.next = next < counters.rows_count() ? next : 0};
+  RuleSums all{.next = has_more ? cursor.moved_to(at).number() : 0};
   for (auto& [name, item] : windows) {
     auto& [id, sums] = item;
     if (const auto position = positions.find(id.label.rule()); position != positions.end()) {

@@ -9,7 +9,8 @@
 
 namespace starling {
 
-/// Reads one slice of the table, from this row on. Leaves out rules that deny nothing.
-RuleSums sum_by_rule(Limiter& limiter, const CounterTable& counters, std::size_t from, WallTime wall);
+/// Reads one page, and leaves out rules that deny nothing. `from` is 0, or the `next` of the previous page.
+/// Pages go through the table limit by limit. In the order of rows, each page would repeat nearly all groups.
+RuleSums sum_by_rule(Limiter& limiter, const CounterTable& counters, std::uint64_t from, WallTime wall);
 
 }  // namespace starling

@@ -94,7 +94,7 @@ struct RuleSums {
     std::map<std::uint64_t, Group> groups;
   };
   std::vector<OfWindow> windows;
-  std::size_t next = 0;  ///< the first row of the next slice; 0: there is none
+  std::uint64_t next = 0;  ///< where the next page begins; 0: there is none
 };
 
 /// One step of lifting all bans of a rule.

@@ -153,7 +153,7 @@ class EngineDriver final : private Effects,
   Result<LiftedBans> lift_bans(std::uint32_t rule) {
     return engine_->admin().lift_bans(rule, Loop::now(), Loop::wall());
   }
-  RuleSums sums(std::size_t from) { return engine_->admin().sums(from, Loop::wall()); }
+  RuleSums sums(std::uint64_t from) { return engine_->admin().sums(from, Loop::wall()); }
   /// The caller as `top` shows it.
   std::string principal_of(const Request& request, std::string_view rule) const;
   bool is_key(LimitUnit unit) { return engine_->is_key(unit); }

@@ -250,6 +250,26 @@ class CounterTable {
     walk.is_done = row == none;
     if (!walk.is_done) walk.next = id_of(row);
   }
+  /// A position in a pass over all shelves.
+  struct Bookmark {
+    std::uint32_t shelf = 0;
+    CounterRow row = no_counter_row;  ///< the next one in the list of that shelf; none: its first
+  };
+  /// Calls `visit(id, value)` for up to `count` counters of one shelf, unless `is_wanted(label)` is false,
+  /// and moves `at` on. Returns false when the pass is over. The table may change between two calls.
+  template <class IsWanted, class Visit>
+  bool read_shelf(Bookmark& at, std::size_t count, const IsWanted& is_wanted, const Visit& visit) const {
+    if (at.shelf >= shelves_.size()) return false;
+    const Shelf& shelf = shelves_[at.shelf];
+    const bool is_free = shelf.window.length_s == 0;
+    std::uint32_t row = at.row == no_counter_row ? shelf.first : at.row.value;
+    if (is_free || !is_wanted(shelf.label) || !may_be_listed(row, shelf)) row = none;
+
+    for (; row != none && count > 0; row = counters_[row].next, --count)
+      visit(id_of(row), value_of(counters_[row]));
+    at = row == none ? Bookmark{.shelf = at.shelf + 1} : Bookmark{.shelf = at.shelf, .row = CounterRow{row}};
+    return at.shelf < shelves_.size();
+  }
   /// Number of rows, free ones included.
   std::size_t rows_count() const { return counters_used_; }
 
@@ -359,6 +379,13 @@ class CounterTable {
   bool is_of(std::uint32_t row, const CounterId& id) const {
     const Counter& counter = counters_[row];
     return counter.key == id.key.value && shelves_[counter.shelf].window == id.window;
+  }
+
+  /// False for a row that has expired since a `Bookmark` got it.
+  bool may_be_listed(std::uint32_t row, const Shelf& shelf) const {
+    if (row >= counters_used_ || !counters_[row].is_live()) return false;
+    const Shelf& own = shelves_[counters_[row].shelf];
+    return own.window == shelf.window && own.label >= shelf.label;
   }
 
   Result<CounterRow> add_first_own(CounterRow row, const CounterId& id, Hits hits, WallTime wall);

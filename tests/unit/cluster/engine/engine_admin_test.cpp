@@ -47,6 +47,47 @@ TEST_SUITE("engine.admin") {
     CHECK(sums.next == 0);
   }
 
+  TEST_CASE("pages of sums are short, have each hit once, and repeat few groups") {
+    constexpr std::size_t groups_count = 64;
+    for (const auto& [rules_count, callers_count] : {std::pair(50U, 1000U), std::pair(2U, 45'000U)}) {
+      RuleSet rules = one_limit(100, 3600);
+      rules.rules.resize(rules_count, rules.rules[0]);
+      for (std::size_t i = 0; i < rules_count; ++i) rules.rules[i].name = "r" + std::to_string(i);
+      Net net(rules);
+      auto& node = net.add({.origin = OriginId{1}, .counters_max = 200'000, .components_max = 800'000});
+      for (std::size_t i = 0; i < callers_count; ++i) net.ask(node, "c" + std::to_string(i));
+
+      std::map<std::string, Hits> hits;
+      std::size_t pages_count = 0;
+      std::size_t sums_count = 0;
+      for (std::uint64_t from = 0; pages_count == 0 || from != 0; ++pages_count) {
+        const RuleSums page = node.engine->admin().sums(from, net.wall());
+        REQUIRE((page.next == 0 || page.next > from));
+        from = page.next;
+        const std::size_t sums_before = sums_count;
+        for (const RuleSums::OfWindow& window : page.windows) {
+          sums_count += window.groups.size();
+          for (const auto& [number, group] : window.groups) hits[window.rule] += group.hits;
+        }
+        CHECK(sums_count - sums_before <= 2000 + groups_count);
+      }
+
+      CHECK(hits.size() == rules_count);
+      for (const auto& [rule, sum] : hits) CHECK(sum == callers_count);
+      CHECK(pages_count >= rules_count * callers_count / 20'000);
+      CHECK(pages_count <= 5);
+      CHECK(sums_count <= (rules_count + pages_count) * groups_count);
+    }
+  }
+
+  TEST_CASE("any number is a safe place to begin a page of sums") {
+    Administered net(one_limit(100, 3600));
+    net.ask(net.node, "alice");
+    for (unsigned bit = 0; bit < 64; ++bit)
+      for (const std::uint64_t row : {0U, 1U, 500'000'000U})
+        CHECK(net.admin.sums(std::uint64_t{1} << bit | row, net.wall()).windows.size() <= 1);
+  }
+
   TEST_CASE("in the sums, the limit of a bucket is its burst") {
     RuleSet rules = one_limit(1, 3600);
     rules.rules[0].limits[0].burst = 20;
