@@ -46,6 +46,22 @@ class FirstHour(ClusterCase):
         self.assertNotIn("secret", done.stdout)
         self.assertEqual(self.starling("status", "--strict", "--server", first.address).returncode, 0)
 
+    def test_the_headline_counts_the_listed_nodes_that_run(self):
+        first, *others = nodes = self.cluster(3, config=self.one_rule(5, "1h"))
+        first.check(principal="alice")
+
+        def verdicts():
+            doctor, status = (self.starling(*words, "--server", first.address) for words in (["doctor"], ["status", "--strict"]))
+            return doctor.returncode, doctor.stdout.splitlines()[-1], status.returncode, "All is well" in status.stdout
+
+        for node, headline in zip(others, ("2 of 3 listed nodes are running.", "1 of 3 listed nodes is running."), strict=True):
+            node.terminate()
+            wait_equal("the verdicts", verdicts, (0, headline, 0, False))
+        for node in others:
+            node.start()
+        self.wait_together(nodes)
+        wait_equal("the verdicts", verdicts, (0, "All is well: nothing to do.", 0, True))
+
     def test_one_node_shows_the_figures_of_all(self):
         first, second, _ = self.cluster(3, config=self.one_rule(5))
         for _ in range(8):

@@ -544,6 +544,7 @@ EngineCounts Engine::counts() const {
     counts.fullest_rule = rules().rules[*rule].name;
   counts.nodes_count = membership_.nodes_count();
   counts.known_count = membership_.known_count();
+  counts.stopped_count = membership_.stopped_count();
   counts.lost_count = membership_.lost_count();
   counts.lists_self = membership_.lists_self();
   counts.isolated = membership_.isolated();

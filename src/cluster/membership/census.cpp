@@ -42,12 +42,17 @@ const Census::Counts& Census::recount() const {
   std::vector<OriginId> silent;
   std::vector<OriginId> held;
   std::vector<OriginId> may_run;
+  std::vector<OriginId> stopped;
   for (const auto& [endpoint, candidate] : addresses_.all()) {
     if (!candidate.in_dns || candidate.foreigner.has_answered) continue;
     counts_.somebody_is_listed = true;
     counts_.lists_self = counts_.lists_self || candidate.is_own();
     const Peer* peer = find_peer(peers_, candidate.origin);
-    if (candidate.is_own() || (peer != nullptr && peer->live()) || is_vacant(candidate)) continue;
+    if (candidate.is_own() || (peer != nullptr && peer->live())) continue;
+    if (is_vacant(candidate)) {
+      stopped.push_back(candidate.origin);
+      continue;
+    }
     missing.push_back(candidate.origin);
     const bool is_silent = !candidate.absence.refuses() && !candidate.absence.is_awaited();
     const bool is_new = cached_until_ != Instant{} && candidate.listed_since > cached_until_ - cache_lasts;
@@ -61,6 +66,7 @@ const Census::Counts& Census::recount() const {
   if (last_tick_ < cached_until_ && !counts_.lists_self && nodes_count > 1) std::erase(silent, OriginId{});
   counts_.known_count = nodes_count + nodes_among(missing);
   counts_.sharing_count = nodes_count + nodes_among(silent);
+  counts_.stopped_count = nodes_among(stopped);
   counts_.held_count = nodes_among(held);
   counts_.unstarted_count = nodes_among(missing) - nodes_among(may_run);
   for (const auto& [origin, peer] : peers_) {

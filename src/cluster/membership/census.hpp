@@ -34,6 +34,7 @@ class Census {
     std::uint32_t held_count = 0;
     std::uint32_t unstarted_count = 0;
     std::uint32_t lost_count = 0;
+    std::uint32_t stopped_count = 0;
     std::uint32_t rank = 0;
     bool somebody_is_listed = false;
     bool lists_self = false;

@@ -186,6 +186,8 @@ class Membership {
   std::uint32_t sharing_count() const { return census_.counts().sharing_count; }
   /// Of the known nodes, new ones with other keys that are still unready (`engine/start_guard.hpp`).
   std::uint32_t held_count() const { return census_.counts().held_count; }
+  /// Nodes that have left, and that DNS still lists. They are not in `known_count`.
+  std::uint32_t stopped_count() const { return census_.counts().stopped_count; }
   void on_other_keys(const Endpoint& from, wire::Records records, Instant now) {
     census_.on_other_keys(from, records, now);
   }

@@ -15,7 +15,7 @@ struct RuleEffect {
   enum class Harm : std::uint8_t {
     none,
     denies_many,      ///< a fault only together with lost service
-    new_rule_denies,  ///< likewise
+    new_rule_denies,  ///< a fault only together with fallen service
     denials_jumped,   ///< after an edit of the rule
     bans_remain,      ///< of such a jump, which has ended
   };

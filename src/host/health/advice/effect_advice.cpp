@@ -31,7 +31,12 @@ bool has_lost_service(const NodeStatus& status) {
   return status.service && status.service->is_lost;
 }
 
+bool has_fallen_service(const NodeStatus& status) {
+  return status.service && status.service->has_fallen;
+}
+
 bool is_fault(RuleEffect::Harm harm, const NodeStatus& status) {
+  if (harm == RuleEffect::Harm::new_rule_denies) return has_fallen_service(status);
   return harm >= RuleEffect::Harm::denials_jumped ||
          (harm != RuleEffect::Harm::none && has_lost_service(status));
 }
@@ -72,7 +77,7 @@ void advise_on_denials(const RuleEffect& effect, const NodeStatus& status, Advic
              fmt::format("{} since an edit. If the edit was meant, there is nothing to do. Otherwise undo "
                          "it: {} shows it.",
                          fact, effect.has_other_limit ? "`starling override list`" : "the log"));
-  else if (has_lost_service(status))
+  else if (is_fault(effect.harm, status))
     out.harm(code, effect.rule,
              fact +
                  ", and allowed checks have fallen by more than half. "
@@ -136,6 +141,33 @@ void advise_on_harm_elsewhere(const NodeStatus& status, AdviceList& out) {
             "A rule harms callers at {}. Run `starling doctor --server` with such an address.", nodes.text());
 }
 
+std::string minutes_text(std::int64_t ms) {
+  const std::int64_t minutes = (ms + 30'000) / 60'000;
+  return minutes <= 1 ? "minute" : fmt::format("{} minutes", minutes);
+}
+
+/// After a restart, the earlier figure can be of the same outage. So the reader must know both times.
+std::string service_text(const Service& service) {
+  const auto rate = [](double per_s) {
+    return per_s < 10 ? fmt::format("{:.2g}", per_s) : fmt::format("{:.0f}", per_s);
+  };
+  std::string earlier = "the last hour";
+  if (service.earlier == Service::Earlier::before_blocks)
+    earlier = "the time before blocks denied most callers";
+  if (service.earlier == Service::Earlier::since_start)
+    earlier = fmt::format("the {} since this node started", minutes_text(service.uptime_ms));
+  return fmt::format(" Allowed: {} a second, earlier {}. That compares the last {} with {}.",
+                     rate(service.allowed_per_s), rate(service.earlier_per_s),
+                     minutes_text(service.recent_ms), earlier);
+}
+
+/// A node that has left is no fault, because a restart begins so. But its gateway may now limit nothing.
+std::string stopped_nodes_text(const EngineCounts& counts) {
+  if (counts.stopped_count == 0) return {};
+  return fmt::format(" {} of {} listed nodes {} running.", counts.nodes_count,
+                     counts.known_count + counts.stopped_count, counts.nodes_count == 1 ? "is" : "are");
+}
+
 }  // namespace
 
 void advise_on_effects(const NodeStatus& status, AdviceList& out) {
@@ -162,7 +194,8 @@ void advise_on_effects(const NodeStatus& status, AdviceList& out) {
       "Blocks deny {:.0f} % of all callers. One may be too wide, or cover a load balancer's address: see "
       "`starling block list`.",
       100 * status.blocked.part(status.blocked.denied_callers));
-  if (blocks_all && has_lost_service(status))
+  const bool do_blocks_harm = blocks_all && has_fallen_service(status);
+  if (do_blocks_harm)
     out.harm("blocks_deny_all", "block", blocks);
   else if (harming_count == 0)
     advise_on_harm_elsewhere(status, out);
@@ -170,7 +203,7 @@ void advise_on_effects(const NodeStatus& status, AdviceList& out) {
     out.check("lost_service",
               "Denials have replaced more than half of the allowed checks. See "
               "/usr/share/starling/docs/incidents.md.");
-  else if (blocks_all)
+  else if (blocks_all && !do_blocks_harm)
     out.check("blocks_deny_all", "{}", blocks);
   if (!spent.empty())
     out.check("limit_spent",
@@ -203,17 +236,13 @@ std::string headline_of(const NodeStatus& status, const std::vector<Advice>& adv
   std::string text;
   for (std::size_t i = 0; i < rules_named_max && !facts.empty(); ++i)
     text += facts.extract(facts.begin()).mapped();
-  const auto rate = [](double per_s) {
-    return per_s < 10 ? fmt::format("{:.2g}", per_s) : fmt::format("{:.0f}", per_s);
-  };
-  if (status.service && (!text.empty() || status.service->is_lost))
-    text += fmt::format(" Allowed: {} a second, earlier {}.", rate(status.service->allowed_per_s),
-                        rate(status.service->earlier_per_s));
+  if (status.service && (!text.empty() || status.service->is_lost)) text += service_text(*status.service);
   if (!off.empty()) text += fmt::format(" Rule {} is switched off.", off.text());
+  text.insert(0, stopped_nodes_text(status.counts));
   if (text.empty()) return text;
   const auto is_sick = [](const PeerView& peer) { return peer.figures && !peer.figures->to_do.empty(); };
-  const bool is_well =
-      status.ready() && worst_level(advice) == "well" && std::ranges::none_of(status.peers, is_sick);
+  const bool is_well = status.ready() && status.counts.stopped_count == 0 && worst_level(advice) == "well" &&
+                       std::ranges::none_of(status.peers, is_sick);
   return is_well ? "Nodes are healthy." + text : text.substr(1);
 }
 

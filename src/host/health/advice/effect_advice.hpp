@@ -8,7 +8,8 @@ namespace starling {
 
 void advise_on_effects(const NodeStatus& status, AdviceList& out);
 
-/// What all views say in place of "All is well" while rules deny much or are switched off; otherwise empty.
+/// What all views say in place of "All is well" while listed nodes have stopped, or rules deny much or are
+/// switched off; otherwise empty.
 std::string headline_of(const NodeStatus& status, const std::vector<Advice>& advice);
 
 }  // namespace starling

@@ -4,6 +4,8 @@
 #include <doctest/doctest.h>
 #include <fmt/format.h>
 
+#include <map>
+
 #include "../../cluster/engine/net.hpp"
 #include "health/advice/effect_advice.hpp"
 #include "health/watches/rule_watch.hpp"
@@ -19,6 +21,8 @@ struct Visitors {
   double per_s;  // of all together
   std::string path = "/";
   std::uint16_t status = 200;  // 0: the gateway reports nothing
+  int images_count = 0;        // a browser asks for them if it has got the page
+  bool obeys_retry_after = false;
 };
 
 enum class Expected : std::uint8_t { no_fault, figures, lost_service, fault };
@@ -49,6 +53,8 @@ std::vector<Situation> situations() {
   const Visitors crawlers{"bot", 20, 10};
   const Visitors tenants{"tenant", 3, 6};
   const Visitors small{"small", 12, 1};
+  const Visitors browsers{.name = "user", .count = 200, .per_s = 1, .images_count = 5};
+  const Visitors sdks{.name = "user", .count = 40, .per_s = 6, .obeys_retry_after = true};
   const std::string plans = "overrides: [{match: {id: 'tenant*'}, limits: [{requests: 900, per: 1m}]}]";
   return {
       {"a scraper", figures, site, {people}, {people, {"bot", 1, 3}}},
@@ -112,6 +118,30 @@ std::vector<Situation> situations() {
        "match: {id: 'bot*'}, at_once: 2",
        {people},
        {people, {"bot", 20, 1, "/", 0}}},
+      {"a new deny list beside browsers",
+       figures,
+       "",
+       {browsers, {"bot", 6, 1}},
+       {browsers, {"bot", 6, 1}},
+       each("0, per: 1m", "", "id: 'bot*'")},
+      {"a new rule against abuse beside SDKs",
+       figures,
+       "",
+       {sdks},
+       {sdks, guessers},
+       each("5, per: 1h", "", login)},
+      {"blocked clients keep knocking beside browsers",
+       figures,
+       site,
+       {browsers},
+       {browsers, bots},
+       "",
+       "bot*"},
+      {"an old rule slows SDKs down",
+       no_fault,
+       each("12, per: 1m"),
+       {sdks},
+       {{"user", 10, 6, "/", 200, 0, true}}},
       {"most people click twice", figures, each("1, per: 1m"), {people}, {people}},
 
       {"all clients get the balancer's address", lost_service, site, {people}, {{"balancer", 1, 6}}},
@@ -151,7 +181,18 @@ std::vector<Situation> situations() {
       {"a mistyped window", fault, site, {{"user", 40, 6}}, {{"user", 40, 6}}, each("60, per: 1h")},
       {"a new rule denies everybody", fault, "", {people}, {people}, each("0, per: 1m")},
       {"everybody is blocked", fault, site, {people}, {people}, "", "user*"},
-      {"the same on a quiet site", fault, site, {{"user", 50, 0.3}}, {{"user", 50, 0.3}}, "", "user*"},
+      {"all browsers are blocked", fault, site, {browsers}, {browsers}, "", "user*"},
+      {"a new rule denies all browsers", fault, "", {browsers}, {browsers}, each("0, per: 1m")},
+      {"a wrong new rule makes SDKs wait", fault, "", {sdks}, {sdks}, each("2, per: 1m")},
+      // A node cannot know whether the people have left or are turned away.
+      {"night falls, and only blocked clients go on", fault, site, {small}, {{"bot", 20, 0.4}}, "", "bot*"},
+      {"everybody is blocked on a quiet site",
+       fault,
+       site,
+       {{"user", 50, 0.3}},
+       {{"user", 50, 0.3}},
+       "",
+       "user*"},
       {"a missing image bans visitors",
        fault,
        each("5, per: 1h", "count_statuses: [404], ban: 1h"),
@@ -170,6 +211,7 @@ struct SituatedNode : Net {
   RuleWatch watch;
   RateHistory history;
   RatePoint totals;
+  std::map<std::string, Instant> waits_until;  // by caller
   NodeStatus status{.state = EngineState::ready};
 
   SituatedNode() : Net(RuleSet::built_in()), started(now) {}
@@ -196,14 +238,24 @@ struct SituatedNode : Net {
   }
   void visit(const Visitors& visitors) {
     const std::string id = visitors.name + std::to_string(random.below(visitors.count));
+    if (visitors.obeys_retry_after && now < waits_until[id]) return;
+    if (!ask(visitors, id)) return;
+    for (int image = 0; image < visitors.images_count; ++image) ask(visitors, id);
+  }
+  bool ask(const Visitors& visitors, const std::string& id) {
     const std::array entries{Entry{"id", id}, Entry{"path", visitors.path}};
     const Descriptor caller{.entries = entries};
     const Request request{.descriptors = std::span(&caller, 1)};
     const CountedDecision decision = engine.decide(request, now, wall());
     watch.on_decision(request, decision);
     ++(decision.allowed ? totals.allowed : totals.denied);
+    const bool is_allowed = decision.allowed;
+    for (const LimitStatus& limit : decision.limits)
+      if (!limit.allowed && visitors.obeys_retry_after)
+        waits_until[id] = now + std::chrono::milliseconds(limit.reset_ms);
     if (const std::string lease(decision.lease); !lease.empty() && visitors.status != 0)
       engine.decide({.hits = 0, .lease = lease, .is_report = true, .status = visitors.status}, now, wall());
+    return is_allowed;
   }
   std::vector<Advice> live_a_second(const std::vector<Visitors>& traffic) {
     for (int step = 0; step < 50; ++step, now += std::chrono::milliseconds(20)) {
@@ -225,10 +277,18 @@ struct SituatedNode : Net {
 TEST_SUITE("health.situations") {
   TEST_CASE("a block of everybody stays a fault beyond the history, until callers pass again") {
     SituatedNode node;
+    int images_count = 0;
+    SUBCASE("clients that go on asking") {}
+    SUBCASE("browsers") {
+      images_count = 5;
+    }
+    const Visitors usual{.count = 200, .per_s = 6.0 / (1 + images_count), .images_count = images_count};
     const auto faulty_s_of = [&](int minutes, const std::string& callers) {
+      Visitors visitors = usual;
+      visitors.name = callers;
       int faulty_s = 0;
       for (int second = 0; second < minutes * 60; ++second)
-        faulty_s += worst_level(node.live_a_second({{callers, 200, 6}})) == "harm" ? 1 : 0;
+        faulty_s += worst_level(node.live_a_second({visitors})) == "harm" ? 1 : 0;
       return faulty_s;
     };
     node.deploy("");
@@ -238,6 +298,23 @@ TEST_SUITE("health.situations") {
     CHECK(faulty_s_of(70, "user") == 70 * 60);
     CHECK(faulty_s_of(1, "other") < 60);
     CHECK(faulty_s_of(5, "other") == 0);
+  }
+
+  TEST_CASE("the headline says which times its two figures cover") {
+    SituatedNode node;
+    const auto headline_after = [&](int minutes, double per_s) {
+      std::vector<Advice> advice;
+      for (int second = 0; second < minutes * 60; ++second)
+        advice = node.live_a_second({{"user", 2000, per_s}});
+      return headline_of(node.status, advice);
+    };
+    node.deploy(
+        "match: {id: '*'}, limits: [{requests: 9, per: 1m}], overrides: [{match: {id: 'user1*'}, limits: "
+        "[{requests: 0, per: 1m}]}]");
+    CHECK(headline_after(6, 4).ends_with(
+        "That compares the last minute with the 6 minutes since this node started."));
+    // A quiet site is watched until fifty checks are expected.
+    CHECK(headline_after(60, 0.7).ends_with(" minutes with the last hour."));
   }
 
   TEST_CASE("traffic alone is no fault, and in each outage the headline names the rule and its figures") {
