@@ -32,6 +32,22 @@ class Starts(ClusterCase):
         self.assertEqual(old.terminate(), 1)
         new.wait_ready()
 
+    def test_a_daily_budget_stalls_a_key_rollout_but_changes_no_exit_code_or_note(self):
+        key = self.rules(self.starling("keygen").stdout, "key")
+        os.chmod(key, 0o600)
+        settings = {"neighborhood_host": self.neighborhood(2), "config": self.one_rule(5, "1year")}
+        old = self.node(1, **settings).wait_ready()
+        self.assertEqual(old.check(principal="alice").status, 200)
+        new = self.node(2, key_file=key, **settings)
+        wait_until("the reason", lambda: "has budgets of a day or more, but uses other gossip keys" in self.ask(new, "status").stdout)
+        self.assertEqual(new.get("/readyz").status, 503)
+
+        wait_until("the advice", lambda: "Undo the rollout" in self.ask(old, "doctor").stdout)
+        self.assertNotIn("start this node with their key file", self.ask(old, "doctor").stdout)
+        self.assertNotIn("counts_in_memory", codes(old))
+        self.assertEqual(old.terminate(), 0)
+        new.wait_ready()
+
     def test_records_in_memory_get_a_note_and_their_loss_an_exit_code(self):
         nodes = self.cluster(3)
         self.assertNotIn("counts_in_memory", codes(nodes[0]))

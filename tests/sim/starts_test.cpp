@@ -10,6 +10,7 @@
 
 #include "engine/engine.hpp"
 #include "rules_file/config_file.hpp"
+#include "wire/header.hpp"
 
 namespace starling {
 namespace {
@@ -52,14 +53,14 @@ struct Rack {
   Instant now{100s};
   std::uint64_t starts_count = 0;
   Duration unlisted_timeout{};
-  RuleSet rules = parse_config(
-                      "rules: [{name: plan, match: {customer: '*'}, limits: [{requests: 9999, per: month}], "
-                      "admission: optimistic}]",
-                      "f")
-                      .value()
-                      .rules;
+  RuleSet rules;
 
-  Rack() {
+  explicit Rack(std::string_view per = "month") {
+    const std::string text = fmt::format(
+        "rules: [{{name: plan, match: {{customer: '*'}}, limits: [{{requests: 9999, per: {}}}], "
+        "admission: optimistic}}]",
+        per);
+    rules = parse_config(text, "f").value().rules;
     for (std::uint8_t i = 0; i < size; ++i) machines[i].address = {Address::v4(10, 0, 0, i), 4291};
   }
   WallTime wall(const Machine& at) const {
@@ -188,6 +189,7 @@ class DrawnStarts {
     Instant due{};  // without a guard, as in 0.6.0
     Instant holds_since = never;
     Instant holder_seen_at{};
+    Instant records_seen_at{};
     Instant lacked_copy_at{};
     bool was_ready = false;
     bool was_held = false;
@@ -208,7 +210,7 @@ class DrawnStarts {
       event < 2 ? rack_.begin_stop(at) : at.engine.reset();
       at.is_silent = event == 3 || has_dns_;
       run.in_dns_until = rack_.now + (event == 3 ? 300s : 6s);
-    } else if (event == 4 && at.is(EngineState::ready)) {
+    } else if (event == 4 && has_plans_ && at.is(EngineState::ready)) {
       rack_.set_plan(at, 5);
     } else {
       rack_.call(at, *customers_.insert(fmt::format("c{}", customers_.size())).first);
@@ -243,9 +245,15 @@ class DrawnStarts {
            std::ranges::none_of(kept_, [&](const auto& each) { return rack_.call(at, each, 0) > 0; });
   }
 
-  /// The row of a bill can arrive before its count.
-  bool has_rows_of_peer(const Machine& at) const {
-    return at.engine->lifecycle().has_records() &&
+  bool has_budgets(Machine& at) {
+    return per_ != "1h" &&
+           std::ranges::any_of(customers_, [&](const auto& each) { return rack_.call(at, each, 0) > 0; });
+  }
+
+  /// The row of a bill can arrive before its count. Budgets are no copy of another node's records.
+  bool has_rows_of_peer(Machine& at, const Run& own) {
+    const bool lacks_no_records = rack_.now > own.records_seen_at + 15500ms;
+    return (at.engine->lifecycle().has_records() || (lacks_no_records && has_budgets(at))) &&
            std::ranges::any_of(at.engine->peers(rack_.now), [&](const PeerView& peer) {
              const Run& run = runs_.at(peer.heartbeat.address.bytes[15]);
              return peer.state == "alive" && run.was_ready && run.holds_since != never;
@@ -258,8 +266,10 @@ class DrawnStarts {
     if (at.is(EngineState::left)) at.engine.reset();
     if (!at.engine) return;
     if (!run.was_ready && !at.is(EngineState::leaving)) judge_start(at, run);
-    if (!at.engine->lifecycle().has_records() || (!run.was_ready && is_empty(at))) return;
+    const bool holds = at.engine->lifecycle().has_records() || has_budgets(at);
+    if (!holds || (!run.was_ready && is_empty(at))) return;
     run.holds_since = std::min(run.holds_since, rack_.now);
+    if (per_ == "1h") return;  // such counts are not worth a wait
     for (const std::string& each : customers_)
       if (run.was_ready && !kept_.contains(each) && rack_.call(at, each, 0) > 0) kept_.insert(each);
   }
@@ -271,6 +281,7 @@ class DrawnStarts {
       const Instant holds_since = runs_[index].holds_since;
       if (&runs_[index] == &run || !rack_.machines[index].engine || holds_since == never) continue;
       run.holder_seen_at = now;
+      if (rack_.machines[index].engine->lifecycle().has_records()) run.records_seen_at = now;
       // The first question takes a round trip, and later ones are up to 5.5 s apart.
       could_know = could_know ||
                    (runs_[index].was_ready && now > (holds_since < since ? since + 100ms : holds_since + 6s));
@@ -278,11 +289,11 @@ class DrawnStarts {
     if (at.is(EngineState::ready)) {
       run.was_ready = true;
       ++tally_.ready;
-      tally_.too_early += could_know && is_empty(at) && !has_rows_of_peer(at) ? 1 : 0;
+      tally_.too_early += could_know && is_empty(at) && !has_rows_of_peer(at, run) ? 1 : 0;
       return;
     }
     // A node that reads plain packets can get stray counts from a holder that is no peer. They are no copy.
-    if (!has_rows_of_peer(at)) run.lacked_copy_at = now;
+    if (!has_rows_of_peer(at, run)) run.lacked_copy_at = now;
     // In 0.6.0 too, a transfer from a peer may stall for 5 s.
     if (now < run.due + (at.engine->sizes().peers > 0 ? 5200ms : 200ms)) return;
     // A holder that has fallen silent may only pause, so its last word counts for 15 s.
@@ -293,7 +304,9 @@ class DrawnStarts {
   }
 
   Random random_;
-  Rack rack_;
+  std::string_view per_ = std::array{"month", "month", "1d", "1d", "1h"}.at(random_.below(5));
+  bool has_plans_ = per_ == "month" || random_.chance(0.4);
+  Rack rack_{per_};
   bool has_dns_ = random_.chance(0.7);
   bool has_records_ = random_.chance(0.7);
   Duration cache_lasts_ = random_.chance(0.5) ? 30s : 0s;
@@ -311,7 +324,7 @@ class DrawnStarts {
 TEST_SUITE("sim.starts") {
   TEST_CASE("an empty node waits beside a holder that it lists, and for nobody else") {
     const char* const wanted = std::getenv("START_SEEDS");  // NOLINT(concurrency-mt-unsafe): one thread
-    const std::string seeds = wanted == nullptr ? "1:100" : wanted;
+    const std::string seeds = wanted == nullptr ? "1:200" : wanted;
     DrawnStarts::Tally all;
     for (auto seed = std::stoull(seeds); seed <= std::stoull(seeds.substr(seeds.find(':') + 1)); ++seed) {
       CAPTURE(seed);
@@ -342,6 +355,89 @@ TEST_SUITE("sim.starts") {
       CHECK(young.is(EngineState::ready));
       CHECK(rack.plan(young) + rack.call(young, "a", 0) == (has_plan ? 5 : 1));
     }
+  }
+
+  TEST_CASE("a budget of a day or more holds a node with other keys back, until its window ends") {
+    for (const std::string_view per : {"1d", "1month", "23h"}) {
+      INFO(std::string(per));
+      Rack rack(per);
+      Machine& old = rack.machines[0];
+      Machine& young = rack.machines[1];
+      rack.start_cluster(1);
+      rack.call(old, "a");
+      rack.start(young, 1);
+      rack.call(young, "b");
+      rack.meet();
+      rack.run(60s);
+      CHECK(young.is(per == "23h" ? EngineState::ready : EngineState::joining));
+      CHECK(old.engine->lifecycle().guard().has_waiter(rack.now) == (per != "23h"));
+      CHECK_FALSE(old.engine->lifecycle().has_records());
+
+      old.clock_error = young.clock_error = std::chrono::days(31);
+      rack.run(16s);
+      CHECK(young.is(EngineState::ready));
+    }
+  }
+
+  TEST_CASE("budgets from a file or a peer end the wait for other budgets, but not for records") {
+    for (const bool has_plan : {false, true})
+      for (const bool has_disk : {false, true}) {
+        INFO("plan: ", has_plan, ", disk: ", has_disk);
+        Rack rack("1d");
+        Machine& stranger = rack.machines[2];
+        rack.start_cluster(has_disk ? 1 : 2);
+        rack.start(stranger, 2);
+        rack.meet();
+        rack.call(rack.machines[0], "a");
+        has_plan ? rack.set_plan(stranger, 5) : (void)rack.call(stranger, "b");
+        rack.run(2s);
+        rack.restart(rack.machines[0], has_disk);
+        CHECK(rack.call(rack.machines[0], "a", 0) == 1);
+        CHECK(rack.machines[0].is(has_plan ? EngineState::joining : EngineState::ready));
+      }
+  }
+
+  TEST_CASE("a node waits for budgets while the port for counts is closed") {
+    Rack rack("1d");
+    Machine& young = rack.machines[1];
+    rack.start_cluster(1);
+    rack.call(rack.machines[0], "a");
+    young.drops_counts = true;
+    rack.start(young);
+    rack.call(young, "b");
+    rack.meet();
+    rack.run(60s);
+    CHECK(young.is(EngineState::joining));
+    young.drops_counts = false;
+    rack.run(5s);
+    CHECK(young.is(EngineState::ready));
+    CHECK(rack.call(young, "a", 0) == 1);
+  }
+
+  TEST_CASE("budgets keep no node with a wrong clock unready") {
+    for (const int days : {400, -400}) {
+      Rack rack("1d");
+      rack.start_cluster(2);
+      rack.call(rack.machines[0], "a");
+      rack.restart(rack.machines[1], false, std::chrono::days(days));
+      CHECK(rack.machines[1].is(EngineState::ready));
+    }
+  }
+
+  TEST_CASE("a running peer is not told of budgets, because 0.8.0 would take them for records") {
+    Rack rack("1d");
+    Machine& holder = rack.machines[0];
+    rack.start_cluster(2);
+    rack.call(holder, "a");
+    std::set<wire::Records> told;
+    for (int step = 0; step < 200; ++step) {
+      holder.engine->on_tick(rack.now, rack.wall(holder), holder);
+      for (const Machine::Packet& packet : holder.sent)
+        if (packet.to == rack.machines[1].address)
+          told.insert(wire::Header::read(packet.bytes).value().records);
+      rack.run(20ms);
+    }
+    CHECK(told == std::set{wire::Records::none});
   }
 
   TEST_CASE("only a holder answers, with 16 bytes, 1,000 times a second, and nobody answers that") {

@@ -109,6 +109,7 @@ Engine::Engine(EngineOptions options, RuleSet rules, Instant now)
                   .unlisted_timeout = options_.unlisted_timeout,
                   .is_join_timeout_hard = options_.is_join_timeout_hard},
                  {.membership = membership_,
+                  .counters = counters_,
                   .limiter = limiter_,
                   .roster = roster_,
                   .gossip = gossip_,
@@ -169,12 +170,17 @@ void Engine::on_unreadable(const Endpoint& from, std::span<const std::byte> byte
   lifecycle_.guard().on_word({.at = from, .has_other_keys = true}, header->records, now);
   if (is_bare) return;
   membership_.on_other_keys(from, header->records, now);
-  const bool may_wait = header->records == wire::Records::wanted || header->records == wire::Records::untold;
-  if (!may_wait || lifecycle_.records() != wire::Records::some || !lifecycle_.guard().take_answer(now))
-    return;
+
+  const wire::Records own = lifecycle_.records_for(nullptr, wall_);
+  const bool is_holder = own == wire::Records::some || own == wire::Records::budgets;
+  const bool waits = header->records == wire::Records::wanted;
+  const bool may_wait = waits || header->records == wire::Records::untold;
+  if (is_holder && waits) lifecycle_.guard().on_waiter(now);
+  if (!is_holder || !may_wait || !lifecycle_.guard().take_answer(now)) return;
+
   // Older nodes report the form of what they refuse, so it is that of this node's other packets.
   header->form = sealer_.seals() ? wire::Form::sealed : wire::Form::plain;
-  header->records = wire::Records::some;
+  header->records = own;
   std::array<std::byte, wire::header_bytes> answer{};
   header->write(answer);
   gossip_.outbox().send_encoded(answer, from, Purpose::heartbeat, effects, Port::heartbeat);
@@ -326,7 +332,7 @@ void Engine::answer_aside(const Endpoint& to, const Membership::Heard& heard, st
 void Engine::send_composed(const Endpoint& to, std::size_t bytes_max, Instant now, Effects& effects) {
   gossip_.compose(heartbeat_.recipient, now, heartbeat_);
   for (OverrideSync* sync : overrides_.syncs()) sync->compose(heartbeat_);
-  heartbeat_.records = lifecycle_.records();
+  heartbeat_.records = lifecycle_.records_for(membership_.find(heartbeat_.recipient), wall_);
   heartbeat_.clues = clue_exchange_.announcement();
   heartbeat_.roster = keeps_roster() ? roster_exchange_.announcement() : 0;
   const std::span<const std::byte> datagram = gossip_.outbox().encoder().encode(heartbeat_);

@@ -44,6 +44,7 @@ Lifecycle::Lifecycle(Options options, Parts parts, Instant now) : options_(optio
 
 void Lifecycle::begin_join(Instant now) {
   if (has_records()) guard_.pass();
+  if (parts_.counters.budgets_end_ms() > 0) guard_.pass_budgets();
   waits_for_dns_ = options_.has_neighborhood && options_.unlisted_timeout > options_.join_timeout;
   join_deadline_ = now + (waits_for_dns_ ? options_.unlisted_timeout : options_.join_timeout);
 }
@@ -52,9 +53,14 @@ bool Lifecycle::has_records() const {
   return parts_.roster.size() > 0 || parts_.overrides.overrides().table.counts().used > 0;
 }
 
-wire::Records Lifecycle::records() const {
+wire::Records Lifecycle::records_for(const Peer* peer, WallTime wall) const {
   if (!guard_.is_passed()) return wire::Records::wanted;
-  return has_records() ? wire::Records::some : wire::Records::none;
+  if (has_records()) return wire::Records::some;
+
+  // Only a starting node needs to know of budgets. A stopping 0.8.0 would take their holder for a successor.
+  const bool has_started = peer != nullptr && peer->live() && peer->node_state != wire::NodeState::joining;
+  const bool has_budgets = parts_.counters.budgets_end_ms() > ms_since_epoch(wall);
+  return has_budgets && !has_started ? wire::Records::budgets : wire::Records::none;
 }
 
 void Lifecycle::follow_join(Instant now, Effects& effects) {
@@ -67,7 +73,8 @@ void Lifecycle::follow_join(Instant now, Effects& effects) {
   const bool complete = has_all && parts_.membership.everybody_listed_is_here();
   const bool may_begin = complete && !lacks_voter(parts_.membership, parts_.limiter.rules()) &&
                          !awaits_node_of_this_machine(parts_.membership, now);
-  const auto holder = guard_.follow(has_records(), now);
+  const auto holder =
+      guard_.follow({.has_records = has_records(), .has_budgets = parts_.counters.budgets_end_ms() > 0}, now);
   const bool is_overdue = now >= std::max(join_deadline_, transfer_deadline_);
   held_by_ = is_overdue && !options_.is_join_timeout_hard ? holder : std::nullopt;
   if (!may_begin && now < deadline()) return;

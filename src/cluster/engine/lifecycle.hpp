@@ -9,6 +9,7 @@
 #include "base/time.hpp"
 #include "callers/log_exchange.hpp"
 #include "callers/roster.hpp"
+#include "counter/counter_table.hpp"
 #include "engine/record_clock.hpp"
 #include "engine/rules_exchange.hpp"
 #include "engine/runtime_overrides.hpp"
@@ -33,6 +34,7 @@ class Lifecycle {
   /// What a join or a leave waits for. All of them outlive this object.
   struct Parts {
     Membership& membership;
+    const CounterTable& counters;
     const Limiter& limiter;
     const Roster& roster;
     Gossip& gossip;
@@ -57,14 +59,15 @@ class Lifecycle {
   }
 
   StartGuard& guard() { return guard_; }
+  const StartGuard& guard() const { return guard_; }
   /// The neighbor whose records keep this node from becoming ready, although the time for its join is up.
   std::optional<RecordHolder> held_by() const {
     return state_ == EngineState::joining ? held_by_ : std::nullopt;
   }
   /// True if there are bills or overrides.
   bool has_records() const;
-  /// What this node says in its heartbeats.
-  wire::Records records() const;
+  /// What this node says in its heartbeats to `peer`, which is null for an address without one.
+  wire::Records records_for(const Peer* peer, WallTime wall) const;
   /// After the leave: true if a peer that stays has confirmed all that this node had.
   bool has_successor() const { return has_successor_; }
 
@@ -94,7 +97,8 @@ class Lifecycle {
 
   Options options_;
   Parts parts_;
-  StartGuard guard_{parts_.membership, parts_.roster_exchange, parts_.overrides.overrides().sync};
+  StartGuard guard_{parts_.membership, parts_.gossip, parts_.roster_exchange,
+                    parts_.overrides.overrides().sync};
   EngineState state_ = EngineState::joining;
   bool waits_for_dns_ = false;
   bool has_successor_ = false;

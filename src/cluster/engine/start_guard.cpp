@@ -12,28 +12,61 @@ bool StartGuard::is_listed(const Endpoint& endpoint) const {
   return at != nullptr && at->in_dns && !at->is_self && at->foreigner.installation == 0;
 }
 
-void StartGuard::on_word(const RecordHolder& sender, wire::Records records, Instant now) {
+void StartGuard::on_word(RecordHolder sender, wire::Records records, Instant now) {
   if (is_passed_) return;
+
+  // A holder of budgets says "none" to a running peer, whose address this node may just have taken over.
+  const auto known = words_.find(sender.at);
+  if (records == wire::Records::none && known != words_.end() && known->second.holder.has_only_budgets)
+    return;
+
+  sender.has_only_budgets = records == wire::Records::budgets;
   if (records == wire::Records::none || records == wire::Records::wanted)
     words_.erase(sender.at);
   else if (is_listed(sender.at))
-    words_[sender.at] = {.has_other_keys = sender.has_other_keys, .until = now + other_keys_last};
+    words_[sender.at] = {.holder = sender, .until = now + other_keys_last};
 }
 
-std::optional<RecordHolder> StartGuard::follow(bool has_records, Instant now) {
+std::optional<RecordHolder> StartGuard::follow(Holdings own, Instant now) {
+  // Anybody can forge a header, so only the heartbeats of a peer say what it holds.
+  for (const auto& [origin, peer] : membership_.peers())
+    if (peer.live()) words_.erase(peer.heartbeat);
+  std::erase_if(words_, [&](const auto& item) { return item.second.until <= now; });
+
+  const std::optional<RecordHolder> with_records = follow_records(own.has_records);
+  const std::optional<RecordHolder> with_budgets = follow_budgets(own.has_budgets);
+  if (is_passed_) return std::nullopt;
+  return with_records ? with_records : with_budgets;
+}
+
+std::optional<RecordHolder> StartGuard::follow_records(bool has_records) {
   std::optional<RecordHolder> awaited;
   for (const auto& [origin, peer] : membership_.peers()) {
-    if (!peer.live()) continue;
-    words_.erase(peer.heartbeat);  // anybody can forge a header
-    if (!peer.holds_records()) continue;
+    if (!peer.live() || !peer.holds_records()) continue;
     const bool has_copied = roster_.has_read_from(origin) && overrides_.has_all_of(origin);
     if (has_copied && has_records) pass();
     if (!has_copied && peer.was_listed) awaited = {.at = peer.heartbeat};
   }
-  std::erase_if(words_, [&](const auto& item) { return item.second.until <= now; });
-  if (!words_.empty())
-    awaited = {.at = words_.begin()->first, .has_other_keys = words_.begin()->second.has_other_keys};
-  return is_passed_ ? std::nullopt : awaited;
+
+  for (const auto& [endpoint, word] : words_)
+    if (!word.holder.has_only_budgets) return word.holder;
+  return awaited;
+}
+
+std::optional<RecordHolder> StartGuard::follow_budgets(bool has_budgets) {
+  // Once counts arrive, the join itself waits for the rest. A full table must not hold the node for ever.
+  const bool has_copied = gossip_.holds_others() || gossip_.catch_up().is_complete();
+  std::optional<RecordHolder> awaited;
+  for (const auto& [origin, peer] : membership_.peers()) {
+    if (!peer.live() || peer.records != wire::Records::budgets) continue;
+    if (has_copied && has_budgets) pass_budgets();
+    if (!has_copied && peer.was_listed) awaited = {.at = peer.heartbeat, .has_only_budgets = true};
+  }
+  if (has_passed_budgets_) return std::nullopt;
+
+  for (const auto& [endpoint, word] : words_)
+    if (word.holder.has_only_budgets) return word.holder;
+  return awaited;
 }
 
 bool StartGuard::take_answer(Instant now) {

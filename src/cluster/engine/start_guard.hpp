@@ -5,6 +5,10 @@
 /// messages, but they can read headers. So a holder answers an unreadable heartbeat with a bare header, even
 /// before its own DNS lists the sender. Silence means nothing, because a dead machine is silent too.
 ///
+/// *Budgets*, the counts in a running window of a day or more, hold a node back too. They are no records:
+/// their loss fails no stop. A node with budgets from a file or a peer waits for no others, but still for
+/// records.
+///
 /// An unready node still answers checks. What it counts then does not make it a holder.
 #pragma once
 
@@ -15,6 +19,7 @@
 #include "base/time.hpp"
 #include "callers/log_exchange.hpp"
 #include "engine/view.hpp"
+#include "gossip/gossip.hpp"
 #include "membership/membership.hpp"
 #include "overrides/override_sync.hpp"
 
@@ -25,39 +30,55 @@ class StartGuard {
   /// Twice as many as a hundred starting nodes need.
   static constexpr std::uint32_t answers_per_s_max = 1000;
 
-  /// All three outlive this object.
-  StartGuard(const Membership& membership, const LogExchange<RosterPages>& roster,
+  /// All four outlive this object.
+  StartGuard(const Membership& membership, const Gossip& gossip, const LogExchange<RosterPages>& roster,
              const OverrideSync& overrides)
-      : membership_(membership), roster_(roster), overrides_(overrides) {}
+      : membership_(membership), gossip_(gossip), roster_(roster), overrides_(overrides) {}
 
   /// True once the node has records from a file or a peer, or has become ready.
   bool is_passed() const { return is_passed_; }
   void pass();
+  /// The node has budgets from a file or a peer.
+  void pass_budgets() { has_passed_budgets_ = true; }
 
   /// Call it for each heartbeat or bare header. A peer's word is in its `Peer`, so pass `Records::none` for
   /// it.
-  void on_word(const RecordHolder& sender, wire::Records records, Instant now);
+  void on_word(RecordHolder sender, wire::Records records, Instant now);
   /// The machine at `to` has answered that no node runs there.
   void on_refused(const Endpoint& to) { words_.erase(to); }
+  /// What the starting node has by now, also from its own checks.
+  struct Holdings {
+    bool has_records = false;
+    bool has_budgets = false;
+  };
   /// Returns the neighbor for which the node must wait, if any.
-  std::optional<RecordHolder> follow(bool has_records, Instant now);
+  std::optional<RecordHolder> follow(Holdings own, Instant now);
 
   /// For a holder: true if it may send another bare header now.
   bool take_answer(Instant now);
+  /// For a holder: a node with other keys has said that it is not ready yet.
+  void on_waiter(Instant now) { waiter_until_ = now + other_keys_last; }
+  bool has_waiter(Instant now) const { return now < waiter_until_; }
 
  private:
   struct Word {
-    bool has_other_keys = false;
+    RecordHolder holder;
     Instant until;
   };
 
   bool is_listed(const Endpoint& endpoint) const;
+  /// Each returns the neighbor whose records, or whose budgets, this node lacks.
+  std::optional<RecordHolder> follow_records(bool has_records);
+  std::optional<RecordHolder> follow_budgets(bool has_budgets);
 
   const Membership& membership_;
+  const Gossip& gossip_;
   const LogExchange<RosterPages>& roster_;
   const OverrideSync& overrides_;
   std::map<Endpoint, Word> words_;  // of holders that are no peers; the address book bounds it
   bool is_passed_ = false;
+  bool has_passed_budgets_ = false;
+  Instant waiter_until_{};
   Instant answers_since_{};
   std::uint32_t answers_count_ = 0;
 };

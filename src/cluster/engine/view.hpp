@@ -269,10 +269,15 @@ struct EngineCounts {
   bool do_periods_fit(std::uint64_t table_max) const { return counters_needed <= table_max - table_max / 8; }
 };
 
-/// A neighbor with bills or overrides that a starting node cannot fetch.
+/// A neighbor with bills, overrides or budgets that a starting node cannot fetch.
 struct RecordHolder {
   Endpoint at;
   bool has_other_keys = false;  ///< otherwise packets are lost
+  bool has_only_budgets = false;
+
+  std::string_view holds() const {
+    return has_only_budgets ? "budgets of a day or more" : "bills or overrides";
+  }
 };
 
 }  // namespace starling

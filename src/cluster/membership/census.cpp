@@ -93,7 +93,7 @@ void Census::on_dns_answer(Instant now) {
 }
 
 void Census::on_other_keys(const Endpoint& from, wire::Records records, Instant now) {
-  if (records == wire::Records::none || records == wire::Records::some)
+  if (records != wire::Records::wanted && records != wire::Records::untold)
     return invalidate_if(other_keys_until_.erase(from) > 0);
   // Such a node cannot say that it leaves, and DNS lists it for a while after that.
   if (other_keys_until_.size() < other_keys_senders_max || other_keys_until_.contains(from))

@@ -115,7 +115,8 @@ Result<Kind> Decoder::open(std::span<const std::byte> datagram, Port port, Insta
   if (header->cluster_tag != cluster_tag_) return fail(ErrorCode::wrong_cluster);
   if (port != port_of(header->kind)) return fail(ErrorCode::wrong_port);
   // The bare header of a node with records (`engine/start_guard.hpp`) is no sign of wrong keys.
-  if (datagram.size() == header_bytes && header->records == Records::some) return fail(ErrorCode::too_short);
+  const bool is_of_holder = header->records == Records::some || header->records == Records::budgets;
+  if (datagram.size() == header_bytes && is_of_holder) return fail(ErrorCode::too_short);
   heartbeat_.records = header->records;
   if (header->form == Form::sealed) {
     if (unsealer_ == nullptr) return fail(ErrorCode::sealed);

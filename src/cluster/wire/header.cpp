@@ -34,7 +34,7 @@ Result<Header> Header::read(std::span<const std::byte> datagram) {
   if (kind < static_cast<std::uint8_t>(Kind::delta) || kind > kinds_count)
     return fail(ErrorCode::unknown_kind, kind);
   Header header{.kind = static_cast<Kind>(kind), .form = static_cast<Form>(form), .cluster_tag = 0};
-  if (const auto records = static_cast<Records>(datagram[records_at]); records <= Records::wanted)
+  if (const auto records = static_cast<Records>(datagram[records_at]); records <= Records::budgets)
     header.records = records;
   for (int i = 0; i < 8; ++i) header.cluster_tag |= static_cast<std::uint64_t>(datagram[8 + i]) << (8 * i);
   return header;

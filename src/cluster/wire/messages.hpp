@@ -173,7 +173,8 @@ enum class Records : std::uint8_t {
   untold,  ///< versions up to 0.7.0
   none,
   some,
-  wanted,  ///< none, and the node is not ready yet
+  wanted,   ///< none, and the node is not ready yet
+  budgets,  ///< none, but counts in a running window of a day or more; 0.8.0 reads it as `untold`
 };
 
 /// The right to count under an origin that has ended (`gossip/succession.hpp`).

@@ -229,6 +229,7 @@ NodeStatus Monitor::status(const SavedCounts& saved) const {
   status.waits_for_dns = engine_->waits_for_dns();
   status.held_by = engine_->lifecycle().held_by();
   status.has_records = engine_->lifecycle().has_records();
+  status.has_waiter = engine_->lifecycle().guard().has_waiter(now);
   status.saves_names = settings_.state_names;
   status.is_waking = standstill_.is_waking(now);
   status.figures.requests = sample_.requests();

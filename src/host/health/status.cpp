@@ -48,10 +48,9 @@ std::string not_ready_reason(const NodeStatus& status) {
   if (!status.neighborhood.resolved_ms_ago)
     return fmt::format("joining: {} is not resolved yet", status.neighborhood.host);
   if (status.held_by)
-    return fmt::format(
-        "joining: the neighbor at {} has bills or overrides, but {}; `starling status` says how to go on",
-        status.held_by->at.address.to_string(),
-        status.held_by->has_other_keys ? "uses other gossip keys" : "they do not arrive");
+    return fmt::format("joining: the neighbor at {} has {}, but {}; `starling status` says how to go on",
+                       status.held_by->at.address.to_string(), status.held_by->holds(),
+                       status.held_by->has_other_keys ? "uses other gossip keys" : "they do not arrive");
   if (status.waits_for_dns)
     return fmt::format("joining: no peer answers, and {} does not list this node yet",
                        status.neighborhood.host);

@@ -130,6 +130,7 @@ struct NodeStatus {
   bool waits_for_dns = false;      ///< it joins, reaches no peer and is not listed
   std::optional<RecordHolder> held_by;   ///< as in `Lifecycle`
   bool has_records = false;              ///< likewise
+  bool has_waiter = false;               ///< as in `StartGuard`
   std::uint64_t memory_limit_bytes = 0;  ///< 0: not known, as in an embedded node
   bool saves_names = false;
   std::vector<std::string> unpriced_models;  ///< as in `CostWatch`

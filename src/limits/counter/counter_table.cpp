@@ -33,6 +33,9 @@ std::uint32_t CounterTable::shelf_for(const Window& window, RowLabel label) {
   if (!is_new) return bucket->second;
   if (label.kind() == RowKind::bucket_floor) has_had_floors_ = true;
   if (label.kind() == RowKind::provisional_floor) has_had_floors_ = has_had_provisional_floors_ = true;
+  const bool has_hits = label.kind() == RowKind::hits || label.kind() == RowKind::bucket_hits;
+  if (has_hits && window.length_s >= budget_window_s_min)
+    budgets_end_ms_ = std::max(budgets_end_ms_, window.end_ms());
   if (free_shelf_ == none) {
     bucket->second = static_cast<std::uint32_t>(shelves_.size());
     shelves_.emplace_back();

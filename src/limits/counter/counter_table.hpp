@@ -167,6 +167,8 @@ class CounterTable {
   Version publish_as(CounterRow row, OriginIndex heir, Version version);
   bool has_had_floors() const { return has_had_floors_; }
   bool has_had_provisional_floors() const { return has_had_provisional_floors_; }
+  /// When the last window with a budget ends, in ms since the epoch; 0 if the table has never had one.
+  std::uint64_t budgets_end_ms() const { return budgets_end_ms_; }
   RowKind kind_at(CounterRow row) const { return label_of(row.value).kind(); }
   const Window& window_of(CounterRow row) const { return shelves_[counters_[row.value].shelf].window; }
 
@@ -437,6 +439,7 @@ class CounterTable {
   std::uint64_t refused_count_ = 0;
   std::uint64_t late_shelves_count_ = 0;
   std::uint64_t marks_evicted_ = 0;
+  std::uint64_t budgets_end_ms_ = 0;
   std::size_t counters_crowded_;
   std::size_t components_crowded_;
   Losses losses_;

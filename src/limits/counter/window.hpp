@@ -26,6 +26,9 @@ inline constexpr std::uint32_t long_window_s = 2 * 24 * 3600;
 /// From this length on, the counts of a limit are saved for later runs.
 inline constexpr std::uint32_t saved_window_s_min = 3600;
 
+/// From this length on, the hits of a window are a *budget*, which a rollout must not reset.
+inline constexpr std::uint32_t budget_window_s_min = 24 * 3600;
+
 inline constexpr std::uint32_t window_s_min = 1;
 inline constexpr std::uint32_t window_s_max = 366U * 24 * 3600;  ///< a year
 

@@ -66,18 +66,19 @@ class Adviser {
 
 void Adviser::on_join() {
   if (!status_.held_by) return;
-  const auto [at, has_other_keys] = *status_.held_by;
-  out_.add(
-      has_other_keys ? "join_needs_keys" : "join_needs_records",
-      "This node stays unready, because the neighbor at {} has bills or overrides, but {}. Replacing that "
-      "node would lose them. {} To start empty on purpose, set --join-timeout 2s.",
-      at.address.to_string(), has_other_keys ? "uses other gossip keys" : "they do not arrive",
-      has_other_keys
-          ? "Give this node the neighbor's keys, or undo the rollout. Then change keys in three "
-            "steps (/usr/share/starling/docs/securing.md). If it is of another cluster, stop listing it."
-          : fmt::format("Check that this is the node's own address and not a virtual one, and that "
-                        "UDP {} and {} are open in both directions.",
-                        status_.listeners.sync.port, status_.listeners.heartbeat.port));
+  const RecordHolder& holder = *status_.held_by;
+  const bool has_other_keys = holder.has_other_keys;
+  out_.add(has_other_keys ? "join_needs_keys" : "join_needs_records",
+           "This node stays unready, because the neighbor at {} has {}, but {}. Replacing that "
+           "node would lose them. {} To start empty on purpose, set --join-timeout 2s.",
+           holder.at.address.to_string(), holder.holds(),
+           has_other_keys ? "uses other gossip keys" : "they do not arrive",
+           has_other_keys
+               ? "Give this node the neighbor's keys, or undo the rollout. Then change keys in three "
+                 "steps (/usr/share/starling/docs/securing.md). If it is of another cluster, stop listing it."
+               : fmt::format("Check that this is the node's own address and not a virtual one, and that "
+                             "UDP {} and {} are open in both directions.",
+                             status_.listeners.sync.port, status_.listeners.heartbeat.port));
 }
 
 void Adviser::on_decisions() {

@@ -188,6 +188,13 @@ void ReachAdviser::on_refused(ErrorCode reason, const Refused& senders) {
       : agreeing > senders.who.count()
           ? "If they belong to this cluster, give them the key file of this node (--key-file)."
           : "If they belong to this cluster, give all nodes the same key file (--key-file).";
+  // In a stalled rollout, the new side must change, however large it is.
+  const auto remedy = [&](std::string_view usual) -> std::string_view {
+    if (!status_.has_waiter) return usual;
+    return "A new node waits for the budgets, bills or overrides of this one. Do not restart this node with "
+           "other keys, because that can lose them. Undo the rollout, or give the new node the old keys. "
+           "Then change keys in three steps (/usr/share/starling/docs/securing.md).";
+  };
   std::string text;
   if (reason == ErrorCode::wrong_cluster) {
     text =
@@ -204,21 +211,21 @@ void ReachAdviser::on_refused(ErrorCode reason, const Refused& senders) {
     text = fmt::format("This node cannot read the protocol version of {}. Finish the rolling upgrade.", who);
   } else if (reason == ErrorCode::sealed) {
     text = fmt::format(
-        "This node has no keys, so it cannot read the encrypted packets of {}. If they belong to this "
-        "cluster, start this node with their key file (--key-file).",
-        who);
+        "This node has no keys, so it cannot read the encrypted packets of {}. {}", who,
+        remedy("If they belong to this cluster, start this node with their key file (--key-file)."));
   } else if (reason == ErrorCode::not_sealed) {
     text = fmt::format(
         "This node accepts only encrypted packets ({}), and those of {} are not. {}", ours, who,
-        is_odd ? "Write `plain` above the key in this node's key file, until all nodes have the key." : copy);
+        remedy(is_odd ? "Write `plain` above the key in this node's key file, until all nodes have the key."
+                      : copy));
   } else if (reason == ErrorCode::unknown_key) {
     SomeOf theirs;
     for (const std::uint32_t id : senders.details) theirs.add([&] { return to_text(wire::KeyId{id}); });
     text = is_odd ? fmt::format(
                         "This node's key ({}) differs from the key ({}) of {}, so they share no counts. {}",
-                        ours, theirs.text(), who, copy)
+                        ours, theirs.text(), who, remedy(copy))
                   : fmt::format("Nodes with another key ({}; here: {}) share no counts with this one: {}. {}",
-                                theirs.text(), ours, who, copy);
+                                theirs.text(), ours, who, remedy(copy));
   } else {
     text = fmt::format(
         "Packets of {} name a key of this node but cannot be decrypted. --cluster must be the same on all "
