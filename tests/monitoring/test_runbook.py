@@ -23,6 +23,8 @@ from product import alerts_file, component, manual, run, tree
 
 # These look at the machine itself, so no test runs them.
 on_the_machine = {"chronyc tracking"}
+# This needs the history of a release in a real cluster.
+with_helm = {"helm rollback RELEASE"}
 
 
 def runbook(alert=None):
@@ -84,12 +86,18 @@ class Words(unittest.TestCase):
         for code in "|".join(selected).split("|"):
             self.assertIn(f"`{code}`", (tree / "docs/advice.md").read_text(encoding="utf-8"))
 
+    def test_each_advice_to_undo_a_rollout_names_the_way_with_helm(self):
+        rows = [row for row in runbook().splitlines() if "rollout undo" in row]
+        self.assertTrue(rows)
+        for row in rows:
+            self.assertLessEqual(with_helm, set(commands(row)), row)
+
     def test_no_command_escapes_the_tests(self):
         self.assertNotRegex(re.sub(r"`[^`]+`", "", runbook()), r"\b(kubectl|starling|curl|helm|sysctl|netstat|chronyc) ")
         for command in commands(runbook()):
             if command in on_the_machine:
                 self.assertIn(f"`{command}` on the machine", runbook())
-            else:
+            elif command not in with_helm:
                 self.assertIn(command.split()[0], ("kubectl", "starling", "curl"))
 
 
