@@ -215,13 +215,15 @@ class Logs(ClusterCase):
                               ("ignore", "add", "--rule", f"own-{key}", f"{OTHER}-{key}"),
                               ("enforce", "add", "--rule", f"own-{key}", f"{OTHER}-{key}"),
                               ("ignore", "add", *rule, "--match", caller),
+                              ("counters", "set", "--rule", f"own-{key}", "--used", "2", f"{caller}-counted"),
                               ("block", "add", caller),
                               ("block", "remove", caller)):
                 self.command(first, *arguments)
             second.wait_log(f"blocking rule=all {key}={self.fingerprint(f'{OTHER}-{key}')}")
-        self.rules(self.rules_with({"user": KEY}).replace(f'[{{"user": "{KEY}4"}}]', f'"{KEY}4"'))
+        mistakes = (f"match: {{user:{KEY}}}", f"match: user={KEY}", f"match: {{user: '*'}}, ignoring: {KEY}")
+        self.rules("rules:\n" + "".join(f"  - {{name: r{number}, unlimited: true, {each}}}\n" for number, each in enumerate(mistakes)))
         for node in nodes:
-            node.wait_log("reload refused")
+            node.wait_log("expected a list of callers")
             self.assertIn(self.fingerprint(f"{KEY}-token-old1"), node.log())
             self.assertEqual([line for line in node.log().splitlines() if MARK in line], [])
 

@@ -310,8 +310,13 @@ std::optional<OverrideView> EngineDriver::clear_override(const RuntimeOverride& 
 
 std::string EngineDriver::principal_of(const Request& request, std::string_view rule) const {
   std::string text;
-  if (!request.descriptors.empty())
-    write_principal(engine_->rule_named(rule), request.descriptors.front(), text, engine_->secrets().keys());
+  if (request.descriptors.empty()) return text;
+
+  // The text is for the log, and the first marked check may still be to come.
+  const std::span<const Entry> given = request.descriptors.front().entries;
+  std::vector<Entry> entries(given.begin(), given.end());
+  for (Entry& entry : entries) entry.is_secret = entry.is_secret || may_be_credential(entry.key, entry.value);
+  write_principal(engine_->rule_named(rule), {.entries = entries}, text, engine_->secrets().keys());
   return text;
 }
 

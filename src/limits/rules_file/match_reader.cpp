@@ -1,5 +1,6 @@
 #include "rules_file/match_reader.hpp"
 
+#include "base/secret_keys.hpp"
 #include "base/shown_text.hpp"
 #include "rules_file/address_advice.hpp"
 #include "rules_file/pattern_advice.hpp"
@@ -10,6 +11,33 @@ namespace {
 constexpr std::size_t key_bytes_max = 256;
 constexpr std::size_t value_bytes_max = 1024;
 constexpr std::size_t choices_max = 10'000;
+
+/// For `key=value` or `key:value`, which YAML takes for one text. The error about it reaches the log.
+std::string with_hidden_value(std::string_view text) {
+  const std::size_t separator = text.find_first_of(":=");
+  const std::size_t start = separator == std::string_view::npos ? 0 : separator + 1;
+  const std::string_view key = text.substr(0, start == 0 ? 0 : separator);
+  const std::string_view value = text.substr(start);
+  if (!may_be_credential(key, value)) return std::string(text);
+  return std::string(text.substr(0, start)) + Fingerprint::of(value).text();
+}
+
+/// Reports a match whose key and value have run together, and returns true if there is one.
+bool refuse_joined_pair(YamlReader& reader, const YamlNode& node, std::string_view what) {
+  if (node.is_text()) {
+    reader.error(node.place(), fmt::format("{}: expected a map, found {}", what,
+                                           in_quotes(with_hidden_value(node.text()))));
+    return true;
+  }
+  for (const YamlEntry& entry : node.entries()) {
+    if (!entry.value.is_nothing() || entry.name().find_first_of(":=") == std::string_view::npos) continue;
+    reader.error(entry.place(),
+                 fmt::format("{}: {}: expected a value, found nothing; write `key: value`, with a space",
+                             what, shown(with_hidden_value(entry.name()))));
+    return true;
+  }
+  return false;
+}
 
 }  // namespace
 
@@ -22,6 +50,7 @@ std::vector<Matcher> read_match(YamlReader& reader, const YamlNode& node, std::s
                  fmt::format("{}: expected 1 to {} keys, found {}", what, match_keys_max, count));
     return match;
   }
+  if (refuse_joined_pair(reader, node, what)) return match;
   reader.read_entries(node, what, [&](const YamlEntry& entry) {
     const YamlNode& value = entry.value;
     const std::string_view key = reader.read_text(entry.key);

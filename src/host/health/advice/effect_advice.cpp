@@ -162,8 +162,10 @@ std::string service_text(const Service& service) {
 }
 
 /// A node that has left is no fault, because a restart begins so. But its gateway may now limit nothing.
-std::string stopped_nodes_text(const EngineCounts& counts) {
-  if (counts.stopped_count == 0) return {};
+std::string stopped_nodes_text(const NodeStatus& status) {
+  const EngineCounts& counts = status.counts;
+  // A sender of unreadable packets may be such a node, which runs again with other keys.
+  if (counts.stopped_count == 0 || !status.refused.empty()) return {};
   return fmt::format(" {} of {} listed nodes {} running.", counts.nodes_count,
                      counts.known_count + counts.stopped_count, counts.nodes_count == 1 ? "is" : "are");
 }
@@ -238,7 +240,7 @@ std::string headline_of(const NodeStatus& status, const std::vector<Advice>& adv
     text += facts.extract(facts.begin()).mapped();
   if (status.service && (!text.empty() || status.service->is_lost)) text += service_text(*status.service);
   if (!off.empty()) text += fmt::format(" Rule {} is switched off.", off.text());
-  text.insert(0, stopped_nodes_text(status.counts));
+  text.insert(0, stopped_nodes_text(status));
   if (text.empty()) return text;
   const auto is_sick = [](const PeerView& peer) { return peer.figures && !peer.figures->to_do.empty(); };
   const bool is_well = status.ready() && status.counts.stopped_count == 0 && worst_level(advice) == "well" &&

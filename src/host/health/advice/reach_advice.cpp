@@ -192,7 +192,8 @@ void ReachAdviser::on_refused(ErrorCode reason, const Refused& senders) {
   const auto remedy = [&](std::string_view usual) -> std::string_view {
     if (!status_.has_waiter) return usual;
     return "A new node waits for the budgets, bills or overrides of this one. Do not restart this node with "
-           "other keys, because that can lose them. Undo the rollout, or give the new node the old keys. "
+           "other keys, because that can lose them. Undo the rollout, or give the new node the key settings "
+           "of this one. "
            "Then change keys in three steps (/usr/share/starling/docs/securing.md).";
   };
   std::string text;
