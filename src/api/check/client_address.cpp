@@ -9,6 +9,8 @@
 namespace starling::check {
 namespace {
 
+constexpr std::string_view forwarded_for = "x-forwarded-for";
+
 /// Writes into `out`, which is large enough for any address.
 std::string_view write(const Address& address, std::span<char> out) {
   const auto& bytes = address.bytes;
@@ -45,16 +47,32 @@ std::optional<Address> parse_forwarded_address(std::string_view text) {
 }
 
 ClientAddress::Client ClientAddress::of(const http::RequestView& request) {
-  constexpr std::string_view header = "x-forwarded-for";
   if (trusted_hops_ > 0) {
-    const std::string_view told = from_the_right(request.headers, header, trusted_hops_);
-    ++(told.empty() ? forwarded_short_ : forwarded_whole_);
-    if (const auto address = parse_forwarded_address(told)) return client_of(*address);
-  } else if (!from_the_right(request.headers, header, 1).empty()) {
+    if (const auto address = parse_forwarded_address(forwarded_client(request.headers)))
+      return client_of(*address);
+  } else if (!from_the_right(request.headers, forwarded_for, 1).empty()) {
     ++forwarded_ignored_;
   }
   if (request.from.address.is_unspecified()) return {};
   return client_of(request.from.address);
+}
+
+std::string_view ClientAddress::forwarded_client(std::span<const http::Header> headers) {
+  if (const std::string_view told = from_the_right(headers, forwarded_for, trusted_hops_); !told.empty()) {
+    ++forwarded_whole_;
+    if (trusted_hops_ > 1) balancer_ = from_the_right(headers, forwarded_for, 1);
+    return told;
+  }
+
+  std::string_view leftmost;
+  for (std::size_t number = trusted_hops_ - 1U; number > 0 && leftmost.empty(); --number)
+    leftmost = from_the_right(headers, forwarded_for, number);
+
+  // A gateway that does not trust its load balancer sends a short header too. Then no header is ever whole,
+  // or the headers of some routes name the balancer as the client.
+  const bool is_direct_client = !leftmost.empty() && forwarded_whole_ > 0 && leftmost != balancer_;
+  if (!is_direct_client) ++forwarded_short_;
+  return leftmost;
 }
 
 ClientAddress::Client ClientAddress::client_of(const Address& address) {

@@ -6,9 +6,12 @@
 /// is never used. Several header lines are one list (RFC 9110, section 5.3), and empty elements do not count
 /// (5.6.1).
 ///
-/// If there are fewer values than proxies, or the Nth value is not an address ("unknown"), the client is the
-/// address that is connected to the node, as in Envoy. Such a request did not come through all the proxies
-/// that the operator configured, so the header proves nothing.
+/// If there are fewer values than proxies, the client has connected to an inner proxy, such as the gateway
+/// behind a load balancer, and the leftmost value is its address. That trusts nothing new: where an inner
+/// proxy keeps a client's own values, the client can as well send enough of them to fill the list.
+///
+/// Without the header, or if the chosen value is not an address ("unknown"), the client is the address that
+/// is connected to the node.
 ///
 /// With 0 proxies the header is ignored, and the address that is connected is the client. If there is a proxy
 /// nevertheless, all its clients share one counter. So requests that have the header are counted.
@@ -19,6 +22,8 @@
 #include <array>
 #include <cstdint>
 #include <optional>
+#include <span>
+#include <string>
 #include <string_view>
 
 #include "base/attribute_map.hpp"
@@ -49,16 +54,21 @@ class ClientAddress {
 
   /// Requests since the start that had X-Forwarded-For while no proxy is trusted.
   std::uint64_t forwarded_ignored() const { return forwarded_ignored_; }
-  /// Requests since the start that had fewer values than there are proxies, and those with enough.
+  /// Requests since the start whose header had too few values, unless they came from a direct client.
   std::uint64_t forwarded_short() const { return forwarded_short_; }
+  /// Requests since the start whose header had a value for each proxy.
   std::uint64_t forwarded_whole() const { return forwarded_whole_; }
 
  private:
+  /// The value of X-Forwarded-For that names the client; empty if the header has none.
+  std::string_view forwarded_client(std::span<const http::Header> headers);
+
   std::uint8_t trusted_hops_;
   ClientPrefixes prefixes_;
   std::uint64_t forwarded_ignored_ = 0;
   std::uint64_t forwarded_short_ = 0;
   std::uint64_t forwarded_whole_ = 0;
+  std::string balancer_;  ///< the last value of the latest whole header, if there are several proxies
   std::array<char, INET6_ADDRSTRLEN> address_text_{};
   std::array<char, Network::text_bytes_max> network_text_{};
 };

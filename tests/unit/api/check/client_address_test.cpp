@@ -120,12 +120,33 @@ TEST_SUITE("check.client_address") {
     CHECK(client({"10.0.0.1,fd00:0::2"}, 1) == "fd00::2");
   }
 
-  TEST_CASE("with too few values, or a value that is not an address, the connected address counts") {
+  TEST_CASE("with too few values, the leftmost one is a client that has connected to an inner proxy") {
+    CHECK(client({"10.0.0.1"}, 2) == "10.0.0.1");
+    CHECK(client({"10.0.0.1", ", 10.0.0.2"}, 3) == "10.0.0.1");
+    CHECK(client({"10.0.0.1, 10.0.0.2"}, trusted_hops_max) == "10.0.0.1");
+  }
+
+  TEST_CASE("a short header is a fault, unless it names a direct client beside a balancer that works") {
+    ClientAddress address(2);
+    const auto short_count_after = [&](std::string_view value) {
+      const std::vector<starling::http::Header> headers{{"X-Forwarded-For", value}};
+      address.of({.headers = headers, .from = {.address = Address::v4(192, 0, 2, 9), .port = 4711}});
+      return address.forwarded_short();
+    };
+    CHECK(short_count_after("203.0.113.1") == 1);
+    CHECK(short_count_after("203.0.113.2, 10.0.0.1") == 1);
+    CHECK(short_count_after("203.0.113.1") == 1);
+    CHECK(short_count_after("10.0.0.1") == 2);
+    CHECK(short_count_after("") == 3);
+    CHECK(address.forwarded_whole() == 1);
+  }
+
+  TEST_CASE("without a value, or with one that is not an address, the connected address counts") {
     CHECK(client({}, 1) == "192.0.2.9");
-    CHECK(client({"10.0.0.1"}, 2) == "192.0.2.9");
+    CHECK(client({" , "}, 2) == "192.0.2.9");
+    CHECK(client({"unknown, 10.0.0.1"}, 3) == "192.0.2.9");
     CHECK(client({"10.0.0.1, unknown"}, 1) == "192.0.2.9");
     CHECK(client({"10.0.0.1, unknown"}, 2) == "10.0.0.1");
-    CHECK(client({"10.0.0.1, 10.0.0.2"}, trusted_hops_max) == "192.0.2.9");
   }
 
   TEST_CASE("every address has only one canonical form") {
