@@ -60,6 +60,16 @@ class ConfigValidate(ClusterCase):
         for quiet in (small.replace("name: each", "name: each, admission: strict"), small.replace("1month", "1s")):
             self.assertEqual(self.validate(self.rules(quiet)).stderr, "")
 
+    def test_a_higher_limit_below_a_wider_rule_gets_a_note_that_fails_nothing(self):
+        path = self.rules(good + "  - {name: acme, match: {principal: acme}, limits: [{requests: 900, per: 1month}]}\n")
+        result = self.validate("--strict", path)
+        self.assertEqual((result.returncode, result.stdout), (0, f"{path}: ok, 2 rules\n"))
+        self.assertRegex(
+            result.stderr,
+            r'^\S*rules.yaml:3: note: rule "acme" can never allow its 900 requests, because rule "each" in '
+            r"\S*rules.yaml:2 also applies, and allows only 500.*`overrides`.*\n$",
+        )
+
     def test_json(self):
         result = self.validate("-o", "json", self.rules(good), str(self.directory / "none"))
         self.assertEqual((result.returncode, result.stderr), (1, ""))

@@ -157,6 +157,12 @@ class Examples(ClusterCase):
                 done = self.starling("config", "validate", self.rules(text))
                 self.assertEqual(done.returncode, 0, f"{name}: {done.stderr}")
                 self.assertNotIn("warning", done.stdout + done.stderr, name)
+                self.assertNotIn("can never allow", done.stderr, name)
+
+    def test_no_shipped_rule_hides_another(self):
+        paths = [path for folder in ("k8s", "scripts", "src") for path in (tree / folder).rglob("*rules.yaml")]
+        self.assertGreater(len(paths), 15)
+        self.assertNotIn("can never allow", self.starling("config", "validate", *paths).stderr)
 
 
 class Shape(ClusterCase):

@@ -18,6 +18,7 @@
 #include "config/config_source.hpp"
 #include "config/settings.hpp"
 #include "io/loop.hpp"
+#include "rules_file/hidden_limits.hpp"
 
 namespace starling::cli {
 namespace {
@@ -74,6 +75,18 @@ std::string strict_note(const RuleSet& rules) {
       first->from, in_quotes(first->name), count == 1 ? "has" : fmt::format("and {} more have", count - 1));
 }
 
+/// One line for all rules, as above. Empty if no rule needs it.
+std::string hidden_limit_note(const RuleSet& rules) {
+  const std::vector<HiddenLimit> hidden = find_hidden_limits(rules);
+  if (hidden.empty()) return {};
+  const auto& [rule, amount, wider, wider_amount] = hidden.front();
+  return fmt::format(
+      "{}: note: rule {} can never allow its {} requests, because rule {} in {} also applies, and allows "
+      "only {}. To give some callers more, add them to the `overrides` of that rule{}",
+      rule->from, in_quotes(rule->name), amount, in_quotes(wider->name), wider->from, wider_amount,
+      hidden.size() == 1 ? "" : fmt::format(". This also affects {} more rule(s)", hidden.size() - 1));
+}
+
 /// Checks `path` as a node does that starts with it.
 Verdict judge(const std::string& path) {
   Verdict verdict{.path = path == "-" ? "standard input" : path};
@@ -87,8 +100,8 @@ Verdict judge(const std::string& path) {
   verdict.errors = setting_faults(config->settings);
   for (const ConfigError& warning : config->warnings)
     verdict.warnings.push_back(warning.to_string("warning: "));
-  if (std::string note = strict_note(config->rules); !note.empty() && verdict.errors.empty())
-    verdict.notes.push_back(std::move(note));
+  for (const std::string& note : {strict_note(config->rules), hidden_limit_note(config->rules)})
+    if (!note.empty() && verdict.errors.empty()) verdict.notes.push_back(note);
   return verdict;
 }
 
