@@ -37,7 +37,14 @@ bool limits_logins(const YamlNode* config) {
   return !strategy.empty() && strategy != "off";
 }
 
-/// Reports the keys beside `config` that decide which requests a plugin sees.
+/// Kong's exports write an expression that is not set as null, or as an empty text.
+bool has_expression(const YamlNode& node) {
+  return !node.text().empty() || std::ranges::any_of(node.items(), has_expression) ||
+         std::ranges::any_of(node.entries(),
+                             [](const YamlEntry& entry) { return has_expression(entry.value); });
+}
+
+/// Reports the keys beside `config` that decide which requests a plugin sees, and how it limits them.
 void tell_conditions(const YamlNode& plugin, ImportReport& report) {
   for (const YamlEntry& entry : plugin.entries()) {
     const auto items = entry.value.items();
@@ -52,6 +59,10 @@ void tell_conditions(const YamlNode& plugin, ImportReport& report) {
                          "plugin: ordering: all rules are checked together, by default after the logins");
     else if (entry.name() == "protocols" && !items.empty() && !(lists("http") && lists("https")))
       report.not_carried(entry.place(), "plugin: protocols: the rule applies to all protocols");
+    else if (entry.name() == "expressions" && has_expression(entry.value))
+      report.remark(entry.place(),
+                    "plugin: expressions: they are not evaluated, so the fixed values of `config` apply to "
+                    "all callers; give callers their own limits with `overrides`");
   }
 }
 

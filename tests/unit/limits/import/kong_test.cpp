@@ -178,6 +178,22 @@ TEST_SUITE("import.kong") {
     CHECK(imported.rules.rules.size() == 1);
   }
 
+  TEST_CASE("expressions get a note, unless none is set") {
+    const auto notes_with = [](std::string_view expressions) {
+      return notes_of(import_good(
+          ImportFrom::kong, plugins(fmt::format("- {{name: rate-limiting, expressions: {}, config: {{day: 5, "
+                                                "limit_by: ip, policy: cluster}}}}\n",
+                                                expressions))));
+    };
+    const std::size_t usual_count = notes_with("null").size();
+    CHECK(notes_with(R"({day: null, limit: [""], custom_key: ""})").size() == usual_count);
+    for (const char* expressions : {"{day: principal.metadata.quota}", R"({limit: ["", a.b]})"}) {
+      const auto notes = notes_with(expressions);
+      REQUIRE(notes.size() == usual_count + 1);
+      CHECK(notes.front().starts_with("3:25 note: plugin: expressions: they are not evaluated"));
+    }
+  }
+
   TEST_CASE("each limiting plugin or key that will not apply is a loss") {
     for (const char* keys :
          {"service-protection, config: {limit: [12], window_size: [60]}", "ace", "my-quota, config: {day: 1}",
