@@ -39,6 +39,17 @@ TestRequest with_forged_address(TestRequest request) {
   return request;
 }
 
+/// A load balancer passes these headers on, so a gateway that trusts the balancer may believe them.
+TestRequest with_forged_target(TestRequest request) {
+  const auto forge = [&](const char* name, const char* value) {
+    if (!request.options.has_header(name)) request.options.headers.emplace_back(name, value);
+  };
+  forge("X-Forwarded-Host", "starling-verify.invalid");
+  forge("X-Forwarded-Uri", "/starling-verify");
+  forge("X-Forwarded-Method", request.options.method == "GET" ? "HEAD" : "GET");
+  return request;
+}
+
 }  // namespace
 
 BlockedSteps::BlockedSteps(const Asking& asking, Probe& probe, std::vector<std::string>& untested)
@@ -209,7 +220,8 @@ VerifyStep BlockedSteps::explain_passed(const http::ClientResponse& answer) {
 }
 
 VerifyStep BlockedSteps::check_bypass() {
-  if (const SideCosts::Room room = probe_.side_costs().room(SideCosts::For::few); room.requests_count < 3) {
+  const SideCosts::Room room = probe_.side_costs().room(SideCosts::For::few);
+  if (room.requests_count < 3) {
     untested_.emplace_back("whether a client can escape the limit");
     return {"skipped", "", room.reason};
   }
@@ -239,7 +251,20 @@ VerifyStep BlockedSteps::check_bypass() {
         "note", "key_made_up",
         "With a made-up X-Api-Key, the blocked caller passed. Count by API keys only after the gateway has "
         "verified them, and keep a limit for each address (/usr/share/starling/docs/gateways.md)."};
+  if (room.requests_count < 4)
+    untested_.emplace_back("whether a client can choose its host, path or method");
+  else if (passes_with_forged_target())
+    return {"note", "target_forged",
+            "With a forged X-Forwarded-Host, X-Forwarded-Uri and X-Forwarded-Method, the blocked caller "
+            "passed. Unless the gateway should trust this machine as a proxy, every client can choose the "
+            "host, path or method that rules see (/usr/share/starling/docs/load-balancers.md)."};
   return {"ok", "", "denied also with a forged X-Forwarded-For, and with Starling's parameters in the URL"};
+}
+
+bool BlockedSteps::passes_with_forged_target() {
+  // A site may also refuse these headers, or close the connection. That is no escape.
+  const http::Fetched answer = probe_.try_to_send(as_blocked(with_forged_target(probe_.options().request)));
+  return answer && AnswerForm::of(*answer) != AnswerForm::of(denial_) && has_passed(*answer);
 }
 
 bool BlockedSteps::passes_with_made_up_key() {

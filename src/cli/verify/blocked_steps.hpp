@@ -36,6 +36,7 @@ class BlockedSteps {
   /// Repeats the blocked request on new connections, to meet each replica of the gateway.
   VerifyStep check_replicas();
   bool passes_with_made_up_key();
+  bool passes_with_forged_target();
   VerifyStep explain_passed(const http::ClientResponse& answer);
 
   http::ClientResponse send_blocked(TestRequest request);
