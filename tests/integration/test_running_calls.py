@@ -91,6 +91,7 @@ class Calls(ClusterCase):
         self.assertEqual(node.check(user="alice").status, 429)
         wait_until("both leases to be over", lambda: node.check(user="alice").status == 200)
         wait_equal("the advice", lambda: self.codes(node), ["calls_unended"])
+        self.assertRegex(str(node.advice()), "Caddy, Traefik.* cannot report.*`count_statuses`")
         self.assertEqual(node.metrics().value("starling_calls_total", result="expired"), 2)
 
     def test_reports_that_make_no_sense_are_refused_with_a_reason(self):

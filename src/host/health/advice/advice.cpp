@@ -137,7 +137,10 @@ void Adviser::on_calls() {
   event(Incident::calls_unended, "calls_unended", AdviceList::over_later,
         "{} call(s) {} were over only by the `lease` of their rule, because no gateway reported their end. "
         "Until then they counted as running, so callers may have been denied too early.",
-        "Check that the gateway sends every lease back, also of requests that end with an error.");
+        "Caddy, Traefik, ingress-nginx and Envoy's ext_authz cannot report. Behind them, remove "
+        "`count_statuses`, `at_once` and `lease` from the rule, so that it counts all attempts "
+        "(/usr/share/starling/docs/website.md). Any other gateway must send every lease back, also of "
+        "requests that end with an error.");
   event(
       Incident::reports_refused, "reports_refused", AdviceList::over_later,
       "{} report(s) of calls {} were refused, so their costs or statuses are missing.",
