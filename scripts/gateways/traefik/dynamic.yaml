@@ -3,17 +3,22 @@
 # To log the rule and the reason of each denial, start Traefik with
 #     --accesslog.format=json --accesslog.fields.headers.names.Starling-Rule=keep --accesslog.fields.headers.names.Starling-Reason=keep
 #
-# docs/traefik.md has the rules, and the settings behind a load balancer. While no node answers, Traefik refuses requests with 500.
-# To let them pass, use relay.yaml instead.
+# docs/traefik.md has the rules. While no node answers, Traefik refuses requests with 500. To let them pass, use relay.yaml instead.
 #
 # ForwardAuth keeps only two idle connections, so under load most checks open a new one. No setting changes that.
 
 http:
   middlewares:
+    # Behind a load balancer, remove each `#balancer` and the space after it, and follow docs/load-balancers.md. `starling` then first
+    # deletes the headers by which a client could choose its host, method and path.
     starling:
+      #balancer chain: {middlewares: [starling-strip, starling-check]}
+    #balancer starling-strip:
+      #balancer headers: {customRequestHeaders: {X-Forwarded-Host: "", X-Forwarded-Method: "", X-Forwarded-Uri: ""}}
+    #balancer starling-check:
       forwardAuth:
         address: http://127.0.0.1:8080/v1/check
-        # With false, Traefik writes X-Forwarded-* itself and ignores the client's.
+        # With false, Traefik writes X-Forwarded-* itself and ignores the client's. Behind a load balancer, write true.
         trustForwardHeader: false
         authRequestHeaders: [X-Api-Key]     # client headers to send to the node; without this line, Traefik sends all
         maxResponseBodySize: 16384          # of a denial; remove this line if your Traefik does not know it

@@ -8,6 +8,8 @@
 #     in a route of an IngressRoute:  middlewares: [{name: starling}]
 #     as an annotation of an Ingress: traefik.ingress.kubernetes.io/router.middlewares: default-starling@kubernetescrd
 #
+# Behind a load balancer, follow docs/load-balancers.md. Also uncomment the second Middleware, and name it before `starling` in each route.
+#
 # Tested: Traefik 3.7.1, in all three ways.
 apiVersion: traefik.io/v1alpha1
 kind: Middleware
@@ -20,3 +22,9 @@ spec:
     trustForwardHeader: false
     authRequestHeaders: [X-Api-Key]
     maxResponseBodySize: 16384
+#balancer ---
+#balancer apiVersion: traefik.io/v1alpha1
+#balancer kind: Middleware
+#balancer metadata: {name: starling-strip, namespace: default}
+#balancer spec:
+#balancer   headers: {customRequestHeaders: {X-Forwarded-Host: "", X-Forwarded-Method: "", X-Forwarded-Uri: ""}}

@@ -3,11 +3,17 @@
 #     --entrypoints.relay.address=127.0.0.1:8079
 #     --entrypoints.relay.forwardedHeaders.trustedIPs=127.0.0.1
 #     --entrypoints.relay.forwardedHeaders.notAppendXForwardedFor=true
+# If you have a static configuration file, put these settings there, because Traefik then ignores its flags.
 # The relay believes X-Forwarded-For, so clients must not reach it. It is no hop for --trusted-hops.
 
 http:
   middlewares:
+    # Behind a load balancer, make the changes that dynamic.yaml describes.
     starling:
+      #balancer chain: {middlewares: [starling-strip, starling-check]}
+    #balancer starling-strip:
+      #balancer headers: {customRequestHeaders: {X-Forwarded-Host: "", X-Forwarded-Method: "", X-Forwarded-Uri: ""}}
+    #balancer starling-check:
       forwardAuth:
         address: http://127.0.0.1:8079/v1/check
         trustForwardHeader: false
@@ -27,6 +33,7 @@ http:
       priority: 2000000000                  # your routers without `entryPoints` listen here too, and must not get the checks
       middlewares: [starling-open]
       service: starling-node
+      observability: {accessLogs: false}    # or each request is logged twice
   serversTransports:
     starling-node:
       maxIdleConnsPerHost: 1024             # with the default of 2, most parallel checks open a new connection
