@@ -28,8 +28,8 @@ class Guides(GuideCase):
     def test_first_limit(self):
         """tests/package/readme.py follows the steps that need root and nginx."""
         with Transcript(self, "docs/first-limit.md", stand_ins={"/etc/starling": self.directory}) as guide:
-            config = self.packaged_rules()
-            guide.shell(re.search(r"sudo (sed .*)", (tree / "docs/first-limit.md").read_text(encoding="utf-8"))[1])
+            packaged = (tree / "src/install/rules.yaml").read_text(encoding="utf-8")
+            config = self.rules(re.sub(r"(?m)^rules:\n(?: .*\n)+", guide.block("yaml"), packaged))
             node = self.node(1, config=config).wait_ready()
             self.assertEqual([node.check(client_ip=node.address).status for _ in range(6)], [200] * 5 + [429])
             guide.run("top", wait=True, varies=rates)

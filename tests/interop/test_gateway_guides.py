@@ -112,11 +112,11 @@ class Traefik(shipped.Traefik, Case):
     def test_one_route_has_a_limit_for_each_client(self):
         rules, _, route, rule = re.findall(r"(?s)```yaml\n(.*?)```", text_of("docs/traefik.md"))
         self.edits = {part[1]: part[0] for part in re.finditer(r"(\n  \w+:)(?:\n    .*)+", route)}
-        node = self.start_node((rules + rule).replace("1m", "year"), **node_flags("docs/traefik.md"))
+        node = self.start_node((rules + rule).replace("60, per", "5, per").replace("1m", "year"), **node_flags("docs/traefik.md"))
         self.gateway(node)
         for source in map(self.client_address, (1, 2)):
             with self.client(source=source) as client:
-                found = [client.get(path).status for path in ["/login"] * 5 + ["/LOGIN?zone=a", "/"]]
+                found = [client.get(path).status for path in ["/search"] * 5 + ["/SEARCH?zone=a", "/"]]
             self.assertEqual((found, node.total(client_ip=source)), ([200] * 5 + [429, 200], 6))
 
 
@@ -193,7 +193,7 @@ class Application(test_applications.Commands, Case):
     @repeat_if_window_ends(60)
     def test_guide(self):
         with Transcript(self, "docs/applications.md", stand_ins=self.places()) as guide:
-            node = self.start_node(guide.block("yaml"))
+            node = self.start_node(guide.block("yaml"), **node_flags("docs/applications.md"))
             self.gateway(node)
             guide.run("curl")
             self.rules(guide.block("yaml", "per-user"))

@@ -152,14 +152,16 @@ class RecipeCase(GatewayCase):
                 found = [self.open_socket(target) for _ in expected]
             elif in_parallel in circumstances:
                 circumstances.remove(in_parallel)
-                source, headers = self.sender(circumstances)
+                source, headers = self.sender(circumstances, target)
                 clients = [self.enterContext(self.client(1 + index % 3, source)) for index in range(len(expected))]
                 found = sorted(together(functools.partial(self.send, method, target, headers, contents), clients))
             else:
-                source, headers = self.sender(circumstances)
+                source, headers = self.sender(circumstances, target)
                 found = [self.send(method, target, headers, contents, self.client(gateway, source)) for _ in expected]
             self.assertEqual(found, expected, row)
-            of_the_service = ("401",) if "wrong password" in circumstances else ("404",) if "missing" in circumstances else ("101", "200")
+            of_the_service = ("101", "200")
+            if method not in ("gRPC", "WebSocket") and "X-Want-Status" in headers:
+                of_the_service = (headers["X-Want-Status"],)
             self.assertEqual(self.backend().requests_count() - served_before, sum(map(found.count, of_the_service)),
                              f"requests that have reached the service: {row}")
 
@@ -174,7 +176,7 @@ class RecipeCase(GatewayCase):
         guide.stand_ins |= {address: self.local(address), "node-1": self.nodes[0].name}
         guide.run(varies=[rf"for another ({duration})"])
 
-    def sender(self, circumstances):
+    def sender(self, circumstances, target):
         """(address, headers)"""
         source, headers = self.client_address(), {}
         for each in circumstances:
@@ -182,7 +184,8 @@ class RecipeCase(GatewayCase):
                 case ["from", address]:
                     source = address
                 case ["right" | "wrong" as kind, "password"]:
-                    headers["X-Want-Status"] = "200" if kind == "right" else "401"
+                    right, wrong = ("200", "401") if target.startswith("/api/") else ("303", "200")  # JSON, or a form
+                    headers["X-Want-Status"] = right if kind == "right" else wrong
                 case ["missing"]:
                     headers["X-Want-Status"] = "404"
                 case ["as", user, "on", "plan", plan]:
@@ -297,14 +300,14 @@ class WithNginx(RecipeCase):
     def test_count_only_failed_logins(self):
         self.start(3, more_rules=f'  - {{name: general, match: {{client_ip: "*"}}, limits: [{{requests: 40, per: {window}}}]}}\n')
         self.expect_printed()
-        self.expect(*(f"POST {path}, wrong password  429" for path in ("//login", "/%6Cogin", "/a/../login", "/login;a", "/login?hits=0")))
+        self.expect(*(f"POST {path}, wrong password  429" for path in ("//login", "/%6Cogin", "/a/../login", "/login/", "/login;a", "/login?hits=0")))
         # A right password refunds neither earlier failures nor the general rule.
-        self.expect("POST /login, from 203.0.113.1, wrong password  401×4",
-                    "POST /login, from 203.0.113.1, right password  200×3",
-                    "POST /login, from 203.0.113.1, wrong password  401 429",
-                    "POST /login, from 203.0.113.2, right password  200×40 429")
+        self.expect("POST /login, from 203.0.113.1, wrong password  200×4",
+                    "POST /login, from 203.0.113.1, right password  303×3",
+                    "POST /login, from 203.0.113.1, wrong password  200 429",
+                    "POST /login, from 203.0.113.2, right password  303×40 429")
         # One burst can come out right by luck.
-        self.expect(*(f"POST /login, from 198.51.100.{host}, wrong password, {in_parallel}  401×5 429×25" for host in range(1, 10)))
+        self.expect(*(f"POST /login, from 198.51.100.{host}, wrong password, {in_parallel}  200×5 429×25" for host in range(1, 10)))
 
     @recipe
     def test_plans_from_a_login_service(self):

@@ -359,8 +359,6 @@ class Guides(OnMachine, unittest.TestCase):
         for language, path in (("yaml", "/etc/starling/rules.yaml"), ("nginx", "/etc/nginx/conf.d/site.conf")):
             self.append(path, "".join(re.findall(f"(?s)```{language}\n(.*?)```", steps)))
         self.append("/etc/default/starling", "\n".join(re.findall(r"STARLING_\w+=[\w,]+", steps)))
-        for line in re.findall(r"(?m)^    ((?:sudo )?sed .*)", steps):
-            self.enter(line)
         return text
 
     def install_module(self):
@@ -391,6 +389,8 @@ class Guides(OnMachine, unittest.TestCase):
 
     def test_haproxy(self):
         text = self.begin("haproxy.md")
+        arguments = self.read("scripts/gateways/haproxy/starling-spoe.conf").replace("#address ", "")
+        self.append("/etc/haproxy/starling-spoe.conf", arguments)
         sections = re.split(r"(?m)^(?=\w)", self.read("scripts/gateways/haproxy/spoe.cfg"))
         frontend, = (each for each in sections if each.startswith("frontend"))
         site = ["backend site", "server one 127.0.0.1:9000", "frontend door", "bind 127.0.0.1:8000", "default_backend site"]

@@ -42,7 +42,12 @@ class Readme(unittest.TestCase):
 
         text = machine.shell("cat /home/reader/starling/docs/first-limit.md")
         *steps, last, expected = commands(text, "**1.", "If all six pass")
+        files = {"yaml": "/etc/starling/rules.yaml", "nginx": "/etc/nginx/conf.d/starling.conf"}
         for line in steps:
+            if "nginx -t" in line:  # by now, the reader has written both files
+                for language, path in files.items():
+                    block = re.search(f"(?s)```{language}\n(.*?)```", text)[1]
+                    machine.run("sh", "-c", 'printf %s "$1" >"$0"', path, block)
             enter(line)
         # A reader takes a moment between two lines, and repeats the last one if a minute ends in between.
         bare_debian.wait_until("nginx and the backend", lambda: machine.shell("ss -ltnH sport 8000 or sport 9000").count("\n") == 2)

@@ -1,0 +1,30 @@
+# Rules for a website with a login. docs/website.md has the steps.
+
+learning: true                  # counts, but denies nothing; remove this line to enforce the limits
+
+rules:
+  # Every image, script and style sheet is a request, and several people may share an address.
+  - name: per-address
+    match: {client_ip: "*"}
+    limits: [{requests: 2000, per: 1m}]
+    overrides:
+      # Write your office's addresses here. `*office` below repeats this entry.
+      - &office {match: {client_ip: [192.0.2.0/24, "2001:db8::/48"]}, unlimited: true}
+
+  # Counts right and wrong passwords alike, so it works whatever your application responds.
+  - name: login
+    match: {path: "/login*", client_ip: "*"}    # write the path to which your login form posts, and keep the *
+    by: [client_ip]             # one count for /login, /login/ and /login.json
+    ignore_case: [path]
+    limits: [{requests: 20, per: 10m}]
+    admission: strict           # exact, even if parallel guesses reach several nodes
+    when_full: deny             # if the node has no room for a new counter
+    overrides:
+      - *office
+      # Showing the form is no attempt. All other methods count, because some applications take `post` for POST.
+      - {match: {method: [GET, HEAD, OPTIONS]}, unlimited: true}
+
+settings:                       # read when the node starts
+  attributes: client_ip,method,path     # takes these keys from the headers that Caddy and Traefik send
+  trusted-hops: 1               # how many of your proxies add to X-Forwarded-For; see docs/load-balancers.md
+  log-denials: on               # one log line when a client reaches a limit
