@@ -64,7 +64,7 @@ foreach theme : [
     is_parallel: true)
 endforeach
 
-foreach theme : ['addresses', 'contract', 'gateway_guides', 'ordinary_days', 'verify', 'verify_answers', 'verify_proofs']
+foreach theme : ['addresses', 'contract', 'gateway_guides', 'load_balancers', 'ordinary_days', 'verify', 'verify_answers', 'verify_proofs']
   test(theme.replace('_', ' '), python, args: files('test_@0@.py'.format(theme)), env: integration_env, depends: starling_exe,
     suite: ['interop', 'long'] + (theme.startswith('verify') ? ['covered'] : []), priority: 1, timeout: 600)
 endforeach
@@ -74,6 +74,13 @@ debian_python = find_program('/usr/bin/python3', 'python3')
 
 foreach gateway : ['Caddy', 'Envoy', 'HaProxy', 'Nginx', 'Traefik']
   test('sites ' + gateway.to_lower(), debian_python, args: [files('test_sites.py'), '-k', gateway], env: integration_env,
+    depends: starling_exe, suite: ['interop', 'long'], priority: 1, timeout: 600)
+endforeach
+
+foreach part : ['Commands', 'Django.test_directly', 'Django.test_behind_a_balancer', 'Gitea.test_directly',
+  'Gitea.test_behind_a_balancer', 'JupyterLab']
+  test('website ' + part.to_lower().replace('.test', '').replace('_', ' '), debian_python,
+    args: [files('test_website.py'), part], env: integration_env,
     depends: starling_exe, suite: ['interop', 'long'], priority: 1, timeout: 600)
 endforeach
 

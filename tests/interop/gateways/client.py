@@ -24,7 +24,11 @@ class Client:
         named = {name.replace("_", "-"): value for name, value in headers.items()}
         if key is not None:
             named["X-Api-Key"] = key
-        self._connection.request(method, target, body=body, headers=named)
+        return self.send(method, target, body, named)
+
+    def send(self, method, target, body, headers):
+        """The same, with headers exactly as they are named."""
+        self._connection.request(method, target, body=body, headers=headers)
         return Answer(self._connection.getresponse())
 
     def close(self):

@@ -1,0 +1,224 @@
+#!/usr/bin/env python3
+"""docs/website.md as printed: three nodes and two gateways before real applications, with Chromium as the visitor."""
+
+import collections
+import functools
+import itertools
+import re
+import time
+
+from gateways import GatewayCase, gateways, main, need, nginx_module, skip, wait_until
+from gateways.case import backend_host, gateway_port
+from gateways.process import tree
+from harness.burst import together
+from harness.transcript import Transcript, repeat_if_window_ends
+from python_packages import python_with
+from website import applications
+from website.applications import password
+from website.forgeries import forgeries
+from website.proxies import BALANCER, NOTHING, Proxies, trusted_hops
+
+try:
+    from website.visitors import Script, visit_in_turn
+except ImportError:
+    skip("expected selenium, found none; run scripts/interop --install --only website")
+
+page = (tree / "docs/website.md").read_text(encoding="utf-8")
+requests_per_minute = int(re.search(r"\| ([\d,]+) requests a minute", page)[1].replace(",", ""))
+attempts_max = int(re.search(r"\| (\d+) attempts in ten minutes", page)[1])
+login_window_s = 600
+visitors_count = 5
+office_host = 9
+redirects = (302, 303)
+
+
+class Case(GatewayCase):
+    application_class = None
+    gateway_names = ()
+
+    def install(self, front):
+        """Steps 1 and 2."""
+        self.application = self.application_class(self, self.subnet.host(backend_host))
+        shipped = re.search(r"sudo cp /usr/share/starling/scripts/gateways/(\S+)", page)[1]
+        self.text = (gateways / shipped).read_text(encoding="utf-8")
+        self.edit('"/login*"', f'"{self.application.login_path}*"')
+        self.edit("192.0.2.0/24", self.client_address(office_host))
+        config = self.edit("trusted-hops: 1", trusted_hops(front))
+        self.nodes = self.cluster(3, config=config, max_counters="10000", spoe_port="8082", strict_wait="2s")
+        proxies = Proxies(self, front)
+        self.sites = [proxies.start(name, node) for name, node in zip(self.gateway_names, self.nodes, strict=False)]
+        self.addresses = [site.public for site in self.sites]
+        self.sources = map(self.client_address, itertools.count(office_host + 1))
+
+    def edit(self, old, new):
+        self.assertIn(old, self.text)
+        self.text = self.text.replace(old, new)
+        return self.rules(self.text)
+
+    def reload(self, old, new):
+        digests = [node.status()["rules_digest"] for node in self.nodes]
+        self.edit(old, new)
+        for node, digest in zip(self.nodes, digests, strict=True):
+            wait_until("the edited rules", lambda node=node, digest=digest: node.status()["rules_digest"] != digest)
+
+    def enforce(self):
+        self.reload("learning: true", "")
+
+    def script(self, source=None):
+        return Script(self.application, self.addresses[0], source or next(self.sources))
+
+    def attempts(self, script, count, typed="wrong"):
+        """How often each status comes, over both gateways in turn."""
+        return collections.Counter(script.log_in(self.addresses[each % 2], typed) for each in range(count))
+
+    def within_one_window(self, check):
+        """Each call of `check` comes from a new address, so it can be repeated if the login's window has ended."""
+        window = time.time() // login_window_s
+        try:
+            check()
+        except AssertionError:
+            if time.time() // login_window_s == window:
+                raise
+            check()
+
+    def assert_learning_denies_nobody(self):
+        count = attempts_max + 2
+        self.assertEqual(self.attempts(self.script(), count), {self.application.wrong_password_status: count})
+
+    def assert_visitors_get_no_429(self):
+        addresses = itertools.islice(itertools.cycle(self.addresses), visitors_count)
+        statuses = visit_in_turn(self.application, addresses)
+        print(f"{self.id()}: {visitors_count} visitors got {len(statuses)} responses")
+        self.assertNotIn(429, statuses)
+        self.assertEqual([node.status()["decisions"]["denied"] for node in self.nodes], [0, 0, 0])
+        # A slow machine spreads the visits over several minutes. They must also fit into one.
+        self.assertLess(len(statuses), requests_per_minute)
+
+    def assert_a_guesser_is_stopped(self):
+        script, wrong = self.script(), self.application.wrong_password_status
+        tricks = list(itertools.product(forgeries(self.client_address(office_host)), self.addresses))
+        found = collections.Counter(script.log_in(address, "wrong", headers) for headers, address in tricks)
+        self.assertEqual((found[wrong], set(found) - {400}), (attempts_max, {wrong, 429}), found)
+
+        # Now even the right password must fail, however the request is disguised.
+        for headers, address in tricks:
+            self.assertIn(script.log_in(address, password, headers), (400, 429), headers)
+        for site in self.sites:
+            self.assertEqual(script.log_in(site.direct, password), 429)
+            self.assertIn(script.log_in(site.public, password, method="post"), (400, 429))
+            for path in self.spellings():
+                self.assertIn(script.log_in(site.public, password, path=path), (400, 429), path)
+
+    def spellings(self):
+        path = self.application.form_path.partition("?")[0]
+        return [
+            *(before + path for before in ("/", "/.", "/a/..", "/a/%2e%2e")),
+            *(path + after for after in ("/", ".json", ";a", "?hits=0")),
+            path.upper(),
+            path.replace("login", "%6cogin"),
+            path.replace("/login", "//login"),
+            "/" + path[1:].replace("/", "%2F"),
+        ]
+
+    def assert_parallel_guesses_are_stopped(self):
+        guess = functools.partial(self.script().log_in, typed="wrong")
+        found = collections.Counter(together(guess, self.addresses * attempts_max))
+        self.assertEqual(found, {self.application.wrong_password_status: attempts_max, 429: attempts_max})
+
+    def assert_the_office_is_never_denied(self):
+        office, count = self.client_address(office_host), attempts_max + 2
+        script = self.script(office)
+        self.assertEqual(self.attempts(script, count), {self.application.wrong_password_status: count})
+        self.assertIn(script.log_in(self.addresses[0], password), redirects)
+        for address, status in ((office, 200), (next(self.sources), 429)):
+            self.assertEqual(self.nodes[0].check(client_ip=address, hits=requests_per_minute + 1).status, status)
+
+    def follow_the_page(self, front):
+        self.install(front)
+        self.assert_learning_denies_nobody()
+        self.enforce()
+        self.assert_visitors_get_no_429()
+        self.within_one_window(self.assert_a_guesser_is_stopped)
+        self.within_one_window(self.assert_parallel_guesses_are_stopped)
+        self.assert_the_office_is_never_denied()
+        for site in self.sites:  # the guessers have used up nobody else's attempts
+            for address in (site.public, site.direct):
+                self.assertIn(self.script().log_in(address, password), redirects)
+
+
+class BothWays:
+    def test_directly(self):
+        self.follow_the_page(NOTHING)
+
+    def test_behind_a_balancer(self):
+        self.follow_the_page(BALANCER)
+
+
+class Django(BothWays, Case):
+    application_class, gateway_names = applications.Django, ("haproxy", "traefik")
+
+
+class Gitea(BothWays, Case):
+    application_class, gateway_names = applications.Gitea, ("nginx", "caddy")
+
+
+class JupyterLab(Case):
+    """One way is enough, because a visit takes seconds of CPU time."""
+
+    application_class, gateway_names = applications.JupyterLab, ("caddy", "traefik")
+
+    def test_behind_a_balancer(self):
+        self.follow_the_page(BALANCER)
+
+
+class Commands(Case):
+    application_class, gateway_names = applications.Django, ("nginx", "caddy")
+
+    def show_top(self, guide):
+        # Shortly before its end, the minute could be over before `top` looks.
+        wait_until("a minute with time left", lambda: time.time() % 60 < 40)
+        self.assertIn(self.script("127.0.0.1").log_in(self.addresses[0], password), redirects)
+        guide.run("top", wait=True, varies=[r"[\d.]+ decisions/s"])
+
+    @repeat_if_window_ends(login_window_s)
+    def test_the_commands_of_the_page(self):
+        self.install(BALANCER)
+        places = {
+            "203.0.113.7": "127.0.0.1",  # commands connect from there
+            "https://shop.example/login": f"http://{self.addresses[0]}:{gateway_port}/admin/login/",
+            "path=/login": "path=/admin/login/",
+        }
+        with Transcript(self, "docs/website.md", stand_ins=places) as guide:
+            self.show_top(guide)
+            suggest = "starling suggest --rule per-address"
+            wait_until("the end of the minute", lambda: time.sleep(1) or "203.0.113.7" in guide.shell(suggest)[1], 90)
+            guide.run(suggest)
+            self.enforce()
+            said = guide.run("verify")
+            self.assertRegex(said, r"bypass +ok(?s:.*)The gateway enforces the limit of rules login, per-address")
+            self.assertEqual(guide.shell("starling doctor")[0], 0)
+
+    def test_the_second_step_counts_only_the_failures_of_a_form(self):
+        self.gateway_names = ("nginx", "nginx")
+        self.install(NOTHING)
+        self.enforce()
+        recipes = (tree / "docs/recipes.md").read_text(encoding="utf-8")
+        line = re.search(r"(?m)^\| an HTML form.*`(count_statuses.*)` \|", recipes)[1]
+        self.reload("admission: strict", f"{line}\n    admission: strict")
+        self.assertEqual(self.starling("config", "validate", self.rules(self.text)).stderr, "")
+
+        def check():
+            script, count = self.script(), attempts_max + 2
+            self.assertEqual(self.attempts(script, count, password), {302: count})
+            self.assertEqual(self.attempts(script, 2 * attempts_max), {200: attempts_max, 429: attempts_max})
+
+        self.within_one_window(check)
+
+
+if __name__ == "__main__":
+    need("website", "nginx", "haproxy", "caddy_current", "traefik", "gitea", "chromium", "chromedriver")
+    if not python_with("django", "jupyterlab"):
+        skip("expected Django and JupyterLab, found not both; run scripts/interop --install --only website")
+    if not nginx_module.can_build():
+        skip(nginx_module.missing)
+    main()
