@@ -28,6 +28,7 @@
 #include "cli/commands/verify.hpp"
 #include "cli/commands/version.hpp"
 #include "cli/syntax/command_line.hpp"
+#include "cli/terminal/standard_output.hpp"
 #include "config/settings.hpp"
 
 namespace starling::cli {
@@ -81,6 +82,7 @@ CLI::App* add_node_command(CLI::App& app, std::map<std::string, std::string>& fl
 }  // namespace
 
 int run_program(int argc, char** argv, RunNode run_node) {
+  occupy_standard_descriptors();
   CLI::App app(
       "Starling: a peer-to-peer rate limiter. The nodes of a cluster exchange their counts and enforce one "
       "limit together.",

@@ -3,8 +3,9 @@
 
 import json
 import re
+import subprocess
 
-from harness import main
+from harness import binary, main
 from harness.transcript import repeat_if_window_ends
 from test_billing import Case, later, plan, rules
 
@@ -27,6 +28,27 @@ class Blocks(Case):
             self.assertEqual(self.reason(customer="a"), "blocked")
             self.do("block remove customer=a --own --as oncall")
             self.assertIsNone(self.reason(customer="a"))
+
+    def extend(author, expires):
+            said = self.do(f"block add customer=a --as {author} --expires {expires} --extend jail")
+            (entry,) = json.loads(self.do("block list -o json"))["overrides"]
+            hours = round(int(self.asked.check(customer="a").headers["Retry-After"]) / 3600)
+            return entry["set_by"], hours, "stays" in said, "is not stored" in said
+
+        self.assertEqual(extend("jail-a", "2h"), ("jail-a", 2, False, False))
+        self.assertEqual(extend("jail-a", "1h"), ("jail-a", 2, True, False))
+        self.assertEqual(extend("jail-b", "1h"), ("jail-a", 2, True, False))
+        self.assertEqual(extend("jail-b", "3h"), ("jail-b", 3, False, False))
+        self.do("block add customer=a --as oncall --expires 2h", 1)
+        self.do("block add customer=a --as oncall --expires 4h")
+        self.assertEqual(extend("jail-b", "5h"), ("oncall", 4, True, True))
+        self.do("block add customer=a --extend jail", 2)
+        self.assertIn("extends", json.dumps(self.hook(block("a", expires="9h", extends="jail"))))
+
+    def test_a_command_works_with_standard_input_closed(self):
+        words = ["sh", "-c", '"$@" <&-', "sh", binary(), "block", "add", "customer=a", "--server", self.asked.address]
+        done = subprocess.run(words, capture_output=True, text=True, check=False)
+        self.assertEqual((done.returncode, done.stderr), (0, ""))
 
     def test_commands_name_a_wider_block_and_no_narrower_one(self):
         self.do("block add customer=192.0.2.0/24")

@@ -1,5 +1,6 @@
 #include "cli/terminal/standard_output.hpp"
 
+#include <fcntl.h>
 #include <fmt/format.h>
 #include <unistd.h>
 
@@ -16,6 +17,11 @@ bool put(std::string_view text) {
     return true;
   fmt::print(stderr, "starling: cannot write to standard output: {}\n", std::strerror(errno));
   return false;
+}
+
+void occupy_standard_descriptors() {
+  for (const int descriptor : {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO})
+    if (fcntl(descriptor, F_GETFD) == -1) open("/dev/null", descriptor == STDIN_FILENO ? O_WRONLY : O_RDONLY);
 }
 
 bool is_output_a_terminal() {
