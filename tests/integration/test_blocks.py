@@ -29,7 +29,8 @@ class Blocks(Case):
             self.do("block remove customer=a --own --as oncall")
             self.assertIsNone(self.reason(customer="a"))
 
-    def extend(author, expires):
+    def test_extend_replaces_only_an_earlier_block_of_such_an_author(self):
+        def extend(author, expires):
             said = self.do(f"block add customer=a --as {author} --expires {expires} --extend jail")
             (entry,) = json.loads(self.do("block list -o json"))["overrides"]
             hours = round(int(self.asked.check(customer="a").headers["Retry-After"]) / 3600)

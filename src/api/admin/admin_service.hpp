@@ -35,6 +35,8 @@ struct OverrideChange {
   /// on the rule (`override_change.hpp`).
   using Details = std::map<std::string, std::string>;
   std::map<std::size_t, Details> details = {};
+  /// If set, a temporary block replaces only one that ends earlier and whose author begins with this.
+  std::string extends = {};
 
   std::optional<WallTime> end(WallTime now) const { return expires_in ? now + *expires_in : expires_at; }
 };

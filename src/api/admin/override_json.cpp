@@ -105,6 +105,10 @@ tl::expected<OverrideChange, std::string> Reader::read(const JsonBody& document,
     fail("learning: expected true or false, found none");
   if (with_value && change_.what.kind != Kind::learning && change_.what.learning)
     fail(fmt::format("learning: expected none with kind {}; leave it out", name(change_.what.kind)));
+  const bool is_temporary_block =
+      with_value && change_.what.kind == Kind::blocking && change_.end(WallTime{});
+  if (!change_.extends.empty() && !is_temporary_block)
+    fail("extends: expected it only where a block with `expires` is set; leave it out");
   if (error_.empty()) error_ = with_value ? flaw_text(change_.what) : subject_flaw_text(change_.what);
   if (!error_.empty()) return tl::unexpected(std::move(error_));
   return std::move(change_);
@@ -137,6 +141,9 @@ void Reader::read_member(std::string_view key, const JsonBody& value) {
     read_expires(value);
   } else if (key == "set_by") {
     change_.set_by = read_text(key, value);
+  } else if (key == "extends" && !is_listed_) {
+    change_.extends = read_text(key, value);
+    if (change_.extends.empty()) expected(key, "the start of an author's name", value);
   } else {
     fail(fmt::format(
         "unknown key {}; expected one of: kind, rule, match, principal, limits, unlimited, learning, "

@@ -66,6 +66,14 @@ tl::expected<OverrideQuery, std::string> page_asked_for(std::span<const Entry> g
   return query;
 }
 
+/// The temporary block that stays instead of a change with `extends`, or null.
+const OverrideView* block_to_keep(const OverrideChange& change, const OverrideView& planned) {
+  if (change.extends.empty()) return nullptr;
+  for (const OverrideView& former : planned.replaced)
+    if (!former.set_by.starts_with(change.extends) || former.expires_at >= planned.expires_at) return &former;
+  return nullptr;
+}
+
 }  // namespace
 
 std::size_t OverridesApi::body_bytes_max(const http::RequestView& request) const {
@@ -148,6 +156,15 @@ void OverridesApi::set(const http::RequestView& request, http::Response& respons
   }
   const auto rules = service_.rules();
   const auto planned = complete_change(*change, service_, calendars_);
+  if (const OverrideView* kept = planned ? block_to_keep(*change, *planned) : nullptr) {
+    const std::vector<OverrideView> no_others;
+    Json document =
+        override_entry_document(*kept, OverrideReach(*rules, no_others, service_.gets_client_ip()));
+    document["result"] = "kept";
+    if (kept->expires_at < planned->expires_at)
+      add_notes(document, {"the new block is not stored, although it would last longer"});
+    return set_document(response, document);
+  }
   if (const std::string fault = planned ? shortened_block(*planned) : planned.error(); !fault.empty()) {
     response.set_message(400, fault);
     return;

@@ -110,6 +110,7 @@ Json learning_body(const OverrideFlags& flags, bool learning) {
 Json caller_body(std::string_view kind, const OverrideFlags& flags) {
   Json body = subject_body(kind, flags);
   add_end(body, flags);
+  if (!flags.extends.empty()) body["extends"] = flags.extends;
   return body;
 }
 

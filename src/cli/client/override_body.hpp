@@ -27,6 +27,7 @@ struct OverrideFlags {
   std::string time_zone = {};
   std::string burst = {};
   std::optional<std::uint64_t> at_once = {};
+  std::string extends = {};
 };
 
 /// "2000/10s" as `{"requests":2000,"per":"10s"}`, and with a unit as `{"amount":"50usd",...}`; nothing if it

@@ -48,6 +48,9 @@ int set(const OverrideCall& call, const Json& body) {
     return complain(
         fmt::format("{} answered without the override; is it the admin port of a node?", call.asking.server));
   const int shown = show(call.asking, *entry, [&](const Json& document) {
+    if (text_of(document, "result") == "kept")
+      return fmt::format("{}\nthat block of {} stays\n", what_holds(document, ""),
+                         text_of(document, "set_by"));
     return what_holds(document, call.flags.expires) + "\n" + what_was_before(document);
   });
   const std::string note = text_of(*entry, "note", "");
@@ -205,6 +208,18 @@ void add_expires(CLI::App* command, const Flags& call) {
           "Expires after a time such as 1h, or when a date such as 2027-01-17 begins in UTC [default: never]")
       ->type_name("DURATION|DATE")
       ->check(expecting(wrong_expires));
+}
+
+void add_extend(CLI::App* command, const Flags& call) {
+  command
+      ->add_option("--extend", call->flags.extends,
+                   "Replace only a block that ends earlier and whose author begins with this; succeed if "
+                   "another one stays")
+      ->type_name("PREFIX")
+      ->needs("--expires")
+      ->check(expecting([](const std::string& text) {
+        return std::string(text.empty() ? "expected the start of an author's name, found nothing" : "");
+      }));
 }
 
 std::string twice(const std::vector<std::string>& match) {
@@ -416,6 +431,7 @@ void add_callers(CLI::App& app, int& exit_code, const char* name, const char* he
     add_match(command, call,
               "Instead of a principal: callers whose requests have this value, such as tier=free");
     if (adding) add_expires(command, call);
+    if (adding && std::string_view(kind) == "blocking") add_extend(command, call);
     if (!adding && std::string_view(kind) == "blocking")
       command->add_flag("--own", call->is_only_own,
                         "Remove only a block that --as has set, and succeed if there is none");
