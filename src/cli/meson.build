@@ -7,6 +7,13 @@ cli_rows_lib = static_library('starling_cli_rows',
   'views/usage_rows.cpp',
   'views/usage_view.cpp',
   dependencies: [base_dep, json_dep, yaml_cpp_dep], override_options: whole_folder)
+cli_lists_lib = static_library('starling_cli_lists',
+  'lists/address_list.cpp',
+  'lists/address_set.cpp',
+  'lists/list_entry.cpp',
+  'lists/list_header.cpp',
+  'lists/list_json.cpp',
+  dependencies: [admin_dep, json_dep], override_options: whole_folder)
 cli_lib = static_library('starling_cli',
   'client/asking.cpp',
   'client/caller_words.cpp',
@@ -18,6 +25,7 @@ cli_lib = static_library('starling_cli',
   'client/server_url.cpp',
   'client/whoami.cpp',
   'commands/bans.cpp',
+  'commands/block_load.cpp',
   'commands/chaos.cpp',
   'commands/check.cpp',
   'commands/completion.cpp',
@@ -75,4 +83,4 @@ cli_lib = static_library('starling_cli',
   'views/load_report.cpp',
   'views/views.cpp',
   dependencies: [admin_dep, import_dep, sim_dep, cli11_dep, json_dep, yaml_cpp_dep], override_options: lightly_optimised)
-cli_dep = declare_dependency(link_with: [cli_rows_lib, cli_lib], dependencies: [admin_dep, import_dep, sim_dep, cli11_dep, json_dep])
+cli_dep = declare_dependency(link_with: [cli_rows_lib, cli_lists_lib, cli_lib], dependencies: [admin_dep, import_dep, sim_dep, cli11_dep, json_dep])

@@ -16,6 +16,7 @@ fuzz_targets = {
   'xds': xds_dep,
   'dns': node_dep,
   'overrides': cli_dep,
+  'address_list': cli_dep,
   'usage_query': admin_dep,
   'rls_json': check_dep,
   'rls_message': grpc_dep,

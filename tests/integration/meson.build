@@ -15,6 +15,7 @@ foreach theme : [
   'restart',
   'billing',
   'blocks',
+  'lists',
   'on_call',
   'records',
   'starts',

@@ -40,6 +40,8 @@ class OverrideLoader {
 
   /// Call before the file is read, which may be an export that is piped in.
   Outcome begin();
+  /// Lets a sync delete the author's blocks of all rules even if the file has no such block.
+  void include_blocks() { groups_.try_emplace(R"({"kind":"blocking","rule":""})", 0); }
   /// Takes the JSON of each entry, without tabs and line ends. The error may have several lines, and says
   /// whether anything has changed.
   Outcome load(std::span<const std::string_view> file, LoadReport& report);

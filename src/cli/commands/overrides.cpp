@@ -15,6 +15,7 @@
 #include "cli/client/override_body.hpp"
 #include "cli/client/override_pages.hpp"
 #include "cli/client/whoami.hpp"
+#include "cli/commands/block_load.hpp"
 #include "cli/commands/override_load.hpp"
 #include "cli/commands/rules.hpp"
 #include "cli/terminal/standard_output.hpp"
@@ -459,6 +460,7 @@ void add_callers(CLI::App& app, int& exit_code, const char* name, const char* he
     take_caller(*listing);
     exit_code = list(*listing);
   });
+  if (std::string_view(kind) == "blocking") add_block_load(*parent, exit_code);
 }
 
 }  // namespace
@@ -469,7 +471,7 @@ void add_runtime(CLI::App& app, int& exit_code) {
   add_callers(app, exit_code, "enforce", "Callers that are denied even in learning mode: add, remove, list",
               "enforcing");
   add_callers(app, exit_code, "ignore", "Callers that are never denied: add, remove, list", "ignoring");
-  add_callers(app, exit_code, "block", "Callers that are always denied: add, remove, list", "blocking");
+  add_callers(app, exit_code, "block", "Callers that are always denied: add, remove, list, load", "blocking");
 }
 
 }  // namespace starling::cli

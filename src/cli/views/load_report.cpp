@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <array>
+#include <utility>
 
 #include "admin/load_steps.hpp"
 #include "cli/client/asking.hpp"
@@ -16,6 +17,11 @@ constexpr std::size_t load_rows_max = 20;
 constexpr std::array listed_results{"added", "changed", "deleted", "kept"};
 
 }  // namespace
+
+void LoadReport::set_introduction(std::string lines, Json members) {
+  first_lines_ = std::move(lines);
+  first_members_ = std::move(members);
+}
 
 bool LoadReport::wants(const std::string& result) {
   return format_ != Format::table || counts_[result] < load_rows_max;
@@ -44,7 +50,8 @@ void LoadReport::add(std::string_view row) {
 
 void LoadReport::write(PieceWriter& out) {
   if (format_ == Format::table || format_ == Format::wide) return write_table(out);
-  Json head = {{"dry_run", is_dry_run_}};
+  Json head = first_members_;
+  head["dry_run"] = is_dry_run_;
   for (const char* result : {"added", "changed", "deleted", "unchanged", "kept"})
     head[result] = counts_[result];
   if (counts_["not_reached"] > 0) head["not_reached"] = counts_["not_reached"];
@@ -52,6 +59,7 @@ void LoadReport::write(PieceWriter& out) {
 }
 
 void LoadReport::write_table(PieceWriter& out) {
+  out.add(first_lines_);
   const std::vector<std::string> header{"CHANGE", "RULE", "WHO", "WAS", "NOW"};
   TableLayout layout;
   layout.measure(header);

@@ -1,4 +1,4 @@
-/// Collects what `starling override load` has changed, and prints it.
+/// Collects what `starling override load` or `block load` has changed, and prints it.
 #pragma once
 
 #include <map>
@@ -13,6 +13,8 @@ class LoadReport {
  public:
   LoadReport(Format format, bool is_dry_run) : format_(format), is_dry_run_(is_dry_run) {}
 
+  /// What comes first: lines before a table, or members of a document.
+  void set_introduction(std::string lines, Json members);
   /// The results of which it needs more documents.
   Json wanted_details();
   /// A row of the step `set` (`admin/load_steps.hpp`).
@@ -30,6 +32,8 @@ class LoadReport {
 
   Format format_;
   bool is_dry_run_;
+  std::string first_lines_;
+  Json first_members_ = Json::object();
   std::map<std::string, std::size_t> counts_;  // by result
   std::vector<std::string> changes_;           // as JSON text
   std::map<std::string, Warning> warnings_;

@@ -1,0 +1,42 @@
+/// The header of an address list that is a table, and the column of the addresses.
+///
+/// A header adds no block, so it must not be a mistyped entry or a server's error message. It therefore names
+/// addresses, or is several plain words with separators. The first row shows which column has the addresses,
+/// whatever the language of the header.
+#pragma once
+
+#include <cstddef>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "cli/lists/list_entry.hpp"
+
+namespace starling::cli {
+
+class ListHeader {
+ public:
+  /// Nothing if the line is no header.
+  static std::optional<ListHeader> read(std::string_view line);
+
+  /// True if a column has a usual name, such as `ip`. Only then is it a header without rows below it.
+  bool is_certain() const;
+  /// True for a row that begins with a semicolon, as a comment does.
+  bool has_empty_first_cell(std::string_view line) const;
+  /// Error: what was expected.
+  tl::expected<AddressRange, std::string> read_row(std::string_view line);
+
+ private:
+  /// Takes the first column with an address, and prefers one whose name says so.
+  void find_columns(std::string_view row);
+
+  char separator_ = ' ';
+  std::vector<std::string> names_;     // in lower case
+  std::optional<std::size_t> column_;  // of the addresses
+  // A second column may complete the entry.
+  NextColumn second_ = NextColumn::other;
+  std::size_t second_column_ = 0;
+};
+
+}  // namespace starling::cli

@@ -1,0 +1,78 @@
+#include "cli/lists/list_json.hpp"
+
+#include <algorithm>
+#include <array>
+
+#include "admin/json_body.hpp"
+#include "admin/json_values.hpp"
+#include "base/letter_case.hpp"
+
+namespace starling::cli {
+namespace {
+
+constexpr std::array<std::string_view, 9> json_address_keys{
+    "cidr", "ip", "ipAddress", "ip_address", "address", "network", "subnet", "prefix", "range"};
+/// Beside an address, these change what it means.
+constexpr std::array<std::string_view, 6> json_refused_keys{"error",   "errors",        "mask",
+                                                            "netmask", "prefix_length", "prefixlen"};
+
+/// Of a valid JSON string.
+std::string json_string_text(std::string_view quoted) {
+  if (quoted.find('\\') == std::string_view::npos) return std::string(quoted.substr(1, quoted.size() - 2));
+  return admin::JsonBody::parse(quoted).get<std::string>();
+}
+
+struct ListObject {
+  std::string_view address;
+  std::string_view data;  ///< the list of entries
+  bool is_metadata = false;
+  bool is_unclear = false;
+};
+
+ListObject read_list_object(std::string_view object) {
+  ListObject found;
+  admin::JsonValues members = admin::JsonValues::inside(object);
+  for (std::string_view quoted = members.next(); !quoted.empty(); quoted = members.next()) {
+    const std::string_view key = quoted.substr(1, quoted.size() - 2);
+    const std::string_view value = members.next();
+    const auto is_key = [&](std::string_view known) { return same_word(key, known); };
+    const bool is_address = std::ranges::any_of(json_address_keys, is_key);
+    const bool is_data = key == "data" && value.starts_with('[');
+    const bool is_second = (is_address || is_data) && !(found.address.empty() && found.data.empty());
+
+    if (is_second || std::ranges::any_of(json_refused_keys, is_key)) found.is_unclear = true;
+    if (is_address) found.address = value;
+    if (is_data) found.data = value;
+    if (key == "type" && value == R"("metadata")") found.is_metadata = true;
+  }
+  return found;
+}
+
+ListOutcome read_json_item(std::string_view item, const TakeJsonEntry& take) {
+  if (item.starts_with('"')) return take(json_string_text(item), item);
+
+  const ListObject object = item.starts_with('{') ? read_list_object(item) : ListObject();
+  if (!object.is_unclear && object.address.starts_with('"'))
+    return take(json_string_text(object.address), item);
+  if (object.is_metadata && object.address.empty() && object.data.empty()) return {};
+  return tl::unexpected(
+      ListFault{R"(JSON with one address or network, such as {"cidr":"192.0.2.0/24"})", item});
+}
+
+}  // namespace
+
+ListOutcome read_list_json(std::string_view value, const TakeJsonEntry& take) {
+  if (!admin::is_valid_json(value)) return tl::unexpected(ListFault{"valid and complete JSON", value});
+
+  if (value.starts_with('{')) {
+    const ListObject object = read_list_object(value);
+    if (object.data.empty() || object.is_unclear) return read_json_item(value, take);
+    value = object.data;
+  }
+  admin::JsonValues items = admin::JsonValues::inside(value);
+  for (std::string_view item = items.next(); !item.empty(); item = items.next())
+    if (auto read = read_json_item(item, take); !read) return read;
+  return {};
+}
+
+}  // namespace starling::cli
