@@ -63,6 +63,9 @@ class Guides(GuideCase):
             node.hit(60, user="alice")
             guide.run_remaining(columns=["ENDS IN"])
         with Transcript(self, "docs/blocks.md") as guide:
+            for words in ("printf", "echo 192", "--dry-run", "<html>"):
+                guide.run(words)
+            guide.run("block load", code=1)
             guide.run_remaining()
         with Transcript(self, "docs/overrides.md", "Load many overrides") as guide:
             self.rules(guide.block("yaml", "overrides:"), "overrides.yaml")
