@@ -21,6 +21,7 @@ from bench import (
     gateways,
     idle,
     latency,
+    lists,
     memory,
     million,
     overrides,
@@ -35,12 +36,12 @@ from bench.processes import BenchError, need
 
 modules = {"core": core, "frontends": front_step, "memory": memory, "latency": latency, "idle": idle, "swarm": swarm, "stalls": stalls, "tls": tls,
            "gateways": gateways, "rivals": rivals, "strict": strict, "cluster": cluster, "parallel": parallel, "million": million,
-           "overrides": overrides}
+           "overrides": overrides, "lists": lists}
 # The programs that each step needs from scripts/build; `core` builds more.
 node, load = "src/app/starling", "tests/load/starling-load"
 built = {"core": (), "frontends": (node, load, "tests/bench/bare_http", "tests/bench/bare_grpc"), "memory": (node,), "latency": (node, load, "tests/bench/count_delay"), "idle": (node,), "swarm": (node,), "stalls": (node, load), "tls": (node,),
          "gateways": (node,), "rivals": (node, load), "strict": (node, load), "cluster": (node, load), "parallel": (node,), "million": (),
-         "overrides": (node,)}
+         "overrides": (node,), "lists": (node,)}
 plotter = pathlib.Path(__file__).resolve().parent / "plot.py"
 
 
