@@ -22,6 +22,7 @@ no_entries = """<html> | Too many requests | Your IP 10.1.0.1 is blocked | host.
 10.1.0.1 through 10.1.0.9 | 10.1.0.1,10.9.0.1 | 10.1.0.1 ; 10.9.0.1
 10.0.0.0/8, 172.16.0.0/12 | 10.1.0.0 10.1.0.1 10.9.0.1
 {"cidr":"10.1.0.0/16" | {"asn":64496} | {"ip":"10.1.0.0","prefix":16}
+{"ip":"10.1.0.0","prefixLength":16} | {"ip":"10.1.0.0","subnet_mask":16} | {"ip":"10.1.0.0","end":"10.1.0.9"}
 {"errors":[{"status":429}]} | {"error":"limit","ip":"10.1.0.1"}"""
 
 
@@ -151,6 +152,10 @@ class Lists(Case):
         for text in ("", "\n", "\ufeff", "Your IP is blocked", "Network error\n", "Sorry, try again later\n"):
             self.assertIn("list.txt: line 1: expected", self.load_list(text, code=1), text)
         self.assertIn("line 3: expected an address in column 2", self.load_list("n,ip,m\n1,::2,3\n1,,::3", code=1))
+        for text in ("start,count\n10.1.0.0,256", "Network,Length\n10.1.0.0,24"):
+            self.assertIn("line 2: expected a column `end`", self.load_list(text, code=1))
+        for text in ("ticket,ip\n#12,::2", "ticket,ip\n; 12,::2"):
+            self.assertIn("line 2: expected a row that does not begin", self.load_list(text, code=1))
         self.assertIn("own.txt: line 1", self.load_list("::2", f"--except {self.rules('10.1/16', 'own.txt')}", 1))
         self.assertIn("missing.txt", self.load_list("::2", "--except missing.txt", 1))
         self.assertIn("in the future", self.load_list("::2", "--expires 2020-01-01", 2))
@@ -160,6 +165,10 @@ class Lists(Case):
     def test_a_header_tells_what_the_columns_mean(self):
         for text, right in {
             "network,prefix\n192.0.2.0,24": "192.0.2.0/24",
+            "Network,Mask bits\n192.0.2.0,23": "192.0.2.0/23",
+            "Network,Netmask (CIDR)\n192.0.2.0,27": "192.0.2.0/27",
+            "ip,prefix_count\n192.0.2.4,24": "192.0.2.4",
+            "ticket,ip\n# an old one\n12,192.0.2.3": "192.0.2.3",
             "sep=;\nIP;Subnet mask\n192.0.2.0;255.255.255.128": "192.0.2.0/25",
             "end_ip,name,start_ip\n192.0.2.7,a,192.0.2.0": "192.0.2.0/29",
             "mask,name,network\n/26,a,192.0.2.0": "192.0.2.0/26",

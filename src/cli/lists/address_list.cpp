@@ -135,7 +135,13 @@ ListOutcome AddressListReader::read_json() {
 
 ListOutcome AddressListReader::read_line(std::string_view line) {
   const std::string_view text = trimmed(line);
-  if (is_blank_or_comment(text) && !(header_ && header_->has_empty_first_cell(text))) return {};
+  if (is_blank_or_comment(text)) {
+    if (!header_ || !header_->has_address_in_later_cell(text)) return {};
+    // A semicolon ends an empty first cell. But "#12" may be a ticket, or begin a row that is commented out.
+    if (!header_->has_empty_first_cell(text))
+      return tl::unexpected(ListFault{
+          "a row that does not begin like a comment, or a comment without an address in a column", text});
+  }
 
   if (has_open_quote(text)) return tl::unexpected(ListFault{"quotes that end in the same line", text});
   if (header_) return add(header_->read_row(line), text);

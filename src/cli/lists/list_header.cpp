@@ -13,8 +13,6 @@ namespace starling::cli {
 namespace {
 
 constexpr std::size_t header_bytes_max = 4096;
-constexpr std::array<std::string_view, 8> prefix_length_names{
-    "prefix", "prefixlen", "prefixlength", "bits", "cidr", "mask", "netmask", "subnetmask"};
 
 /// Removes the first cell from `row`, and returns it without its quotes.
 std::string_view take_cell(std::string_view& row, char separator) {
@@ -67,11 +65,9 @@ struct NamedCell {
            has_word_of(name, {"end", "endaddress", "last", "lastaddress", "to", "stop"});
   }
   bool has_prefix_length() const {
-    std::string letters = name;
-    std::erase_if(letters, [](char c) { return c == ' ' || c == '_' || c == '-'; });
     const bool is_number =
         word.find_first_not_of("0123456789.", word.starts_with('/') ? 1 : 0) == std::string_view::npos;
-    return is_number && std::ranges::count(prefix_length_names, letters) > 0;
+    return is_number && names_prefix_length(name);
   }
 };
 
@@ -81,6 +77,28 @@ std::string_view from_column(std::string_view row, char separator, std::size_t c
 }
 
 }  // namespace
+
+bool names_prefix_length(std::string_view name) {
+  std::string letters = lower_case(name);
+  std::erase_if(letters, [](char c) { return c < 'a' || c > 'z'; });
+  std::string_view rest = letters;
+  const auto take_one_of = [&](std::initializer_list<std::string_view> words) {
+    const auto* word =
+        std::ranges::find_if(words, [&](std::string_view each) { return rest.starts_with(each); });
+    if (word != words.end()) rest.remove_prefix(word->size());
+    return word != words.end();
+  };
+
+  // Every word must fit, because a `prefix_count` taken for a length would block strangers.
+  bool is_named = false;
+  while (!rest.empty()) {
+    if (take_one_of({"prefix", "pfx", "cidr", "mask", "subnet", "bits"}))
+      is_named = true;
+    else if (!take_one_of({"network", "net", "ip", "length", "len", "suffix"}))
+      return false;
+  }
+  return is_named;
+}
 
 std::optional<ListHeader> ListHeader::read(std::string_view line) {
   const auto is_foreign = [](char c) {
@@ -113,9 +131,9 @@ bool ListHeader::is_certain() const {
   return std::ranges::all_of(names_, is_label);
 }
 
-bool ListHeader::has_empty_first_cell(std::string_view line) const {
-  if (separator_ != ';' || !line.starts_with(';') || column_ == 0 || names_addresses(names_.front()))
-    return false;
+bool ListHeader::has_address_in_later_cell(std::string_view line) const {
+  if (separator_ == ' ' || column_ == 0 || names_addresses(names_.front())) return false;
+  take_cell(line, separator_);
   while (!line.empty())
     if (std::string_view cell = take_cell(line, separator_); resembles_address(take_list_word(cell)))
       return true;
@@ -129,6 +147,8 @@ tl::expected<AddressRange, std::string> ListHeader::read_row(std::string_view li
   const std::string_view cell = take_cell(cells, separator_);
   // Without this, an empty cell would be read as the next one.
   if (cell.empty()) return tl::unexpected(fmt::format("an address in column {}", column_.value_or(0) + 1));
+  if (lacks_extent_ && resembles_address(cell) && cell.find_first_of("/-") == std::string_view::npos)
+    return tl::unexpected<std::string>("a column `end` or `prefix` beside the start of a range or network");
   if (second_ == NextColumn::other) return read_list_entry(rest);
 
   cells = from_column(line, separator_, second_column_);
@@ -158,7 +178,17 @@ void ListHeader::find_columns(std::string_view row) {
   if (const auto length = column_that(&NamedCell::has_prefix_length); length && length != column_) {
     second_ = NextColumn::prefix_length;
     second_column_ = *length;
+    return;
   }
+
+  // A size may be a number of bits, of addresses or of reports.
+  const auto is_size = [](const std::string& name) {
+    return name == "length" || name == "len" || name == "size" || name == "count";
+  };
+  const std::string_view name = column_ ? std::string_view(names_[*column_]) : "";
+  const bool is_network = has_word_of(name, {"network", "subnet", "net", "netblock"});
+  lacks_extent_ = has_word_of(name, {"start", "startaddress", "begin"}) ||
+                  (is_network && std::ranges::any_of(names_, is_size));
 }
 
 }  // namespace starling::cli

@@ -15,6 +15,9 @@
 
 namespace starling::cli {
 
+/// True for `prefix`, `Mask bits`, `subnet_mask` and the like.
+bool names_prefix_length(std::string_view name);
+
 class ListHeader {
  public:
   /// Nothing if the line is no header.
@@ -22,8 +25,9 @@ class ListHeader {
 
   /// True if a column has a usual name, such as `ip`. Only then is it a header without rows below it.
   bool is_certain() const;
-  /// True for a row that begins with a semicolon, as a comment does.
-  bool has_empty_first_cell(std::string_view line) const;
+  /// True for a line that may be a row, although it begins as a comment does.
+  bool has_address_in_later_cell(std::string_view line) const;
+  bool has_empty_first_cell(std::string_view line) const { return line.starts_with(separator_); }
   /// Error: what was expected.
   tl::expected<AddressRange, std::string> read_row(std::string_view line);
 
@@ -37,6 +41,7 @@ class ListHeader {
   // A second column may complete the entry.
   NextColumn second_ = NextColumn::other;
   std::size_t second_column_ = 0;
+  bool lacks_extent_ = false;  // a single address begins a range or network of an unknown size
 };
 
 }  // namespace starling::cli

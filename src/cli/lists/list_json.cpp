@@ -6,6 +6,7 @@
 #include "admin/json_body.hpp"
 #include "admin/json_values.hpp"
 #include "base/letter_case.hpp"
+#include "cli/lists/list_header.hpp"
 
 namespace starling::cli {
 namespace {
@@ -13,8 +14,8 @@ namespace {
 constexpr std::array<std::string_view, 9> json_address_keys{
     "cidr", "ip", "ipAddress", "ip_address", "address", "network", "subnet", "prefix", "range"};
 /// Beside an address, these change what it means.
-constexpr std::array<std::string_view, 6> json_refused_keys{"error",   "errors",        "mask",
-                                                            "netmask", "prefix_length", "prefixlen"};
+constexpr std::array<std::string_view, 7> json_refused_keys{"error", "errors",  "end",   "end_ip",
+                                                            "endIp", "last_ip", "lastIp"};
 
 /// Of a valid JSON string.
 std::string json_string_text(std::string_view quoted) {
@@ -27,6 +28,7 @@ struct ListObject {
   std::string_view data;  ///< the list of entries
   bool is_metadata = false;
   bool is_unclear = false;
+  bool has_length = false;  ///< of a prefix, beside the address
 };
 
 ListObject read_list_object(std::string_view object) {
@@ -39,12 +41,14 @@ ListObject read_list_object(std::string_view object) {
     const bool is_address = std::ranges::any_of(json_address_keys, is_key);
     const bool is_data = key == "data" && value.starts_with('[');
     const bool is_second = (is_address || is_data) && !(found.address.empty() && found.data.empty());
+    found.has_length = found.has_length || (!is_address && names_prefix_length(key));
 
     if (is_second || std::ranges::any_of(json_refused_keys, is_key)) found.is_unclear = true;
     if (is_address) found.address = value;
     if (is_data) found.data = value;
     if (key == "type" && value == R"("metadata")") found.is_metadata = true;
   }
+  if (found.has_length && found.address.find('/') == std::string_view::npos) found.is_unclear = true;
   return found;
 }
 
