@@ -18,7 +18,7 @@
 #include "config/config_source.hpp"
 #include "config/settings.hpp"
 #include "io/loop.hpp"
-#include "rules_file/hidden_limits.hpp"
+#include "rules/hidden_limits.hpp"
 
 namespace starling::cli {
 namespace {

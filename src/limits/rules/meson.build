@@ -2,6 +2,7 @@ rules_sources = files(
   'block_list.cpp',
   'caller_lists.cpp',
   'duration_text.cpp',
+  'hidden_limits.cpp',
   'match_index.cpp',
   'matcher.cpp',
   'matching.cpp',

@@ -1,6 +1,7 @@
 unit_sources = files(
   'caller_lists_test.cpp',
   'duration_text_test.cpp',
+  'hidden_limits_test.cpp',
   'match_index_test.cpp',
   'matcher_test.cpp',
   'matching_test.cpp',

@@ -5,7 +5,6 @@ unit_sources = files(
   'config_file_merge_test.cpp',
   'config_file_rule_test.cpp',
   'config_file_test.cpp',
-  'hidden_limits_test.cpp',
   'limits_reader_test.cpp',
   'config_file_text_test.cpp',
   'pattern_advice_test.cpp',

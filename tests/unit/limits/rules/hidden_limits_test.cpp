@@ -1,6 +1,12 @@
-#include "rules_file/hidden_limits.hpp"
+#include "rules/hidden_limits.hpp"
 
-#include "config_texts.hpp"
+#include <doctest/doctest.h>
+#include <fmt/format.h>
+
+#include <string>
+#include <vector>
+
+#include "rules_file/config_file.hpp"
 
 using namespace starling;
 
@@ -33,13 +39,13 @@ bool is_office_hidden(const OfficeAndAll& file) {
                   "- {{name: all, match: {{{}}}, limits: [{{requests: 200, per: 1h}}], {}}}\n{}",
                   file.office_match, file.office_limit, file.office_keys, file.all_match, file.all_keys,
                   file.further_lines));
-  if (!found.empty()) check_lines(found, {"office 5000 all 200"});
+  if (!found.empty()) CHECK(found == std::vector<std::string>{"office 5000 all 200"});
   return !found.empty();
 }
 
 }  // namespace
 
-TEST_SUITE("rules_file.hidden_limits") {
+TEST_SUITE("rules.hidden_limits") {
   TEST_CASE("a higher limit for a network, one caller or one path is hidden by the wider rule") {
     CHECK(is_office_hidden({}));
     CHECK(is_office_hidden({.office_match = "ip: 192.0.2.7"}));

@@ -1,4 +1,4 @@
-#include "rules_file/hidden_limits.hpp"
+#include "rules/hidden_limits.hpp"
 
 #include <algorithm>
 #include <optional>
