@@ -277,7 +277,8 @@ Verification::Step Verification::check_reported() {
             fmt::format(
                 "The gateway did not report the end of the call under {}. Add the report from its file in "
                 "/usr/share/starling/scripts/gateways. "
-                "A report by a log also needs the node's --report-port.",
+                "A report by a log also needs the node's --report-port. Caddy and Traefik cannot report, so "
+                "behind them remove `count_statuses` and `at_once` from the rule.",
                 rules)};
   if (const std::string rules = rules_where(limits, lacks_status); !rules.empty())
     return {"failed", "no_status",

@@ -29,7 +29,8 @@ void advise_on_forwarded(const NodeStatus& status, AdviceList& out) {
          .quiet_for = too_few.quiet_for,
          .over_after = AdviceList::over_later,
          .fact = fmt::format("{} check(s) {} had fewer addresses in X-Forwarded-For than --trusted-hops. "
-                             "`client_ip` is then the gateway's address, so these clients share one limit.",
+                             "`client_ip` may then be the address of the gateway or its load balancer, so "
+                             "these clients share one limit.",
                              too_few.recent, lately),
          .remedy = "Let the gateway send that header, and set --trusted-hops as its file says. Behind a load "
                    "balancer, also "
