@@ -20,12 +20,13 @@ class Case(GatewayCase):
     gateway_name = None
     sends_host = True
 
-    def start(self, front, edits=()):
+    def start(self, front, edits=(), path="/login"):
         host = "host: shop.example, " * self.sends_host
         rules = f"""
             rules:
               - name: login
-                match: {{{host}method: POST, path: /login, client_ip: "*"}}
+                match: {{{host}method: POST, path: "{path}", client_ip: "*"}}
+                by: [client_ip]
                 limits: [{{requests: {limit}, per: {long_window()[0]}}}]
             settings: {{attributes: "client_ip,host,method,path", {trusted_hops(front)}}}"""
         self.asked = self.node(1, config=self.rules(rules), max_counters="10000", spoe_port="8082").wait_ready()
@@ -87,6 +88,20 @@ class Balanced:
             with contextlib.suppress(ConnectionError):
                 direct.recv(1)
         self.assertEqual(self.backend().requests_count(), served_count)
+
+    def test_dots_in_the_path_give_no_further_attempt(self):
+        self.start(NOTHING, path="/login*")
+
+        def send(method, target):
+            with Client(self.site.public, gateway_port, self.client_address(1)) as connection:
+                return connection.send(method, target, "", {"Host": "shop.example"})
+
+        self.assertEqual([send("POST", "/login/a").status for _ in range(limit + 1)], [200] * limit + [429])
+        for ending in ("..", "../", "..?a", "%2e%2E/x", ".%2e/x", "a/..%2f../x", "a%2f..%2f.."):
+            answer = send("POST", f"/login/{ending}")
+            if answer.status not in (400, 404, 429):
+                self.assertNotRegex(answer.json()["target"], "^/login", ending)
+        self.assertEqual(send("GET", "/a..b/..c?next=/../").status, 200)
 
     def test_the_application_loses_only_the_headers_that_the_page_names(self):
         self.start(BALANCER)

@@ -114,6 +114,7 @@ class Proxies:
         if self._front == TCP_BALANCER:
             edits["admin off"] = "admin off\n" + self._local(printed("load-balancers", TCP_BALANCER, "caddyfile"))
         edits |= {
+            "\tlog\n": "\tlog\n" + printed("website", connecting, "caddyfile"),
             "bind 127.0.0.1": f"bind {listen}",
             "127.0.0.1:8079": f"{listen}:8079",
             "tcp4/127.0.0.1": f"tcp4/{listen}",
@@ -126,6 +127,7 @@ class Proxies:
 
     def traefik(self, node, listen, scratch, edits, file="traefik/dynamic.yaml"):
         flags = flags_at_the_top(file, listen)
+        edits["PathPrefix(`/`)"] = "PathPrefix(`/`) " + printed("website", connecting, "text").strip()
         if self._front != NOTHING:
             code = code_in_row(TCP_BALANCER if self._front == TCP_BALANCER else BALANCER, "Traefik")
             flags += [self._local(each) for each in code if each.startswith("--")]
