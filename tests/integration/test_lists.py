@@ -200,7 +200,7 @@ class Lists(Case):
         self.assertNotIn("private", self.load_list("10.0.0.0/9\n", f"--except {own}"))
 
     def test_a_key_and_an_expiry_reach_the_blocks(self):
-        self.load_list("0.0.0.0/0\n", "--key customer --expires 1h --allow-all")
+        self.load_list("0.0.0.0/0\n", "--by customer --expires 1h --allow-all")
         self.assertIn(int(self.asked.check(customer="192.0.2.1").headers["Retry-After"]), range(3000, 3602))
         self.assertIsNone(self.reason(client_ip="192.0.2.1"))
 

@@ -200,7 +200,7 @@ void add_block_load(CLI::App& parent, int& exit_code) {
           "Expires after a time such as 1h, or when a date such as 2027-01-17 begins in UTC [default: never]")
       ->type_name("DURATION|DATE")
       ->check(expecting(wrong_list_expires));
-  command->add_option("--key", call->key, "The key that has the client's address [default: client_ip]")
+  command->add_option("--by", call->key, "The key that has the client's address [default: client_ip]")
       ->type_name("KEY")
       ->check(expecting(wrong_if_empty));
   command->add_flag("--dry-run", call->is_dry_run, "Only show what would change");
