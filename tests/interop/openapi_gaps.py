@@ -36,6 +36,9 @@ refusals = [
     r"(enforcing|ignoring|blocking): expected a principal or a match",
     r"learning: expected (a rule, or none|none with kind|true or false, found none)",
     r"limits: (a limit: expected one amount|expected (at least one limit|limits or unlimited|none with kind|the callers as a match))",
+    r"extends: expected it only where a block with `expires` is set",
+    # A batch has no `extends`. A schema of its own would rename the type in generated clients.
+    r'unknown key "extends"',
     # A text has a grammar, or a range that depends on its unit.
     r"starling-limit: ",
     r"vendor_\w+: expected one REMAINING/LIMIT",
