@@ -16,10 +16,34 @@
 namespace starling {
 namespace {
 
+/// The period that was computed last. A scan of the counters asks for the same one for each caller.
+/// Start and length share one word, so that no thread can read half of another thread's period.
+class LastPeriod {
+ public:
+  PeriodSpan get() const {
+    const std::uint64_t word = word_.load(std::memory_order_relaxed);
+    const std::uint64_t start_s = word >> length_bits;
+    return {.start_s = start_s, .end_s = start_s + (word & length_s_max)};
+  }
+  void set(PeriodSpan span) {
+    const std::uint64_t length_s = span.end_s - span.start_s;
+    const bool fits = length_s <= length_s_max && span.start_s >> (64 - length_bits) == 0;
+    if (fits) word_.store(span.start_s << length_bits | length_s, std::memory_order_relaxed);
+  }
+
+ private:
+  static constexpr unsigned length_bits = 25;  // for a year
+  static constexpr std::uint64_t length_s_max = (std::uint64_t{1} << length_bits) - 1;
+
+  std::atomic<std::uint64_t> word_ = 0;
+};
+
 struct KnownCalendar {
   Calendar calendar;
   absl::TimeZone zone;
 };
+
+std::array<LastPeriod, calendars_max> last_periods;
 
 /// Each place is filled once and never changed, so no thread needs a lock.
 std::array<std::atomic<const KnownCalendar*>, calendars_max> known_calendars;
@@ -96,13 +120,18 @@ const Calendar& calendar_of(CalendarId id) {
 PeriodSpan period_at(CalendarId id, WallTime wall) {
   const auto& [calendar, zone] = known(id);
   const std::uint64_t now_s = ms_since_epoch(wall) / 1000;
+  LastPeriod& last = last_periods[id - 1];
+  if (const PeriodSpan span = last.get(); span.contains(now_s)) return span;
+
   const absl::CivilDay today =
       absl::ToCivilDay(absl::FromUnixSeconds(static_cast<std::int64_t>(now_s)), zone);
   // The period that begins in the same week, month or year may still be in the future.
   int index = 1;
   while (index > -2 && begin_s(first_day(calendar, today, index), zone) > now_s) --index;
-  return {.start_s = begin_s(first_day(calendar, today, index), zone),
-          .end_s = begin_s(first_day(calendar, today, index + 1), zone)};
+  const PeriodSpan span{.start_s = begin_s(first_day(calendar, today, index), zone),
+                        .end_s = begin_s(first_day(calendar, today, index + 1), zone)};
+  last.set(span);
+  return span;
 }
 
 }  // namespace starling
