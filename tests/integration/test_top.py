@@ -4,7 +4,8 @@
 import json
 import socket
 
-from harness import ADMIN_PORT, SYNC_PORT, ClusterCase, main, wait_equal, wait_until
+from harness import ADMIN_PORT, SYNC_PORT, ClusterCase, binary, free_of_settings, main, wait_equal, wait_until
+from harness.terminal import Terminal
 
 done, failed, usage = 0, 1, 2
 columns = ["PRINCIPAL", "RULE", "LIMIT", "USED", "USAGE", "DENIED(HERE)"]
@@ -91,6 +92,21 @@ class Top(ClusterCase):
         wait_until("the hottest five by name", all_named)
         self.assertEqual(self.top(second)["scanned"], callers)
         self.assertEqual(self.used(first, "-n", "5"), hottest)
+
+    def test_the_first_answer_about_a_large_table_has_the_callers(self):
+        """A scan of 360,000 monthly counters takes longer than the command waits for names."""
+        limits = "".join(f'  - {{name: r{i}, match: {{user: "*"}}, limits: [{{requests: 100, per: month}}]}}\n' for i in range(12))
+        (node,) = self.cluster(1, config=self.rules("rules:\n" + limits), max_counters="1000000", headers="none")
+        with node.session() as session:
+            for number in range(30_000):
+                session.check(user=f"user-{number}")
+            session.check(user="heavy", hits=90)
+
+        self.assertEqual(self.used(node, "-n", "1", "--by", "usage"), {"user=heavy": 90})
+        terminal = Terminal([binary(), "top", "--rule", "r1", *self.server(node)], free_of_settings())
+        self.addCleanup(terminal.close)
+        self.assertEqual(terminal.wait_exit(), done)
+        self.assertIn("user=heavy", terminal.text.rpartition("\x1b[K")[2])
 
     def test_wrong_questions(self):
         node = self.node(1).wait_ready()

@@ -1,8 +1,10 @@
 #include "cli/commands/top.hpp"
 
 #include <fmt/format.h>
+#include <unistd.h>
 
 #include <array>
+#include <chrono>
 #include <memory>
 #include <string_view>
 
@@ -35,10 +37,38 @@ bool will_know_more(const Json& document) {
   return !flag_of(document, "complete") || number_of(document, "asking") > 0;
 }
 
+/// Until its first scan of a large table has ended, a node has no rows at all.
+bool is_unscanned(const Json& document) {
+  return !flag_of(document, "complete") && number_of(document, "scanned") == 0;
+}
+
+void wait_for_first_scan(const Asking& asking, const std::string& target) {
+  constexpr auto wait_max = std::chrono::seconds(30);
+  constexpr int step_ms = 250;
+  // With --watch, the screen belongs to the table.
+  const bool shows_progress = !asking.watch && isatty(STDERR_FILENO) == 1;
+
+  const auto began = std::chrono::steady_clock::now();
+  for (std::chrono::duration<double> waited{}; waited < wait_max;
+       waited = std::chrono::steady_clock::now() - began) {
+    if (shows_progress) fmt::print(stderr, "\rThe node is reading its counters: {:.1f} s", waited.count());
+    const auto document = ask_patiently(asking, target, is_unscanned, step_ms);
+    if (!document || !is_unscanned(*document)) break;
+  }
+
+  if (shows_progress) fmt::print(stderr, "\r\x1b[K");
+}
+
+/// Only the scan gets a long wait. Names get a short one, because the peer that has them may be dead.
+tl::expected<Json, std::string> get_list(const Asking& asking, const std::string& target) {
+  auto list = ask_patiently(asking, target, will_know_more);
+  if (!list || !is_unscanned(*list)) return list;
+  wait_for_first_scan(asking, target);
+  return ask_patiently(asking, target, will_know_more);
+}
+
 tl::expected<Json, std::string> get_top(const TopFlags& flags) {
-  const auto get = [&](std::string_view by) {
-    return ask_patiently(flags.asking, target_of(flags, by), will_know_more);
-  };
+  const auto get = [&](std::string_view by) { return get_list(flags.asking, target_of(flags, by)); };
   if (!flags.by.empty()) return get(flags.by);
   if (flags.asking.format == Format::json || flags.asking.format == Format::yaml) return get("hits");
   // Usage leaves out the callers whose names are lost, because only a name tells the limit.
