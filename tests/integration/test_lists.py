@@ -23,7 +23,7 @@ no_entries = """<html> | Too many requests | Your IP 10.1.0.1 is blocked | host.
 10.0.0.0/8, 172.16.0.0/12 | 10.1.0.0 10.1.0.1 10.9.0.1
 {"cidr":"10.1.0.0/16" | {"asn":64496} | {"ip":"10.1.0.0","prefix":16}
 {"ip":"10.1.0.0","prefixLength":16} | {"ip":"10.1.0.0","subnet_mask":16} | {"ip":"10.1.0.0","end":"10.1.0.9"}
-{"errors":[{"status":429}]} | {"error":"limit","ip":"10.1.0.1"}"""
+{"network":"10.1.0.0","length":16} | {"errors":[{"status":429}]} | {"error":"limit","ip":"10.1.0.1"}"""
 
 
 def draw_span(draw):
@@ -167,6 +167,7 @@ class Lists(Case):
             "network,prefix\n192.0.2.0,24": "192.0.2.0/24",
             "Network,Mask bits\n192.0.2.0,23": "192.0.2.0/23",
             "Network,Netmask (CIDR)\n192.0.2.0,27": "192.0.2.0/27",
+            "Subnet,Mask\n192.0.2.0,28": "192.0.2.0/28",
             "ip,prefix_count\n192.0.2.4,24": "192.0.2.4",
             "ticket,ip\n# an old one\n12,192.0.2.3": "192.0.2.3",
             "sep=;\nIP;Subnet mask\n192.0.2.0;255.255.255.128": "192.0.2.0/25",

@@ -175,7 +175,9 @@ void ListHeader::find_columns(std::string_view row) {
 
   column_ = column_that(&NamedCell::has_named_address);
   if (!column_) column_ = column_that(&NamedCell::has_address);
-  if (const auto length = column_that(&NamedCell::has_prefix_length); length && length != column_) {
+  // The addresses can look like netmasks, and their column can be called `subnet` or `cidr`.
+  if (column_) cells[*column_].name.clear();
+  if (const auto length = column_that(&NamedCell::has_prefix_length)) {
     second_ = NextColumn::prefix_length;
     second_column_ = *length;
     return;

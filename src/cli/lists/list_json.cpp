@@ -41,7 +41,7 @@ ListObject read_list_object(std::string_view object) {
     const bool is_address = std::ranges::any_of(json_address_keys, is_key);
     const bool is_data = key == "data" && value.starts_with('[');
     const bool is_second = (is_address || is_data) && !(found.address.empty() && found.data.empty());
-    found.has_length = found.has_length || (!is_address && names_prefix_length(key));
+    found.has_length = found.has_length || (!is_address && (names_prefix_length(key) || is_key("length")));
 
     if (is_second || std::ranges::any_of(json_refused_keys, is_key)) found.is_unclear = true;
     if (is_address) found.address = value;
