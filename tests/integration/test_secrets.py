@@ -165,7 +165,7 @@ class Logs(ClusterCase):
     """No setting names a secret here, so a node cannot know which keys a gateway will mark."""
 
     KEYS = ("principal", "client_ip", "token", "user", "route", "method", "tenant")
-    PLAIN = {"host": "shop.eu.example.com", "path": "/api/v2/checkout", "model": "gpt-4o-mini-2024-07-18"}
+    PLAIN = (("host", "shop.eu.example.com"), ("path", "/api/v2/checkout"), ("model", "gpt-4o-mini-2024-07-18"))
 
     @staticmethod
     def rules_with(values):
@@ -220,7 +220,8 @@ class Logs(ClusterCase):
                               ("block", "remove", caller)):
                 self.command(first, *arguments)
             second.wait_log(f"blocking rule=all {key}={self.fingerprint(f'{OTHER}-{key}')}")
-        mistakes = (f"match: {{user:{KEY}}}", f"match: user={KEY}", f"match: {{user: '*'}}, ignoring: {KEY}")
+        mistakes = (f"match: {{user:{KEY}}}", f"match: {{user {KEY}}}", f"match: user={KEY}",
+                    f"match: {{user: '*'}}, ignoring: {KEY}")
         self.rules("rules:\n" + "".join(f"  - {{name: r{number}, unlimited: true, {each}}}\n" for number, each in enumerate(mistakes)))
         for node in nodes:
             node.wait_log("expected a list of callers")
@@ -229,7 +230,7 @@ class Logs(ClusterCase):
 
     def test_hosts_paths_and_models_are_readable_until_a_gateway_marks_them(self):
         (node,) = nodes = self.begin(1)
-        for key, value in self.PLAIN.items():
+        for key, value in self.PLAIN:
             self.change_rules(nodes, self.rules_with({key: value}))
             self.command(node, "block", "add", f"{key}={value}-blocked")
             wait_until("the audit", lambda name=f"{key}={value}-blocked": re.search(f"audit.*{name}", node.log()))

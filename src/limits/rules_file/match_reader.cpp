@@ -12,9 +12,9 @@ constexpr std::size_t key_bytes_max = 256;
 constexpr std::size_t value_bytes_max = 1024;
 constexpr std::size_t choices_max = 10'000;
 
-/// For `key=value` or `key:value`, which YAML takes for one text. The error about it reaches the log.
+/// YAML takes `key=value`, `key:value` and `key value` for one text. The error about it reaches the log.
 std::string with_hidden_value(std::string_view text) {
-  const std::size_t separator = text.find_first_of(":=");
+  const std::size_t separator = text.find_first_of(":= ");
   const std::size_t start = separator == std::string_view::npos ? 0 : separator + 1;
   const std::string_view key = text.substr(0, start == 0 ? 0 : separator);
   const std::string_view value = text.substr(start);
@@ -30,10 +30,9 @@ bool refuse_joined_pair(YamlReader& reader, const YamlNode& node, std::string_vi
     return true;
   }
   for (const YamlEntry& entry : node.entries()) {
-    if (!entry.value.is_nothing() || entry.name().find_first_of(":=") == std::string_view::npos) continue;
-    reader.error(entry.place(),
-                 fmt::format("{}: {}: expected a value, found nothing; write `key: value`, with a space",
-                             what, shown(with_hidden_value(entry.name()))));
+    if (!entry.value.is_nothing() || entry.name().find_first_of(":= ") == std::string_view::npos) continue;
+    reader.error(entry.place(), fmt::format("{}: {}: expected a value, found nothing; write `key: value`",
+                                            what, shown(with_hidden_value(entry.name()))));
     return true;
   }
   return false;
