@@ -39,7 +39,10 @@ class Starts(ClusterCase):
         old = self.node(1, **settings).wait_ready()
         self.assertEqual(old.check(principal="alice").status, 200)
         new = self.node(2, key_file=key, **settings)
-        wait_until("the reason", lambda: "has budgets of a day or more, but uses other gossip keys" in self.ask(new, "status").stdout)
+        wait_until(
+            "the reason",
+            lambda: "has budgets of a day or more, but uses other gossip keys" in self.ask(new, "status").stdout,
+        )
         self.assertEqual(new.get("/readyz").status, 503)
 
         wait_until("the advice", lambda: "Undo the rollout" in self.ask(old, "doctor").stdout)

@@ -4,7 +4,16 @@
 import json
 import socket
 
-from harness import ADMIN_PORT, SYNC_PORT, ClusterCase, binary, free_of_settings, main, wait_equal, wait_until
+from harness import (
+    ADMIN_PORT,
+    SYNC_PORT,
+    ClusterCase,
+    binary,
+    free_of_settings,
+    main,
+    wait_equal,
+    wait_until,
+)
 from harness.terminal import Terminal
 
 done, failed, usage = 0, 1, 2

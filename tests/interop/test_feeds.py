@@ -186,7 +186,11 @@ class Lists(FeedCase):
         self.server.lists = {"ips.txt": "192.0.2.1\n", "ips.txt?v=6": "2001:db8::1\n"}
         self.rules("", "own.txt")
         url = f"http://127.0.0.1:{self.server.server_port}/good/ips.txt"
-        for text, code in ((f"# our lists\r\n{url} # IPv4\r\n\r\n{url}?v=6", 0), (f"{url}\n{url}?by=bob's\n", 1), ("", 1)):
+        for text, code in (
+            (f"# our lists\r\n{url} # IPv4\r\n\r\n{url}?v=6", 0),
+            (f"{url}\n{url}?by=bob's\n", 1),
+            ("", 1),
+        ):
             self.rules(text, "lists.txt")
             self.shell(printed("blocks", "Public lists", "bash"), code=code)
             self.assertEqual(self.callers_of(node), {"lists": {"192.0.2.1", "2001:db8::1"}})

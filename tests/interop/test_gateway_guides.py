@@ -112,7 +112,9 @@ class Traefik(shipped.Traefik, Case):
     def test_one_route_has_a_limit_for_each_client(self):
         rules, _, route, rule = re.findall(r"(?s)```yaml\n(.*?)```", text_of("docs/traefik.md"))
         self.edits = {part[1]: part[0] for part in re.finditer(r"(\n  \w+:)(?:\n    .*)+", route)}
-        node = self.start_node((rules + rule).replace("60, per", "5, per").replace("1m", "year"), **node_flags("docs/traefik.md"))
+        node = self.start_node(
+            (rules + rule).replace("60, per", "5, per").replace("1m", "year"), **node_flags("docs/traefik.md")
+        )
         self.gateway(node)
         for source in map(self.client_address, (1, 2)):
             with self.client(source=source) as client:
