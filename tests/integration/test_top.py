@@ -6,6 +6,7 @@ import socket
 
 from harness import (
     ADMIN_PORT,
+    HTTP_PORT,
     SYNC_PORT,
     ClusterCase,
     binary,
@@ -36,6 +37,17 @@ class Top(ClusterCase):
 
     def used(self, node, *arguments):
         return {row["principal"]: row["used"] for row in self.top(node, *arguments)["rows"]}
+
+    def count_users(self, node, count):
+        """In batches, because each round trip takes long on a busy machine."""
+        batch = 500
+        with socket.create_connection((node.address, HTTP_PORT), 60) as line:
+            for first in range(0, count, batch):
+                checks = (f"GET /v1/check?user=u{number} HTTP/1.1\r\nHost: a\r\n\r\n" for number in range(first, first + batch))
+                line.sendall("".join(checks).encode())
+                answers = b""
+                while answers.count(b"HTTP/1.1 ") < batch:
+                    answers += line.recv(1 << 20) or self.fail("the node has closed the connection")
 
     def test_callers_of_one_node_are_shown_by_name_on_another(self):
         first, second, third = self.cluster(3, config=self.one_rule(100))
@@ -106,10 +118,8 @@ class Top(ClusterCase):
         """A scan of 360,000 monthly counters takes longer than the command waits for names."""
         limits = "".join(f'  - {{name: r{i}, match: {{user: "*"}}, limits: [{{requests: 100, per: month}}]}}\n' for i in range(12))
         (node,) = self.cluster(1, config=self.rules("rules:\n" + limits), max_counters="1000000", headers="none")
-        with node.session() as session:
-            for number in range(30_000):
-                session.check(user=f"user-{number}")
-            session.check(user="heavy", hits=90)
+        self.count_users(node, 30_000)
+        node.check(user="heavy", hits=90)
 
         self.assertEqual(self.used(node, "-n", "1", "--by", "usage"), {"user=heavy": 90})
         terminal = Terminal([binary(), "top", "--rule", "r1", *self.server(node)], free_of_settings())
