@@ -41,10 +41,8 @@ void PreciseTimer::arm(Instant deadline) {
 }
 
 void PreciseTimer::on_readable() {
-  std::uint64_t expirations = 0;
-  if (read(descriptor_, &expirations, sizeof expirations) != sizeof expirations)
-    return;  // a new deadline was set meanwhile
-  armed_ = never;
+  // Setting the timer clears the descriptor, so it need not be read. No deadline equals this value.
+  armed_ = Instant::min();
   listener_.on_timer();
 }
 

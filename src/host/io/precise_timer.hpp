@@ -17,6 +17,7 @@ class PreciseTimer {
  public:
   class Listener {
    public:
+    /// This is called in each turn of the loop until `arm` is called again.
     virtual void on_timer() = 0;
 
    protected:

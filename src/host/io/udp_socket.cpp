@@ -10,6 +10,7 @@
 #include <cerrno>
 #include <cstring>
 #include <memory>
+#include <utility>
 
 #include "base/check.hpp"
 
@@ -64,7 +65,8 @@ tl::expected<void, int> UdpSocket::open(const Endpoint& endpoint) {
       handle.get(),
       [](uv_handle_t* base, std::size_t, uv_buf_t* out) {
         auto* self = static_cast<UdpSocket*>(base->data);
-        *out = self == nullptr
+        // Without a buffer, libuv stops reading until the socket is readable again.
+        *out = self == nullptr || self->is_drained_
                    ? uv_buf_init(nullptr, 0)
                    : uv_buf_init(self->buffer_.data(), static_cast<unsigned>(self->buffer_.size()));
       },
@@ -80,13 +82,22 @@ void UdpSocket::on_receive(uv_udp_t* handle, ssize_t bytes, const uv_buf_t* buff
                            unsigned flags) {
   auto* self = static_cast<UdpSocket*>(handle->data);
   if (self == nullptr) return;
+
+  // A batch that was not full has emptied the socket, so one more system call would find nothing.
+  if (std::exchange(self->is_drained_, false)) return;  // libuv reports the missing buffer
+  if ((flags & UV_UDP_MMSG_FREE) != 0) {
+    self->is_drained_ = std::exchange(self->batch_count_, 0) < datagrams_per_call;
+    return;
+  }
+
   // The loop wakes for as long as an error is queued, and libuv then reports it or "nothing more to read".
   const bool had_errors = from == nullptr && self->read_errors();
   if (bytes < 0 && !had_errors) {
     ++self->counters_.receive_failed;  // e.g. an ICMP error for a datagram we sent; the socket stays usable
     return;
   }
-  if (from == nullptr || bytes < 0) return;  // nothing more to read, or libuv returns the buffer
+  if (from == nullptr || bytes < 0) return;  // nothing more to read
+  ++self->batch_count_;
   if ((flags & UV_UDP_PARTIAL) != 0) ++self->counters_.truncated;
   self->receiver_.on_datagram(
       *self, endpoint_of(from),

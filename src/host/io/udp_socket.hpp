@@ -91,6 +91,8 @@ class UdpSocket {
   SocketFamily family_ = SocketFamily::by_address;
   int receive_buffer_bytes_ = 0;
   bool reports_refusals_ = false;
+  std::size_t batch_count_ = 0;  // datagrams of the running system call
+  bool is_drained_ = false;
   Counters counters_;
 };
 
