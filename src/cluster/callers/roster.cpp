@@ -1,9 +1,13 @@
 #include "callers/roster.hpp"
 
+#include <absl/hash/hash.h>
+
 #include <algorithm>
 #include <tuple>
+#include <utility>
 #include <vector>
 
+#include "base/prefetch.hpp"
 #include "callers/name_book.hpp"
 #include "rules/limit_window.hpp"
 
@@ -45,7 +49,20 @@ CounterKey key_of_loss(const Window& envelope, std::string_view rule, Roster::Lo
                      static_cast<std::uint64_t>(loss))};
 }
 
+/// Differs in each process, so that no client can choose keys that crowd one part of the index.
+std::uint32_t roster_hash_of(CounterKey key) {
+  return static_cast<std::uint32_t>(absl::Hash<CounterKey>{}(key));
+}
+
+/// Rows take at most twice the size (`add_loss`). Beyond that, only a few losses for each envelope are added.
+std::uint32_t roster_rows_max(std::size_t bytes_max) {
+  constexpr std::size_t losses_beyond_max = 4096;
+  return static_cast<std::uint32_t>(2 * bytes_max / Roster::row_bytes + losses_beyond_max);
+}
+
 }  // namespace
+
+Roster::Roster(std::size_t bytes_max) : room_(bytes_max), index_(roster_rows_max(bytes_max)) {}
 
 void Roster::set_rules_count(std::size_t count, std::span<const std::string_view> sent) {
   std::vector<RuleTag> tags;
@@ -73,23 +90,31 @@ std::uint64_t Roster::digest_of(const Row& row) {
   return mixed ^ mixed >> 32U;
 }
 
+Roster::Slot Roster::slot_of(CounterKey key) const {
+  return index_.find(roster_hash_of(key), [&](Slot slot) { return rows_[slot].key == key; });
+}
+
 std::optional<Roster::Entry> Roster::find(CounterKey key) const {
-  const auto found = positions_.find(key.value);
-  if (found == positions_.end()) return std::nullopt;
-  return entry_of(rows_.find(found->second)->second);
+  const Slot slot = slot_of(key);
+  if (slot == no_slot) return std::nullopt;
+  return entry_of(rows_[slot]);
+}
+
+void Roster::prefetch(CounterKey key) const {
+  index_.prefetch(roster_hash_of(key));
 }
 
 void Roster::add(const Entry& entry, WallTime wall) {
   const Term& term = *entry.term;
   if (!is_kept_term(term, wall)) return;
   if (term.loss != Loss::none) return add_loss(envelope_of(term), term.rule, term.loss, wall);
-  const auto known = positions_.find(entry.key.value);
-  const auto row = known == positions_.end() ? rows_.end() : rows_.find(known->second);
+  const Slot slot = slot_of(entry.key);
+  Row* row = slot == no_slot ? nullptr : &rows_[slot];
   // A peer has met the same caller, and was the first to tell all nodes.
-  if (row != rows_.end() && !entry.is_own && entry.principal) disown_if_held(row);
-  if (row != rows_.end() && (row->second.principal || !entry.principal)) return;
+  if (row != nullptr && !entry.is_own && entry.principal) disown_if_held(*row);
+  if (row != nullptr && (row->principal || !entry.principal)) return;
   if (!room_.fits(tag_of_term(term))) return add_loss(envelope_of(term), term.rule, Loss::names_full, wall);
-  if (row != rows_.end()) erase(row);
+  if (row != nullptr) erase(order_.find(row->position));
   put(entry);
 }
 
@@ -97,7 +122,7 @@ void Roster::add_loss(const Window& envelope, std::string_view rule, Loss loss, 
   // Losses are entered in a full roster too. Only a forger names so many rules that they need a bound.
   if (room_.total() > 2 * room_.size()) rule = {};
   const CounterKey key = key_of_loss(envelope, rule, loss);
-  if (positions_.contains(key.value)) return;
+  if (slot_of(key) != no_slot) return;
   const std::uint64_t end_s = envelope.end_ms() / 1000;
   const Term term{.rule = std::string(rule),
                   .window_s = envelope.length_s,
@@ -112,7 +137,7 @@ void Roster::put(const Entry& entry) {
   const auto [term, is_new] = terms_.try_emplace(*entry.term, 0);
   ++term->second;
   next_expiry_ms_ = std::min(next_expiry_ms_, row_expires_ms(term->first));
-  Row row{.key = entry.key, .term = term, .principal = {}, .is_own = entry.is_own};
+  Row row{.key = entry.key, .position = end_, .term = term, .principal = {}, .is_own = entry.is_own};
   if (entry.principal) {
     const std::string_view text = entry.principal->substr(0, principal_text_bytes_max);
     row.principal = std::make_unique<char[]>(text.size());
@@ -126,9 +151,25 @@ void Roster::put(const Entry& entry) {
     ++held_.count;
     held_.digest += digest_of(row);
   }
-  positions_[entry.key.value] = end_;
-  rows_.emplace_hint(rows_.end(), end_++, std::move(row));
+  store(std::move(row));
+  ++end_;
   if (entry.is_own && (!entry.may_wait || held_.count >= held_rows_max)) release();
+}
+
+void Roster::store(Row row) {
+  Slot slot = first_free_;
+  if (slot == no_slot) {
+    slot = static_cast<Slot>(rows_.size());
+    rows_.push_back(std::move(row));
+  } else {
+    first_free_ = rows_[slot].next_free;
+    rows_[slot] = std::move(row);
+  }
+
+  index_.insert(
+      roster_hash_of(rows_[slot].key), slot, [this](Slot other) { return roster_hash_of(rows_[other].key); },
+      [this](Slot other) { prefetch_at(&rows_[other]); });
+  order_.emplace_hint(order_.end(), rows_[slot].position, slot);
 }
 
 void Roster::release() {
@@ -141,25 +182,29 @@ void Roster::release_overdue(Instant now) {
   if (held_.until <= now) release();
 }
 
-void Roster::disown_if_held(Rows::iterator at) {
-  if (!at->second.is_own || at->first < shared_end()) return;
-  at->second.is_own = false;
+void Roster::disown_if_held(Row& row) {
+  if (!row.is_own || row.position < shared_end()) return;
+  row.is_own = false;
   --held_.count;
-  held_.digest -= digest_of(at->second);
+  held_.digest -= digest_of(row);
 }
 
-Roster::Rows::iterator Roster::erase(Rows::iterator at) {
-  disown_if_held(at);
-  const Row& row = at->second;
+Roster::Order::iterator Roster::erase(Order::iterator at) {
+  const Slot slot = at->second;
+  Row& row = rows_[slot];
+  disown_if_held(row);
   const RuleTag rule = tag_of_term(row.term->first);
   room_.give_back(rule, row_bytes + row.principal_bytes);
   digest_ -= digest_of(row);
-  positions_.erase(row.key.value);
+  index_.erase(roster_hash_of(row.key), slot);
   if (--row.term->second == 0) {
     room_.give_back(rule, term_bytes + row.term->first.rule.size());
     terms_.erase(row.term);
   }
-  return rows_.erase(at);
+
+  row.principal.reset();
+  row.next_free = std::exchange(first_free_, slot);
+  return order_.erase(at);
 }
 
 void Roster::expire(WallTime wall) {
@@ -169,14 +214,14 @@ void Roster::expire(WallTime wall) {
     swept_to_ = 0;
     next_expiry_ms_ = std::numeric_limits<std::uint64_t>::max();
   }
-  auto at = rows_.lower_bound(*swept_to_);
-  for (std::size_t i = 0; i < swept_per_call_max && at != rows_.end(); ++i) {
-    const std::uint64_t expires_ms = row_expires_ms(at->second.term->first);
+  auto at = order_.lower_bound(*swept_to_);
+  for (std::size_t i = 0; i < swept_per_call_max && at != order_.end(); ++i) {
+    const std::uint64_t expires_ms = row_expires_ms(rows_[at->second].term->first);
     if (expires_ms > now_ms) next_expiry_ms_ = std::min(next_expiry_ms_, expires_ms);
     at = expires_ms > now_ms ? std::next(at) : erase(at);
   }
   swept_to_.reset();
-  if (at != rows_.end()) swept_to_ = at->first;
+  if (at != order_.end()) swept_to_ = at->first;
 }
 
 }  // namespace starling

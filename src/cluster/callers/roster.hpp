@@ -12,13 +12,15 @@
 /// learn nothing of held rows, not even by the digest. So the digests of all nodes are equal between two
 /// pushes, although new callers keep coming.
 ///
-/// Both maps are B-trees, which grow without the pause of a rehash.
+/// A row stays in one *slot* of a deque. A hash index finds the slot by the key, and a B-tree by the
+/// position. All three grow without a long pause.
 #pragma once
 
 #include <absl/container/btree_map.h>
 
 #include <chrono>
 #include <cstdint>
+#include <deque>
 #include <limits>
 #include <map>
 #include <memory>
@@ -29,6 +31,7 @@
 #include "base/ids.hpp"
 #include "base/rule_room.hpp"
 #include "base/time.hpp"
+#include "counter/growing_index.hpp"
 #include "counter/window.hpp"
 #include "wire/messages.hpp"
 
@@ -64,7 +67,7 @@ class Roster {
   /// With the number of their rows.
   using Terms = std::map<Term, std::size_t, Before>;
 
-  explicit Roster(std::size_t bytes_max) : room_(bytes_max) {}
+  explicit Roster(std::size_t bytes_max);
   /// As in `RuleRoom`, but `sent` has names.
   void set_rules_count(std::size_t count, std::span<const std::string_view> sent = {});
 
@@ -78,16 +81,18 @@ class Roster {
   /// Does nothing for a window that is no envelope. An empty `rule` stands for all.
   void add_loss(const Window& envelope, std::string_view rule, Loss loss, WallTime wall);
   std::optional<Entry> find(CounterKey key) const;
+  /// Prefetches the slot of the index that `find` will read.
+  void prefetch(CounterKey key) const;
 
   /// Calls `take(entry)` from a position on, until it returns false, `rows_max` rows are read, or `to` is
   /// reached. Returns the position of the first row that was not taken, or `end`.
   template <class Take>
   Position read(Position from, std::size_t rows_max, const Take& take,
                 Position to = std::numeric_limits<Position>::max()) const {
-    auto at = rows_.lower_bound(from);
-    for (; at != rows_.end() && at->first < to && rows_max > 0 && take(entry_of(at->second)); ++at)
+    auto at = order_.lower_bound(from);
+    for (; at != order_.end() && at->first < to && rows_max > 0 && take(entry_of(rows_[at->second])); ++at)
       --rows_max;
-    return at == rows_.end() ? end_ : at->first;
+    return at == order_.end() ? end_ : at->first;
   }
 
   bool holds_rows() const { return held_.count > 0; }
@@ -107,18 +112,23 @@ class Roster {
   /// Equal in rosters with the same rows, apart from held ones.
   std::uint64_t digest() const { return digest_ - held_.digest; }
   const Terms& terms() const { return terms_; }
-  std::size_t size() const { return rows_.size(); }
+  std::size_t size() const { return order_.size(); }
   std::size_t bytes() const { return room_.total(); }
 
  private:
+  using Slot = std::uint32_t;
+  static constexpr Slot no_slot = GrowingIndex::none;
+
   struct Row {
     CounterKey key;
+    Position position = 0;
     Terms::iterator term;
     std::unique_ptr<char[]> principal;  // null: not known
     std::uint16_t principal_bytes = 0;
     bool is_own = false;
+    Slot next_free = no_slot;  // only in a free slot
   };
-  using Rows = absl::btree_map<Position, Row>;
+  using Order = absl::btree_map<Position, Slot>;
   /// All own rows from a position on.
   struct Held {
     Position from = 0;
@@ -129,15 +139,20 @@ class Roster {
 
   static Entry entry_of(const Row& row);
   static std::uint64_t digest_of(const Row& row);
+  Slot slot_of(CounterKey key) const;
   void put(const Entry& entry);
+  /// Puts the row into a free slot, and into the index and the order.
+  void store(Row row);
   /// If the row is held, this node will not push it.
-  void disown_if_held(Rows::iterator at);
-  Rows::iterator erase(Rows::iterator at);
+  void disown_if_held(Row& row);
+  Order::iterator erase(Order::iterator at);
 
   RuleRoom room_;  // bytes
   Terms terms_;
-  Rows rows_;
-  absl::btree_map<std::uint64_t, Position> positions_;  // by key
+  std::deque<Row> rows_;  // by slot
+  Slot first_free_ = no_slot;
+  GrowingIndex index_;
+  Order order_;
   Position end_ = 0;
   Position own_end_ = 0;
   std::uint64_t digest_ = 0;

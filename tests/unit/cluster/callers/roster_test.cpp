@@ -40,6 +40,27 @@ TEST_SUITE("callers.roster") {
     CHECK(other.roster.bytes() == one.roster.bytes());
   }
 
+  TEST_CASE(
+      "rows that take the slots of removed ones are found by key, and read in the order of their arrival") {
+    DayRoster day;
+    constexpr std::uint64_t count = 3000;
+    for (std::uint64_t key = 0; key < count; ++key) day.add(key, std::nullopt);
+    for (std::uint64_t key = count; key-- > 0;) day.add(key, std::to_string(key));
+
+    std::uint64_t expected = count;
+    day.roster.read(0, 2 * count, [&](const Roster::Entry& entry) {
+      CHECK(entry.principal == std::to_string(--expected));
+      CHECK(day.roster.find(entry.key).value().principal == entry.principal);
+      return true;
+    });
+    CHECK(expected == 0);
+
+    while (day.roster.size() > 0) day.roster.expire(day.wall + std::chrono::days(30));
+    CHECK_FALSE(day.roster.find(CounterKey{~7ULL}));
+    day.add(7, "again");
+    CHECK(day.roster.find(CounterKey{~7ULL}).value().principal == "again");
+  }
+
   TEST_CASE("held rows are hidden from peers until they are many or overdue, or another row cannot wait") {
     DayRoster day;
     std::uint64_t key = 0;
