@@ -40,6 +40,7 @@ class NodeService final : public CheckService, public admin::AdminService {
         spelling_(settings.secret_keys, settings.address_keys, settings.client_prefixes),
         networks_(settings.client_prefixes),
         second_tries_(loop, node),
+        slices_(loop),
         loop_meter_(loop_meter),
         log_(std::move(log)),
         views_(std::move(views)),
@@ -133,7 +134,11 @@ class NodeService final : public CheckService, public admin::AdminService {
   std::vector<OverrideView> corrections() const override { return node_.corrections(); }
   TopView top(const TopQuery& query) override { return node_.top(query); }
   std::vector<Suggestion> suggest(const SuggestQuery& query) override { return node_.suggest(query); }
-  tl::expected<UsagePage, UsageRefusal> usage(const UsageQuery& query) override { return node_.usage(query); }
+  tl::expected<UsagePage, UsageRefusal> usage(const UsageQuery& query, Slice slice,
+                                              UsagePage&& begun) override {
+    return node_.usage(query, slice, std::move(begun));
+  }
+  bool run_in_slices(const std::shared_ptr<SlicedJob>& job) override { return slices_.add(job); }
   std::optional<OverridePage> overrides(const OverrideQuery& query) const override {
     return node_.overrides().page(query);
   }
@@ -173,6 +178,7 @@ class NodeService final : public CheckService, public admin::AdminService {
   check::CallerSpelling spelling_;
   check::GivenAddresses networks_;  // the texts for `resolve`
   SecondTries second_tries_;
+  SliceRunner slices_;
   const LoopMeter& loop_meter_;
   Log log_;
   AuditLog audit_{log_, spelling_.secrets()};

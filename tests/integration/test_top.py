@@ -127,6 +127,26 @@ class Top(ClusterCase):
         self.assertEqual(terminal.wait_exit(), done)
         self.assertIn("user=heavy", terminal.text.rpartition("\x1b[K")[2])
 
+        watcher = Terminal([binary(), "top", "--watch", "--interval", "2", "-n", "3", *self.server(node)], free_of_settings())
+        self.addCleanup(watcher.close)
+        watcher.wait_for("these callers were chosen")
+
+    def test_pages_of_usage_are_full_and_reach_a_client_that_sends_many_requests_and_then_hangs_up(self):
+        """A page takes several slices, so its answer is sent later than its request is read."""
+        rule = '{name: plan, match: {user: "*"}, limits: [{requests: 100, per: month}]}'
+        (node,) = self.cluster(1, config=self.rules(f"rules: [{rule}]"), headers="none")
+        self.count_users(node, 1000)
+        request = b"GET /v1/usage HTTP/1.1\r\nHost: a\r\n\r\n"
+        with socket.create_connection((node.address, ADMIN_PORT), 60) as gone:
+            gone.sendall(request * 5)
+
+        with socket.create_connection((node.address, ADMIN_PORT), 60) as line, line.makefile("rb") as answers:
+            line.sendall(request * 100 + b"GET /livez HTTP/1.1\r\nHost: a\r\n\r\n")
+            line.shutdown(socket.SHUT_WR)
+            *pages, last = (answer.partition(b"\r\n\r\n")[2] for answer in answers.read().split(b"HTTP/1.1 ")[1:])
+        self.assertEqual([len(json.loads(page)["rows"]) for page in pages], [500] * 100)
+        self.assertEqual(last, b"ok\n")
+
     def test_wrong_questions(self):
         node = self.node(1).wait_ready()
         for query, word in (("by=heat", "by:"), ("n=0", "n:"), ("n=1001", "n:"), ("rule=", "rule:"), ("what=1", "what"),

@@ -122,7 +122,7 @@ VirtualCluster::File& VirtualCluster::save(Node& node) {
   const auto write = [&](std::span<const std::byte> record) {
     file.records.emplace_back(record.begin(), record.end());
   };
-  while (!node.engine->saver().save(entries_per_save, write)) {
+  while (!node.engine->saver().save(Slice::of_rows(entries_per_save), write)) {
   }
   return file;
 }

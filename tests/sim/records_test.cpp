@@ -65,7 +65,7 @@ struct Shop : Net {
     const auto write = [&](std::span<const std::byte> record) {
       disk.emplace_back(record.begin(), record.end());
     };
-    while (!side.engine->saver().save(1000, write)) {
+    while (!side.engine->saver().save(Slice::of_rows(1000), write)) {
     }
     side.engine.reset();
     std::erase(running, &side);

@@ -105,7 +105,7 @@ struct Rack {
     run(6s);
     const auto write = [&](auto record) { at.disk.emplace_back(record.begin(), record.end()); };
     if (has_disk) {
-      REQUIRE(at.engine->saver().save(1000, write));
+      REQUIRE(at.engine->saver().save(Slice::of_rows(1000), write));
     }
     at.clock_error = clock_error;
     start(at);

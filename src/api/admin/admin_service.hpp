@@ -16,6 +16,7 @@
 #include "frontend/front_end_status.hpp"
 #include "health/status.hpp"
 #include "health/watches/rate_history.hpp"
+#include "io/slice_runner.hpp"
 #include "rules/runtime_override.hpp"
 #include "top/survey_view.hpp"
 #include "top/top_view.hpp"
@@ -93,10 +94,13 @@ class AdminService {
   virtual TopView top(const TopQuery& query) = 0;
   /// What callers have used in the finished windows of each limit of a rule.
   virtual std::vector<Suggestion> suggest(const SuggestQuery& /*query*/) { return {}; }
-  /// One page of what the callers of calendar limits have used.
-  virtual tl::expected<UsagePage, UsageRefusal> usage(const UsageQuery& /*query*/) {
+  /// One page of what the callers of calendar limits have used. As `UsageList::page`.
+  virtual tl::expected<UsagePage, UsageRefusal> usage(const UsageQuery& /*query*/, Slice /*slice*/,
+                                                      UsagePage&& /*begun*/) {
     return tl::unexpected(UsageRefusal::no_calendar);
   }
+  /// As `SliceRunner::add`.
+  virtual bool run_in_slices(const std::shared_ptr<SlicedJob>& /*job*/) { return false; }
 
   // These four are as in `OverrideList`.
   virtual std::optional<OverridePage> overrides(const OverrideQuery& /*query*/) const {

@@ -45,7 +45,7 @@ void PageApi::on_request(const http::RequestView& request, http::Response& respo
 }
 
 void PageApi::answer_document(const http::RequestView& request, http::Response& response) {
-  const auto query = parse_top_query(request.query, scratch_);
+  auto query = parse_top_query(request.query, scratch_);
   if (!query) {
     response.set_message(400, query.error());
     return;
@@ -55,6 +55,7 @@ void PageApi::answer_document(const http::RequestView& request, http::Response& 
         400, fmt::format("n: expected a number from 1 to {}, found {}", page_rows_max, query->rows_max));
     return;
   }
+  query->is_refresh = true;
   const Instant now = clock_();
   Kept* kept = place_for(*query, now);
   if (kept == nullptr) {
@@ -81,7 +82,8 @@ PageApi::Kept* PageApi::place_for(const TopQuery& query, Instant now) {
 
 std::string PageApi::make(const TopQuery& query) {
   service_.ask_peers();
-  const TopQuery hottest{.by = TopQuery::By::usage, .rows_max = page_rules_max, .one_per_rule = true};
+  const TopQuery hottest{
+      .by = TopQuery::By::usage, .rows_max = page_rules_max, .one_per_rule = true, .is_refresh = true};
   const PageView view{.status = service_.status(),
                       .front_ends = service_.front_ends(),
                       .query = query,

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <chrono>
 #include <map>
 
 #include "base/shown_text.hpp"
@@ -42,7 +43,13 @@ tl::expected<void, std::string> set(TopQuery& query, const Entry& entry) {
           fmt::format("n: expected a number from 1 to {}, found {}", top_rows_max, in_quotes(entry.value)));
     return {};
   }
-  return fail(fmt::format("query: expected rule, by or n, found {}", in_quotes(entry.key)));
+  if (entry.key == "watch") {
+    if (entry.value != "true" && entry.value != "false")
+      return fail(fmt::format("watch: expected true or false, found {}", in_quotes(entry.value)));
+    query.is_refresh = entry.value == "true";
+    return {};
+  }
+  return fail(fmt::format("query: expected rule, by, n or watch, found {}", in_quotes(entry.key)));
 }
 
 std::string hex(std::uint64_t number) {
@@ -122,6 +129,7 @@ Json top_document(const NodeStatus& status, const TopQuery& query, const TopView
                    {"unnamed", view.unnamed},
                    {"asking", view.asking},
                    {"scanned", view.scanned},
+                   {"age_ms", std::chrono::duration_cast<std::chrono::milliseconds>(view.age).count()},
                    {"decisions_per_s", status.figures.decisions_per_s},
                    {"denied_per_s", status.figures.denied_per_s}};
   if (!query.rule.empty() && query.rule != "block" && view.rows.empty() && status.rules &&

@@ -6,8 +6,10 @@
 #include <array>
 #include <charconv>
 #include <iterator>
+#include <memory>
 #include <optional>
 #include <set>
+#include <utility>
 
 #include "admin/admin_json.hpp"
 #include "base/amount_text.hpp"
@@ -132,7 +134,25 @@ std::string utc_text(std::uint64_t second) {
                      time.tm_mday, time.tm_hour, time.tm_min, time.tm_sec);
 }
 
-void append_usage_row(std::string& out, const UsageRow& row) {
+/// Remembers the text of the last time. Nearly all rows of a page have the same period.
+class LastUtcText {
+ public:
+  const std::string& of(std::uint64_t second) {
+    if (std::exchange(second_, second) != second) text_ = utc_text(second);
+    return text_;
+  }
+
+ private:
+  std::optional<std::uint64_t> second_;
+  std::string text_;
+};
+
+struct PeriodTexts {
+  LastUtcText begins;
+  LastUtcText ends;
+};
+
+void append_usage_row(std::string& out, const UsageRow& row, PeriodTexts& period) {
   const auto member = [&](std::string_view key, bool is_known, std::string_view text) {
     out.append("\"").append(key).append("\":");
     if (is_known)
@@ -148,8 +168,8 @@ void append_usage_row(std::string& out, const UsageRow& row) {
   member("principal", row.principal.has_value(), row.principal.value_or(""));
   member("key", true, fmt::format("{:016x}", row.key.value));
   member("per", true, name(row.per));
-  member("begins", has_rule, utc_text(row.begins_s));
-  member("ends", has_rule, utc_text(row.ends_s));
+  member("begins", has_rule, period.begins.of(row.begins_s));
+  member("ends", has_rule, period.ends.of(row.ends_s));
   member("unit", row.unit.has_value(), name(unit));
   member("amount", row.unit.has_value(), format_amount(row.booked.sum(), unit));
   fmt::format_to(std::back_inserter(out), R"("used":{},"charged":{},"refunded":{},"corrected":{},)",
@@ -207,6 +227,69 @@ void refuse_usage(UsageRefusal refusal, const UsageQuery& query, http::Response&
   }
 }
 
+/// Reads the rows of one page, writes them as text, and makes the response. It can stop after any row.
+class UsageAnswer final : public SlicedJob, public http::LateResponse {
+ public:
+  UsageAnswer(AdminService& service, UsageQuery query) : service_(service), query_(std::move(query)) {}
+
+  /// Returns true if the answer is in `response`, and false if the slice was over before.
+  bool answer(Slice& slice, http::Response& response) {
+    if (!has_rows_) {
+      auto page = service_.usage(query_, slice, std::move(page_));
+      if (!page) {
+        refuse_usage(page.error(), query_, response);
+        return true;
+      }
+      page_ = std::move(*page);
+      if (page_.is_unfinished) return false;
+      has_rows_ = true;
+      rows_text_.reserve(page_.rows.size() * usual_row_bytes);
+    }
+
+    for (; written_count_ < page_.rows.size(); ++written_count_) {
+      if (slice.is_over()) return false;
+      if (written_count_ > 0) rows_text_ += ',';
+      append_usage_row(rows_text_, page_.rows[written_count_], period_texts_);
+      slice.count();
+    }
+
+    write_document(response);
+    return true;
+  }
+
+  bool work(Slice& slice) override {
+    http::Response response;
+    if (!answer(slice, response)) return false;
+    take_(response);
+    return true;
+  }
+
+  void deliver_to(std::function<void(http::Response&)> take) override { take_ = std::move(take); }
+
+ private:
+  static constexpr std::size_t usual_row_bytes = 340;
+
+  void write_document(http::Response& response) {
+    const NodeStatus status = service_.status();
+    add_file_gaps(status, page_.gaps);
+    if (misses_neighbors(status)) page_.gaps.insert(UsageGap::not_in_sync);
+
+    set_document(response, usage_head(query_, page_));
+    std::string& body = response.body();
+    body.pop_back();  // the closing brace
+    body.append(R"(,"rows":[)").append(rows_text_).append("]}");
+  }
+
+  AdminService& service_;
+  UsageQuery query_;
+  UsagePage page_;
+  bool has_rows_ = false;
+  std::size_t written_count_ = 0;
+  std::string rows_text_;
+  PeriodTexts period_texts_;
+  std::function<void(http::Response&)> take_;
+};
+
 }  // namespace
 
 std::optional<std::uint32_t> parse_usage_percent(std::string_view text) {
@@ -245,20 +328,15 @@ void answer_usage(AdminService& service, std::string_view raw, http::QueryScratc
     response.set_message(400, query.error());
     return;
   }
-  auto page = service.usage(*query);
-  if (!page) return refuse_usage(page.error(), *query, response);
-  const NodeStatus status = service.status();
-  add_file_gaps(status, page->gaps);
-  if (misses_neighbors(status)) page->gaps.insert(UsageGap::not_in_sync);
-  set_document(response, usage_head(*query, *page));
-  std::string& body = response.body();
-  body.pop_back();  // the closing brace
-  body += R"(,"rows":[)";
-  for (const UsageRow& row : page->rows) {
-    if (body.back() != '[') body += ',';
-    append_usage_row(body, row);
-  }
-  body += "]}";
+
+  const auto job = std::make_shared<UsageAnswer>(service, *query);
+  Slice first(&Loop::now);
+  if (job->answer(first, response)) return;
+  if (service.run_in_slices(job)) return response.defer(job);
+
+  // Too many pages wait already. Each of them holds its rows, so this one is finished at once.
+  Slice rest = Slice::endless();
+  job->answer(rest, response);
 }
 
 }  // namespace starling::admin

@@ -1,7 +1,7 @@
 /// Answers `/v1/usage`: one page of what the callers of calendar limits have used.
 ///
 /// The rows are written as text at once. A JSON tree of a page would take several times as long, and requests
-/// wait meanwhile.
+/// wait meanwhile. A page that takes longer than one slice is finished in further slices, and sent then.
 #pragma once
 
 #include <cstdint>

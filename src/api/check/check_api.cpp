@@ -13,6 +13,7 @@
 #include "base/listed_entries.hpp"
 #include "base/secret_keys.hpp"
 #include "check/explanation.hpp"
+#include "check/late_check_response.hpp"
 #include "frontend/call_report.hpp"
 #include "frontend/denial_reason.hpp"
 #include "frontend/ranked_limits.hpp"
@@ -381,7 +382,8 @@ void CheckApi::defer(const http::RequestView& request, const http::CheckQuery& q
     if (!is_operator) answers_.add(late_.status());
     return late_;
   };
-  response.defer(std::make_shared<http::LateResponse>(service_, waiting, write_late),
+  auto answer = std::make_unique<LateCheckResponse::Answer>(service_, waiting, write_late);
+  response.defer(std::make_shared<LateCheckResponse>(std::move(answer)),
                  is_from_module(request) ? http::ResponseOrder::any : http::ResponseOrder::of_requests);
 }
 

@@ -1,5 +1,6 @@
 #include "check/rls_api.hpp"
 
+#include "check/late_check_response.hpp"
 #include "check/rls_json.hpp"
 
 namespace starling::check {
@@ -35,12 +36,13 @@ void RlsApi::answer(const http::RequestView& request, http::Response& response) 
       response.set_message(500, decider_.error());
       return;
     case RlsDecider::Outcome::waits:
-      return response.defer(decider_.later<http::Response&>([this]() -> http::Response& {
-        late_.clear();
-        write(late_);
-        answers_.add(late_.status());
-        return late_;
-      }));
+      return response.defer(
+          std::make_shared<LateCheckResponse>(decider_.later<http::Response&>([this]() -> http::Response& {
+            late_.clear();
+            write(late_);
+            answers_.add(late_.status());
+            return late_;
+          })));
     case RlsDecider::Outcome::answered:
       break;
   }

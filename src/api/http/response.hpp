@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -11,12 +12,18 @@
 #include "base/text_buffer.hpp"
 #include "frontend/given_leases.hpp"
 #include "frontend/header_sink.hpp"
-#include "frontend/late_answer.hpp"
 
 namespace starling::http {
 
 class Response;
-using LateResponse = LateAnswer<Response&>;
+
+/// A response that is not ready yet. The server keeps it for as long as the client is there.
+class LateResponse {
+ public:
+  /// Called once. `take` gets the response later, and may destroy this object.
+  virtual void deliver_to(std::function<void(Response&)> take) = 0;
+  virtual ~LateResponse() = default;
+};
 
 /// In which order a client takes its responses. With `any`, `Starling-Answer-To` names the request.
 enum class ResponseOrder : std::uint8_t { of_requests, any };

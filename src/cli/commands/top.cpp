@@ -5,6 +5,7 @@
 
 #include <array>
 #include <chrono>
+#include <cstdint>
 #include <memory>
 #include <string_view>
 
@@ -25,50 +26,64 @@ struct TopFlags {
   std::uint32_t rows = 20;
 };
 
-std::string target_of(const TopFlags& flags, std::string_view by) {
+/// Under --watch, every list after the first is a refresh. The node scans slowly for those.
+enum class Visit : std::uint8_t { first, refresh };
+
+std::string target_of(const TopFlags& flags, std::string_view by, Visit visit) {
   std::string target = "/v1/top";
   if (!flags.rule.empty()) http::append_query_parameter(target, "rule", flags.rule);
   http::append_query_parameter(target, "by", by);
   http::append_query_parameter(target, "n", std::to_string(flags.rows));
+  if (visit == Visit::refresh) http::append_query_parameter(target, "watch", "true");
   return target;
 }
 
-bool will_know_more(const Json& document) {
-  return !flag_of(document, "complete") || number_of(document, "asking") > 0;
+bool is_scanning(const Json& document) {
+  return !flag_of(document, "complete");
 }
 
 /// Until its first scan of a large table has ended, a node has no rows at all.
 bool is_unscanned(const Json& document) {
-  return !flag_of(document, "complete") && number_of(document, "scanned") == 0;
+  return is_scanning(document) && number_of(document, "scanned") == 0;
 }
 
-void wait_for_first_scan(const Asking& asking, const std::string& target) {
+bool asks_for_names(const Json& document) {
+  return number_of(document, "asking") > 0;
+}
+
+/// Asks until the list no longer `needs_scan`, or for half a minute.
+tl::expected<Json, std::string> wait_for_scan(const Asking& asking, const std::string& target,
+                                              bool (*needs_scan)(const Json&)) {
   constexpr auto wait_max = std::chrono::seconds(30);
   constexpr int step_ms = 250;
   // With --watch, the screen belongs to the table.
-  const bool shows_progress = !asking.watch && isatty(STDERR_FILENO) == 1;
+  const bool may_show_progress = !asking.watch && isatty(STDERR_FILENO) == 1;
+  bool has_shown_progress = false;
 
   const auto began = std::chrono::steady_clock::now();
-  for (std::chrono::duration<double> waited{}; waited < wait_max;
-       waited = std::chrono::steady_clock::now() - began) {
-    if (shows_progress) fmt::print(stderr, "\rThe node is reading its counters: {:.1f} s", waited.count());
-    const auto document = ask_patiently(asking, target, is_unscanned, step_ms);
-    if (!document || !is_unscanned(*document)) break;
+  auto list = ask_patiently(asking, target, needs_scan, step_ms);
+  while (list && needs_scan(*list)) {
+    const std::chrono::duration<double> waited = std::chrono::steady_clock::now() - began;
+    if (waited >= wait_max) break;
+    if (may_show_progress) fmt::print(stderr, "\rThe node is reading its counters: {:.1f} s", waited.count());
+    has_shown_progress = may_show_progress;
+    list = ask_patiently(asking, target, needs_scan, step_ms);
   }
 
-  if (shows_progress) fmt::print(stderr, "\r\x1b[K");
+  if (has_shown_progress) fmt::print(stderr, "\r\x1b[K");
+  return list;
 }
 
 /// Only the scan gets a long wait. Names get a short one, because the peer that has them may be dead.
-tl::expected<Json, std::string> get_list(const Asking& asking, const std::string& target) {
-  auto list = ask_patiently(asking, target, will_know_more);
-  if (!list || !is_unscanned(*list)) return list;
-  wait_for_first_scan(asking, target);
-  return ask_patiently(asking, target, will_know_more);
+tl::expected<Json, std::string> get_list(const TopFlags& flags, std::string_view by, Visit visit) {
+  const std::string target = target_of(flags, by, visit);
+  auto list = wait_for_scan(flags.asking, target, visit == Visit::refresh ? is_unscanned : is_scanning);
+  if (!list || !asks_for_names(*list)) return list;
+  return ask_patiently(flags.asking, target, asks_for_names);
 }
 
-tl::expected<Json, std::string> get_top(const TopFlags& flags) {
-  const auto get = [&](std::string_view by) { return get_list(flags.asking, target_of(flags, by)); };
+tl::expected<Json, std::string> get_top(const TopFlags& flags, Visit visit) {
+  const auto get = [&](std::string_view by) { return get_list(flags, by, visit); };
   if (!flags.by.empty()) return get(flags.by);
   if (flags.asking.format == Format::json || flags.asking.format == Format::yaml) return get("hits");
   // Usage leaves out the callers whose names are lost, because only a name tells the limit.
@@ -108,8 +123,14 @@ void add_top(CLI::App& app, int& exit_code) {
                    : fmt::format("expected a number from 1 to {}, found \"{}\"", rows_max, printable(text));
       }));
   command->callback([flags, &exit_code] {
+    const auto get = [flags, visit = Visit::first]() mutable {
+      auto top = get_top(*flags, visit);
+      // A node that does not tell the age of its list is of an older version, and refuses `watch`.
+      visit = top && top->contains("age_ms") ? Visit::refresh : Visit::first;
+      return top;
+    };
     exit_code = run(
-        flags->asking, [flags] { return get_top(*flags); },
+        flags->asking, get,
         [flags](const Json& d) { return render_top(d, flags->asking.wide(), flags->asking.paint()); },
         [](const Json&) { return 0; });
   });

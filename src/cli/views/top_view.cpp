@@ -90,6 +90,14 @@ std::string shares_of(const Json& row) {
   return out.empty() ? "-" : out;
 }
 
+std::string unfinished_scan_note(const Json& document) {
+  const std::int64_t age_ms = number_of(document, "age_ms");
+  if (age_ms == 0) return "the node has not read its whole table yet: run this again, or use --watch\n";
+  return fmt::format(
+      "the table is large: these callers were chosen {} s ago, and have their present counts\n",
+      (age_ms + 500) / 1000);
+}
+
 }  // namespace
 
 Json joined_top(std::span<const Json> lists, std::size_t rows_max) {
@@ -142,8 +150,7 @@ std::string render_top(const Json& document, bool wide, const Paint& paint) {
                        text_of(document, "denied_per_s"));
   out += '\n';
   const std::int64_t unnamed = number_of(document, "unnamed");
-  if (!flag_of(document, "complete"))
-    out += "the node has not read its whole table yet: run this again, or use --watch\n";
+  if (!flag_of(document, "complete")) out += unfinished_scan_note(document);
   if (const Json& all = member_of(document, "rows"); std::any_of(all.begin(), all.end(), lacks_limit))
     out += "?: this node does not know the caller's current limit; see `starling counters show`\n";
   if (const Json& all = member_of(document, "rows"); std::any_of(all.begin(), all.end(), has_last_seen_limit))

@@ -170,12 +170,13 @@ void LogExchange<Pages>::push(Instant now, Effects& effects) {
 }
 
 template <class Pages>
-bool LogExchange<Pages>::save(wire::Encoder& encoder, std::size_t rows_max, WallTime wall,
+bool LogExchange<Pages>::save(wire::Encoder& encoder, Slice& slice, WallTime wall,
                               const Gossip::Write& write) {
-  for (const Position first = saved_; saved_ < pages_.log().end() && saved_ - first < rows_max;) {
+  while (saved_ < pages_.log().end() && !slice.is_over()) {
     const Page page = pages_.saved_from(saved_, wall);
-    saved_ = page.to;
     if (!Pages::is_empty(page)) write(encoder.encode(message_of(page, {})));
+    slice.count(page.to - saved_);
+    saved_ = page.to;
   }
   return saved_ == pages_.log().end();
 }

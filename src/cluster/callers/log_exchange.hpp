@@ -86,8 +86,8 @@ class LogExchange {
   bool has_pushed_all() const { return pushed_ >= pages_.log().own_end(); }
   Instant next_deadline() const { return std::min(has_pushed_all() ? never : next_push_, next_answer_); }
 
-  /// Writes about `rows_max` of the rows that are new since the last call. False if there are more.
-  bool save(wire::Encoder& encoder, std::size_t rows_max, WallTime wall, const Gossip::Write& write);
+  /// Writes the rows that are new since the last call. False if the slice is over before all are written.
+  bool save(wire::Encoder& encoder, Slice& slice, WallTime wall, const Gossip::Write& write);
   void save_anew() { saved_ = 0; }
   void restore(const Page& page, WallTime wall) { pages_.take(page, wall); }
 

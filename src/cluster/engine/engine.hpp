@@ -93,6 +93,7 @@ struct EngineOptions {
   SecretKeys secret_keys = {};
   Duration strict_wait = strict_wait_default;  ///< the longest wait of a request under a strict limit
   bool saves_names = false;                    ///< `save` writes the names of the callers of calendar limits
+  SliceClock slice_clock = nullptr;            ///< ends the slices of scans; nothing else reads it
 };
 
 class Engine {

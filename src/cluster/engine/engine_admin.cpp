@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <set>
+#include <utility>
 
 #include "engine/counter_views.hpp"
 #include "engine/secret_overrides.hpp"
@@ -194,11 +195,11 @@ bool EngineAdmin::is_in_sync(Instant now) const {
                       });
 }
 
-tl::expected<UsagePage, UsageRefusal> EngineAdmin::usage(const UsageQuery& query, Instant now,
-                                                         WallTime wall) {
+tl::expected<UsagePage, UsageRefusal> EngineAdmin::usage(const UsageQuery& query, Instant now, WallTime wall,
+                                                         Slice slice, UsagePage begun) {
   parts_.overrides.follow_clock(wall);
   parts_.roster_writer.note_losses(wall);
-  auto page = usage_list_.page(query, wall);
+  auto page = usage_list_.page(query, wall, slice, std::move(begun));
   if (!page) return page;
   page->node = node_name_;
   if ((parts_.counters.full() || parts_.gossip.waits_for_room()) && usage_list_.is_beyond_reserve())

@@ -4,12 +4,12 @@
 
 namespace starling {
 
-bool EngineSaver::save(std::size_t entries_max, const Gossip::Write& write) {
-  const bool has_overrides = parts_.overrides.save(encoder_, entries_max, write);
-  const bool has_all_clues = parts_.clue_exchange.save(encoder_, entries_max, parts_.last_wall, write);
+bool EngineSaver::save(Slice slice, const Gossip::Write& write) {
+  const bool has_overrides = parts_.overrides.save(encoder_, slice, write);
+  const bool has_all_clues = parts_.clue_exchange.save(encoder_, slice, parts_.last_wall, write);
   parts_.roster_writer.note_losses(parts_.last_wall);
-  const bool has_roster = parts_.roster_exchange.save(encoder_, entries_max, parts_.last_wall, write);
-  return parts_.gossip.save(encoder_, entries_max, write) && has_all_clues && has_roster && has_overrides;
+  const bool has_roster = parts_.roster_exchange.save(encoder_, slice, parts_.last_wall, write);
+  return parts_.gossip.save(encoder_, slice, write) && has_all_clues && has_roster && has_overrides;
 }
 
 void EngineSaver::save_anew() {

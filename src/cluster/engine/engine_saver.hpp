@@ -36,8 +36,8 @@ class EngineSaver {
   /// Writes what a later run of this node needs if all nodes stop: counts of windows of an hour and more,
   /// clues, the roster and runtime overrides. Each call of `write` gets a datagram, as this node would send
   /// it unsealed. Only what is new since the last call is written, and no count that was not sent to the
-  /// peers. Looks at about `entries_max` counts, and returns false if there are more: call it again soon.
-  bool save(std::size_t entries_max, const Gossip::Write& write);
+  /// peers. Returns false if the slice is over before all is written: call it again soon.
+  bool save(Slice slice, const Gossip::Write& write);
   /// The next calls write everything again, for a new file.
   void save_anew();
   bool needs_new_file() const { return parts_.overrides.needs_new_file(); }

@@ -272,13 +272,19 @@ void RuntimeOverrides::save_anew() {
   }
 }
 
-bool RuntimeOverrides::save(wire::Encoder& encoder, std::size_t entries_max, const Gossip::Write& write) {
+bool RuntimeOverrides::save(wire::Encoder& encoder, Slice& slice, const Gossip::Write& write) {
+  // A step fills a few records, so that most of them are full.
+  constexpr std::size_t entries_per_step = 64;
   for (Shared* shared : tables()) {
-    const std::vector<OverrideTable::Place> places = take_unsaved(*shared, entries_max);
-    save_entries(*shared, places, encoder, write);
-    entries_max -= places.size();
+    for (bool has_more = true; has_more;) {
+      if (slice.is_over()) return false;
+      const std::vector<OverrideTable::Place> places = take_unsaved(*shared, entries_per_step);
+      save_entries(*shared, places, encoder, write);
+      slice.count(places.size());
+      has_more = places.size() == entries_per_step;
+    }
   }
-  return entries_max > 0;
+  return true;
 }
 
 void RuntimeOverrides::save_entries(const Shared& shared, const std::vector<OverrideTable::Place>& places,

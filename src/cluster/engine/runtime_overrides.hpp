@@ -64,7 +64,7 @@ class RuntimeOverrides {
   bool tend(Instant now, WallTime wall, WallTime ended_by, Effects& effects);
 
   /// Writes at most so many of the entries that have changed. Returns true if none is left.
-  bool save(wire::Encoder& encoder, std::size_t entries_max, const Gossip::Write& write);
+  bool save(wire::Encoder& encoder, Slice& slice, const Gossip::Write& write);
   void save_anew();
   /// True if the file may have an entry in force that the table has lost. No later record can say that.
   bool needs_new_file() const { return needs_new_file_; }

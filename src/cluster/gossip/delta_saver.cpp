@@ -4,13 +4,12 @@
 
 namespace starling {
 
-bool DeltaSaver::save(wire::Encoder& plain, std::size_t entries_max, const Write& write) {
-  std::size_t left = entries_max;
+bool DeltaSaver::save(wire::Encoder& plain, Slice& slice, const Write& write) {
   for (; save_next_ < origins_.rows_count(); ++save_next_) {
     const OriginIndex index{static_cast<std::uint32_t>(save_next_)};
     Origin& origin = origins_[index];
     while (origin.log.newest() > origin.saved) {
-      if (left == 0) return false;
+      if (slice.is_over()) return false;
       delta_.entries.clear();
       delta_.from = origin.saved;
       wire::DeltaSize size(origin.saved);
@@ -22,7 +21,8 @@ bool DeltaSaver::save(wire::Encoder& plain, std::size_t entries_max, const Write
           delta_.entries.push_back(next);
         }
         origin.saved = version;
-        return --left > 0;
+        slice.count();
+        return !slice.is_over();
       });
       if (delta_.entries.empty()) continue;
       delta_.sender = self_;

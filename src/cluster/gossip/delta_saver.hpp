@@ -7,6 +7,7 @@
 #include <span>
 
 #include "base/ids.hpp"
+#include "base/slice.hpp"
 #include "gossip/origin_table.hpp"
 #include "gossip/store.hpp"
 #include "wire/codec.hpp"
@@ -23,9 +24,9 @@ class DeltaSaver {
   /// Receives datagrams, as this node would send them.
   using Write = std::function<void(std::span<const std::byte>)>;
   /// Writes the counts of all origins that are new since the last call, as plain deltas that claim nothing,
-  /// as far as `GossipStore::is_saved` wants them. Looks at about `entries_max` counts, and returns
-  /// false if there are more: call it again.
-  bool save(wire::Encoder& plain, std::size_t entries_max, const Write& write);
+  /// as far as `GossipStore::is_saved` wants them. Returns false if the slice is over before
+  /// all are written: call it again.
+  bool save(wire::Encoder& plain, Slice& slice, const Write& write);
   /// The next calls write everything again.
   void save_anew();
 

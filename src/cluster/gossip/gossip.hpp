@@ -124,8 +124,8 @@ class Gossip {
 
   using Write = DeltaSaver::Write;
   /// See `DeltaSaver`.
-  bool save(wire::Encoder& plain, std::size_t entries_max, const Write& write) {
-    return saver_.save(plain, entries_max, write);
+  bool save(wire::Encoder& plain, Slice& slice, const Write& write) {
+    return saver_.save(plain, slice, write);
   }
   void save_anew() { saver_.save_anew(); }
   /// Takes counts that `save` has written, perhaps in an earlier run of this node.

@@ -125,9 +125,10 @@ class RestartRun {
 
   void save(NodeIndex node) {
     File& file = disks_[node].back();
-    while (!simulation_.engine(node).saver().save(entries_per_save, [&](std::span<const std::byte> record) {
-      file.records.emplace_back(record.begin(), record.end());
-    })) {
+    while (!simulation_.engine(node).saver().save(Slice::of_rows(entries_per_save),
+                                                  [&](std::span<const std::byte> record) {
+                                                    file.records.emplace_back(record.begin(), record.end());
+                                                  })) {
     }
   }
 

@@ -72,7 +72,7 @@ std::optional<CounterReader::PresentLimit> CounterReader::present_limit(std::uin
     }
   }
   const auto found = terms_.find(rule, principal);
-  if (!found || is_superseded(rule, *found, id)) return std::nullopt;
+  if (!found || is_superseded(rule, *found, term_of(id))) return std::nullopt;
   const auto amount = terms_.limit(rule, *found, id.window.length_s, last);
   if (!amount) return std::nullopt;
   return PresentLimit{.amount = *amount, .is_learning = found->terms.learning};
@@ -110,9 +110,15 @@ std::optional<CounterReader::Reading> CounterReader::read(const CounterId& id, b
   // The previous window stands for a caller that has no row in this one, but may have hits slid in or held.
   if (now != id && (!looks_back(id) || counters_.find(now) != no_counter_row)) return std::nullopt;
   if (needs_name || looks_back_ || is_calendar || may_be_call_window(id.window.length_s))
-    if (const auto name = names_.peek(id.key)) return read_named(now, *name, name->limit);
+    if (const auto name = names_.peek(id.key)) return read_named(now, *name, name->limit, term_of(id));
   if (const auto entry = is_calendar ? roster_.find(id.key) : std::nullopt) return read_listed(id, *entry);
   return read_unnamed(now);
+}
+
+void CounterReader::prefetch(const CounterId& id) const {
+  counters_.prefetch(id);
+  names_.prefetch(id.key);
+  if (kind_of(id.window) == LimitKind::calendar) roster_.prefetch(id.key);
 }
 
 std::optional<CounterReader::Reading> CounterReader::read_ban(const CounterId& id) const {
@@ -141,7 +147,7 @@ std::optional<CounterReader::Reading> CounterReader::read_bucket(const CounterId
     const Bucket bucket = limit.bucket();
     if (bucket_counter(limiter_.hash(), {.state = name->caller}, bucket.digest(), id.window) != id) continue;
     account.meter = Meter(bucket);
-    const bool is_known = apply_rule(*index, bucket.burst, *name, account);
+    const bool is_known = apply_rule(*index, bucket.burst, *name, account, nullptr);
     account.limit = bucket.burst;
     return Reading{.account = account,
                    .name = name,
@@ -158,13 +164,14 @@ std::optional<CounterReader::Reading> CounterReader::read_listed(const CounterId
   if (!entry.principal) return read_unnamed(id);
   auto reading = read_named(
       id, {.rule = entry.term->rule, .principal = *entry.principal, .window_s = id.window.length_s},
-      std::nullopt);
+      std::nullopt, entry.term);
   if (reading) reading->lacks_holder = true;
   return reading;
 }
 
 std::optional<CounterReader::Reading> CounterReader::read_named(const CounterId& id, CounterName name,
-                                                                std::optional<Hits> last) const {
+                                                                std::optional<Hits> last,
+                                                                const Roster::Term* term) const {
   if (name.ends_s != 0 && ms_since_epoch(around_.wall) / 1000 >= name.ends_s && !is_prolonged(id))
     return std::nullopt;
   Account account{.counter = id, .kind = kind_of(id.window)};
@@ -172,7 +179,7 @@ std::optional<CounterReader::Reading> CounterReader::read_named(const CounterId&
       id == call_counter(limiter_.hash(), {.state = name.caller}, RowKind::calls_begun, id.window))
     account.kind = LimitKind::at_once;
   const auto index = limiter_.find_rule(name.rule);
-  const bool is_known = index ? apply_rule(*index, last, name, account) : last.has_value();
+  const bool is_known = index ? apply_rule(*index, last, name, account, term) : last.has_value();
   account.limit = name.limit;
   const Hits used = limiter_.usage().balance(account, around_, counters_).used();
   const bool lacks_holder = index && name.caller == 0 && limiter_.rules().rules[*index].expected_cost > 0;
@@ -192,11 +199,15 @@ bool CounterReader::is_prolonged(const CounterId& id) const {
   return found && found->is_certain && terms_.has_period(*found, *entry->term, around_.wall);
 }
 
-bool CounterReader::is_superseded(std::uint32_t rule, const CallerTerms::Found& found,
-                                  const CounterId& id) const {
+const Roster::Term* CounterReader::term_of(const CounterId& id) const {
   const auto entry = kind_of(id.window) == LimitKind::calendar ? roster_.find(id.key) : std::nullopt;
-  return entry && ms_since_epoch(around_.wall) / 1000 < entry->term->ends_s &&
-         terms_.has_left_period(rule, found, *entry->term, around_.wall);
+  return entry ? entry->term : nullptr;
+}
+
+bool CounterReader::is_superseded(std::uint32_t rule, const CallerTerms::Found& found,
+                                  const Roster::Term* term) const {
+  return term != nullptr && ms_since_epoch(around_.wall) / 1000 < term->ends_s &&
+         terms_.has_left_period(rule, found, *term, around_.wall);
 }
 
 bool CounterReader::is_limit_last_seen(const Reading& reading) const {
@@ -208,7 +219,7 @@ bool CounterReader::is_limit_last_seen(const Reading& reading) const {
 }
 
 bool CounterReader::apply_rule(std::uint32_t index, std::optional<Hits> last, CounterName& name,
-                               Account& account) const {
+                               Account& account, const Roster::Term* term) const {
   const Rule& rule = limiter_.rules().rules[index];
   const auto found = terms_.find(index, name.principal);
   const Terms* terms = found && found->is_certain ? &found->terms : nullptr;
@@ -231,7 +242,7 @@ bool CounterReader::apply_rule(std::uint32_t index, std::optional<Hits> last, Co
       return limit.burst > 0 && limit.bucket().digest() == account.meter.bucket().digest();
     });
   account.meter = {rule.algorithm, account.kind};
-  if (found && is_superseded(index, *found, account.counter)) return false;
+  if (found && is_superseded(index, *found, term)) return false;
   const auto limit =
       found ? terms_.limit(index, *found, account.counter.window.length_s, last) : std::nullopt;
   name.limit = limit.value_or(name.limit);

@@ -43,6 +43,8 @@ class CounterReader {
   /// Nothing if the counter is no account, or does not count now. Without `needs_name` the name may be
   /// missing.
   std::optional<Reading> read(const CounterId& id, bool needs_name) const;
+  /// Prefetches the slots of the indexes in which `read` will look this counter up.
+  void prefetch(const CounterId& id) const;
   /// Nothing unless the counter is a ban that lasts. `used` is its seconds left.
   std::optional<Reading> read_ban(const CounterId& id) const;
   /// Null if the counter has no label, or one of a rule that this node does not have.
@@ -73,17 +75,21 @@ class CounterReader {
  private:
   /// True if its caller can use something without a hit in the current window.
   bool looks_back(const CounterId& id) const;
-  /// `last`: the limit of the last request of the caller.
-  std::optional<Reading> read_named(const CounterId& id, CounterName name, std::optional<Hits> last) const;
+  /// `last`: the limit of the last request of the caller. `term`: that of `term_of`.
+  std::optional<Reading> read_named(const CounterId& id, CounterName name, std::optional<Hits> last,
+                                    const Roster::Term* term) const;
   std::optional<Reading> read_bucket(const CounterId& id) const;
   std::optional<Reading> read_listed(const CounterId& id, const Roster::Entry& entry) const;
   std::optional<Reading> read_unnamed(const CounterId& id) const;
   /// True if an edit has given the ended period of this counter a later end, and kept its beginning.
   bool is_prolonged(const CounterId& id) const;
-  /// True if the period of this counter still runs, but its caller has got another billing day.
-  bool is_superseded(std::uint32_t rule, const CallerTerms::Found& found, const CounterId& id) const;
+  /// The period of a calendar counter. Null for other counters, and if the roster lacks it.
+  const Roster::Term* term_of(const CounterId& id) const;
+  /// True if this period still runs, but its caller has got another billing day.
+  bool is_superseded(std::uint32_t rule, const CallerTerms::Found& found, const Roster::Term* term) const;
   /// Brings name and account up to date with the rule. Returns false if the limit is not known.
-  bool apply_rule(std::uint32_t index, std::optional<Hits> last, CounterName& name, Account& account) const;
+  bool apply_rule(std::uint32_t index, std::optional<Hits> last, CounterName& name, Account& account,
+                  const Roster::Term* term) const;
   /// For a row without a kind.
   double doubt_in_call_window(const CounterId& id) const;
 

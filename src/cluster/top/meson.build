@@ -7,5 +7,6 @@ top_sources = files(
   'survey.cpp',
   'top_board.cpp',
   'top_scan.cpp',
+  'top_scans.cpp',
   'usage_list.cpp',
   'use_profile.cpp')

@@ -118,32 +118,57 @@ void Survey::read_period(Watched& watched, const CounterId& id) const {
   if (used >= limit) ++watched.budgets.used_up;
 }
 
-bool Survey::read_slice(const ClusterState& around) {
-  if (around.is_joining) return false;
-  follow_rules();
+void Survey::prefetch_step(CounterTable::Walk walk) const {
+  std::size_t rows_left = Slice::rows_per_step;
+  counters_.walk_on(walk, rows_left, [&](const CounterId& id, Hits) { reader_.prefetch(id); });
+}
+
+bool Survey::read(Watched& watched, Slice& slice) const {
   const Usage& usage = limiter_.usage();
-  std::size_t budget = slice_rows_max;
-  for (auto& item : watched_) {
-    Watched& watched = item.second;
+  const bool is_calendar = watched.limit.kind() == LimitKind::calendar;
+  const auto visit = [&](const CounterId& id, Hits stored) {
+    if (is_calendar) return read_period(watched, id);
+    const Hits used = usage.has_refunds() ? usage.booked(id, counters_).sum() : stored;
+    add(watched, id, {.caller = id.key.value, .key = id.key, .used = used},
+        watched.reading_until_s - id.window.length_s);
+  };
+
+  for (CounterTable::Walk& walk : watched.walks) {
+    while (!walk.is_done) {
+      if (slice.is_over()) return false;
+      std::size_t rows_left = Slice::rows_per_step;
+      if (is_calendar) prefetch_step(walk);
+      counters_.walk_on(walk, rows_left, visit);
+      slice.count(Slice::rows_per_step - rows_left);
+    }
+    if (walk.is_broken && !is_calendar) watched.is_incomplete = true;
+  }
+  return true;
+}
+
+void Survey::read_slice(const ClusterState& around) {
+  const bool is_loop_busy = next_slice_ != never && around.now > next_slice_ + Slice::length;
+  next_slice_ = never;
+  if (around.is_joining) return;
+  follow_rules();
+  reader_.prepare(around);
+
+  Slice slice(clock_);
+  for (auto& [key, watched] : watched_) {
     if (watched.walks.empty()) begin_if_due(watched, around);
     if (watched.walks.empty()) continue;
-    const bool is_calendar = watched.limit.kind() == LimitKind::calendar;
-    for (CounterTable::Walk& walk : watched.walks) {
-      if (!walk.is_done) reader_.prepare(around);
-      counters_.walk_on(walk, budget, [&](const CounterId& id, Hits stored) {
-        if (is_calendar) return read_period(watched, id);
-        const Hits used = usage.has_refunds() ? usage.booked(id, counters_).sum() : stored;
-        add(watched, id, {.caller = id.key.value, .key = id.key, .used = used},
-            watched.reading_until_s - id.window.length_s);
-      });
-      if (walk.is_broken && !is_calendar) watched.is_incomplete = true;
-      if (!walk.is_done) return true;
+
+    // A plain window expires soon, and a busy loop would give it too few slices until then.
+    if (is_loop_busy && watched.limit.kind() != LimitKind::calendar) slice.catch_up();
+    if (!read(watched, slice)) {
+      next_slice_ = around.now + slice.took() + Slice::pause;
+      return;
     }
+
     watched.walks.clear();
     watched.until_s = watched.reading_until_s;
     watched.nearness.budgets = std::exchange(watched.budgets, {});
   }
-  return false;
 }
 
 std::vector<Suggestion> Survey::suggest(const SuggestQuery& query, WallTime wall) {

@@ -12,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/slice.hpp"
 #include "top/counter_reader.hpp"
 #include "top/use_profile.hpp"
 
@@ -20,14 +21,15 @@ namespace starling {
 class Survey {
  public:
   static constexpr std::size_t limits_max = 2'000;
-  static constexpr std::size_t slice_rows_max = 2'048;
 
   /// All arguments must outlive this.
-  Survey(const CounterTable& counters, Limiter& limiter, CounterReader& reader, const Roster& roster)
-      : counters_(counters), limiter_(limiter), reader_(reader), roster_(roster) {}
+  Survey(const CounterTable& counters, Limiter& limiter, CounterReader& reader, const Roster& roster,
+         SliceClock clock)
+      : counters_(counters), limiter_(limiter), reader_(reader), roster_(roster), clock_(clock) {}
 
-  /// Call it a few times a second. Returns true if there is more to read now.
-  bool read_slice(const ClusterState& around);
+  /// Call it a few times a second, and at `next_deadline()`.
+  void read_slice(const ClusterState& around);
+  Instant next_deadline() const { return next_slice_; }
 
   /// One for each limit of the rule that has windows, without the names of callers.
   std::vector<Suggestion> suggest(const SuggestQuery& query, WallTime wall);
@@ -55,6 +57,10 @@ class Survey {
 
   void follow_rules();
   void begin_if_due(Watched& watched, const ClusterState& around) const;
+  /// Returns false if the slice is over before the limit is read.
+  bool read(Watched& watched, Slice& slice) const;
+  /// A calendar row is looked up in three indexes. This lets the cache misses of the next rows overlap.
+  void prefetch_step(CounterTable::Walk walk) const;
   void read_period(Watched& watched, const CounterId& id) const;
   void add(Watched& watched, const CounterId& id, UseProfile::Sample sample, std::uint64_t began_s) const;
 
@@ -62,6 +68,8 @@ class Survey {
   Limiter& limiter_;
   CounterReader& reader_;
   const Roster& roster_;
+  SliceClock clock_;
+  Instant next_slice_ = never;
   std::optional<std::uint64_t> changes_count_;  // of the limiter
   // Short windows first, because they expire first.
   std::map<std::pair<std::uint32_t, RuleTag>, Watched> watched_;

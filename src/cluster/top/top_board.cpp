@@ -33,8 +33,9 @@ TopBoard::TopBoard(Options options, const CounterTable& counters, Limiter& limit
       roster_(roster),
       names_(options.names_max),
       reader_(counters, limiter, names_, roster.roster(), secrets),
-      survey_(counters, limiter, reader_, roster.roster()),
-      exchange_(options.self, membership, names_, secrets) {}
+      survey_(counters, limiter, reader_, roster.roster(), options.clock),
+      exchange_(options.self, membership, names_, secrets),
+      scans_(counters, reader_, options.clock) {}
 
 void TopBoard::note(const Request& request, const CountedDecision& decision, std::size_t index) {
   const AppliedLimit& limit = decision.applied[index];
@@ -122,39 +123,12 @@ std::optional<Hits> TopBoard::limit_of(const LimitStatus& status, CounterKey key
   return is_sent ? reader_.last_limit(key) : status.limit;
 }
 
-TopScan& TopBoard::scan_for(const TopQuery& query, Instant now) {
-  const auto found =
-      std::find_if(scans_.begin(), scans_.end(), [&](const Scan& each) { return each.scan.serves(query); });
-  if (found != scans_.end()) {
-    found->asked_at = now;
-    return found->scan;
-  }
-  if (scans_.size() == scans_max)
-    scans_.erase(std::min_element(scans_.begin(), scans_.end(),
-                                  [](const Scan& a, const Scan& b) { return a.asked_at < b.asked_at; }));
-  return scans_.emplace_back(Scan{TopScan(query.by, query.rule, query.one_per_rule), now}).scan;
-}
-
 std::vector<CounterId> TopBoard::candidates(const TopQuery& query, Instant now, TopView& view) {
+  if (query.by != TopQuery::By::denied) return scans_.candidates(query, now, view);
   std::vector<CounterId> found;
-  if (query.by == TopQuery::By::denied) {
-    for (const DeniedSketch::Row& row : denied_.rows()) found.push_back(row.counter);
-    view.scanned = found.size();
-    return found;
-  }
-  TopScan& scan = scan_for(query, now);
-  const bool fresh = scan.finished() && now - scan.finished_at() < result_age_max;
-  if (counters_.rows_count() <= TopScan::slice_rows_max) {
-    scan.begin();
-    scan.read_slice(counters_, reader_, now);
-  } else if (!fresh) {
-    if (!scan.running()) scan.begin();
-    next_slice_ = std::min(next_slice_, now);
-    view.complete = false;
-  }
-  view.scanned = scan.scanned();
-  view.lags = counters_.rows_count() > TopScan::slice_rows_max;
-  return scan.candidates();
+  for (const DeniedSketch::Row& row : denied_.rows()) found.push_back(row.counter);
+  view.scanned = found.size();
+  return found;
 }
 
 double TopBoard::score_of(TopQuery::By by, const CounterReader::Reading& reading) const {
@@ -333,30 +307,19 @@ std::vector<Suggestion> TopBoard::suggest(const SuggestQuery& query, const Clust
 
 void TopBoard::on_tick(const ClusterState& around) {
   const Instant now = around.now;
-  if (now >= next_forget_) {
+  const bool is_time_to_forget = now >= next_forget_;
+  if (is_time_to_forget) {
     denied_.forget_ended(around.wall);
     reader_.prepare(around);
-    std::erase_if(scans_, [&](const Scan& each) { return now - each.asked_at > scan_kept_for; });
+    scans_.forget_unused(now);
     next_forget_ = now + forget_interval;
-    if (!is_surveying_ && survey_.read_slice(around)) {
-      is_surveying_ = true;
-      next_slice_ = std::min(next_slice_, now + slice_interval);
-    }
   }
-  if (now < next_slice_) return;
-  next_slice_ = never;
-  is_surveying_ = is_surveying_ && survey_.read_slice(around);
-  for (std::size_t i = 0; i < scans_.size(); ++i) {
-    TopScan& scan = scans_[(turn_ + i) % scans_.size()].scan;
-    if (!scan.running()) continue;
-    turn_ = (turn_ + i + 1) % scans_.size();
+
+  if (is_time_to_forget || now >= survey_.next_deadline()) survey_.read_slice(around);
+  if (now >= scans_.next_deadline()) {
     reader_.prepare(around);
-    scan.read_slice(counters_, reader_, now);
-    break;
+    scans_.read_slice(now);
   }
-  if (is_surveying_ ||
-      std::any_of(scans_.begin(), scans_.end(), [](const Scan& each) { return each.scan.running(); }))
-    next_slice_ = now + slice_interval;
 }
 
 }  // namespace starling

@@ -3,8 +3,8 @@
 /// Most of the data exists anyway: the counter table has the merged counts of all nodes. The additions are
 /// small and cost requests almost nothing. Names are recorded when a counter is new (`name_book.hpp`), and
 /// denials are counted in a sketch of fixed size (`denied_sketch.hpp`). Everything else happens only when an
-/// operator asks. A table of at most one slice is read at once, a larger one slice by slice between requests
-/// (`top_scan.hpp`). Names that only other nodes know are requested from them (`name_exchange.hpp`). The
+/// operator asks. A small table is read at once, a large one slice by slice between requests
+/// (`top_scans.hpp`). Names that only other nodes know are requested from them (`name_exchange.hpp`). The
 /// answer never waits: it contains what is known now, and says whether asking again a moment later may give
 /// more.
 #pragma once
@@ -13,7 +13,6 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <deque>
 #include <string>
 #include <vector>
 
@@ -27,23 +26,19 @@
 #include "top/denied_sketch.hpp"
 #include "top/name_exchange.hpp"
 #include "top/survey.hpp"
-#include "top/top_scan.hpp"
+#include "top/top_scans.hpp"
 #include "top/top_view.hpp"
 
 namespace starling {
 
 class TopBoard {
  public:
-  /// Scans that are kept at the same time, one for each kind of query.
-  static constexpr std::size_t scans_max = 4;
-  static constexpr Duration slice_interval = std::chrono::milliseconds(1);
-  static constexpr Duration result_age_max = std::chrono::seconds(1);
-  static constexpr Duration scan_kept_for = std::chrono::seconds(10);  ///< after the last query
-  static constexpr std::size_t shares_max = 32;                        ///< per row, the largest
+  static constexpr std::size_t shares_max = 32;  ///< per row, the largest
 
   struct Options {
     OriginId self;
     std::size_t names_max = names_max_default;
+    SliceClock clock = nullptr;
   };
 
   /// All referenced objects must outlive this one.
@@ -78,7 +73,7 @@ class TopBoard {
   Survey& survey() { return survey_; }
 
   void on_tick(const ClusterState& around);
-  Instant next_deadline() const { return next_slice_; }
+  Instant next_deadline() const { return std::min(survey_.next_deadline(), scans_.next_deadline()); }
 
   NameExchange& exchange() { return exchange_; }
   const NameExchange& exchange() const { return exchange_; }
@@ -86,10 +81,6 @@ class TopBoard {
   const DeniedSketch& denied() const { return denied_; }
 
  private:
-  struct Scan {
-    TopScan scan;
-    Instant asked_at;
-  };
   struct Ranked {
     double score = 0;
     CounterId counter;
@@ -99,7 +90,6 @@ class TopBoard {
   /// A caller may change its plan within a long window, and only its requests tell that.
   void refresh_limits(const Request& request, const CountedDecision& decision);
   TopView bans(const TopQuery& query, const ClusterState& around, Effects& effects);
-  TopScan& scan_for(const TopQuery& query, Instant now);
   std::vector<CounterId> candidates(const TopQuery& query, Instant now, TopView& view);
   double score_of(TopQuery::By by, const CounterReader::Reading& reading) const;
   TopRow row_of(const CounterReader::Reading& reading, bool with_shares);
@@ -114,12 +104,9 @@ class TopBoard {
   NameBook names_;
   CounterReader reader_;
   Survey survey_;
-  bool is_surveying_ = false;
   DeniedSketch denied_;
   NameExchange exchange_;
-  std::deque<Scan> scans_;
-  std::size_t turn_ = 0;  // index of the scan whose slice is read next
-  Instant next_slice_ = never;
+  TopScans scans_;
   Instant next_forget_{};
   std::string text_;  // scratch
 };

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/ids.hpp"
+#include "base/time.hpp"
 #include "rules/bucket.hpp"
 #include "starling/request.hpp"
 
@@ -30,6 +31,8 @@ struct TopQuery {
   /// Only the hottest counter of each rule, for at most `top_rows_max` rules. Counters without a known name
   /// are left out, and `shares` stays empty.
   bool one_per_rule = false;
+  /// The query comes from an open page or from `top --watch`, so its scan may be slow (`top_scans.hpp`).
+  bool is_refresh = false;
 
   friend bool operator==(const TopQuery&, const TopQuery&) = default;
 };
@@ -82,6 +85,7 @@ struct TopView {
   std::size_t asking = 0;
   std::size_t scanned = 0;  ///< counters that were read
   bool lags = false;        ///< the callers are those of an earlier scan, so a new window may lack its own
+  Duration age{};           ///< the time since that scan began
 };
 
 }  // namespace starling

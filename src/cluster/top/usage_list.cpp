@@ -135,9 +135,39 @@ bool UsageList::is_beyond_reserve() const {
   return std::ranges::any_of(rules_, [&](RuleTag rule) { return !counters_.room().has_reserve(rule); });
 }
 
-tl::expected<UsagePage, UsageRefusal> UsageList::page(const UsageQuery& query, WallTime wall) {
+void UsageList::fill(UsagePage& page, UsageCursor cursor, const Selection& selection, Slice& slice) {
+  const auto visit = [&](const CounterId& id, Hits) {
+    if (!envelopes_.contains(id.window)) return;
+    ++page.lookups;
+    auto row = row_of(id, selection);
+    if (!row) return;
+    if (row->rule.empty()) page.gaps.insert(UsageGap::unknown_rule);
+    if (!row->rule.empty() && !row->unit) page.gaps.insert(UsageGap::no_amount);
+    page.rows.push_back(std::move(*row));
+  };
+
+  page.at_s = cursor.at_s;
+  page.rows.reserve(rows_per_page_max);
+  page.next.reset();
+  page.is_unfinished = false;
+  for (; cursor.row < counters_.rows_count(); ++cursor.row, ++page.scanned) {
+    const bool is_full = page.scanned == scanned_per_page_max || page.lookups == lookups_per_page_max ||
+                         page.rows.size() == rows_per_page_max;
+    if (is_full || slice.is_over()) {
+      page.next = cursor;
+      page.is_unfinished = !is_full;
+      return;
+    }
+    counters_.for_each_counter(cursor.row, 1, visit);
+    slice.count();
+  }
+}
+
+tl::expected<UsagePage, UsageRefusal> UsageList::page(const UsageQuery& query, WallTime wall, Slice slice,
+                                                      UsagePage page) {
   const std::uint64_t now_s = ms_since_epoch(wall) / 1000;
-  UsageCursor cursor = query.after.value_or(UsageCursor{.origin = self_, .at_s = now_s});
+  const std::optional<UsageCursor> after = page.is_unfinished ? page.next : query.after;
+  const UsageCursor cursor = after.value_or(UsageCursor{.origin = self_, .at_s = now_s});
   if (cursor.origin != self_) return tl::unexpected(UsageRefusal::other_node);
   if (std::max(now_s, cursor.at_s) - std::min(now_s, cursor.at_s) > cursor_valid_s)
     return tl::unexpected(UsageRefusal::too_late);
@@ -146,8 +176,7 @@ tl::expected<UsagePage, UsageRefusal> UsageList::page(const UsageQuery& query, W
                             .is_previous = query.is_previous,
                             .per = query.per,
                             .at_s = cursor.at_s};
-  if (!query.after || selection != prepared_ || prepared_changes_ != limiter_.changes_count())
-    prepare(selection);
+  if (!after || selection != prepared_ || prepared_changes_ != limiter_.changes_count()) prepare(selection);
   if (!query.rule.empty() && !has_limits_)
     return tl::unexpected(rule == nullptr ? UsageRefusal::unknown_rule : UsageRefusal::no_calendar);
 
@@ -158,25 +187,9 @@ tl::expected<UsagePage, UsageRefusal> UsageList::page(const UsageQuery& query, W
   if (counters_.has_swept() && std::ranges::any_of(roster_.terms(), is_over))
     return tl::unexpected(UsageRefusal::too_late);
 
-  UsagePage page{.at_s = cursor.at_s};
-  std::size_t lookups = 0;
-  const auto visit = [&](const CounterId& id, Hits) {
-    if (!envelopes_.contains(id.window)) return;
-    ++lookups;
-    auto row = row_of(id, selection);
-    if (!row) return;
-    if (row->rule.empty()) page.gaps.insert(UsageGap::unknown_rule);
-    if (!row->rule.empty() && !row->unit) page.gaps.insert(UsageGap::no_amount);
-    page.rows.push_back(std::move(*row));
-  };
-  for (std::size_t scanned = 0; cursor.row < counters_.rows_count(); ++scanned) {
-    if (scanned == scanned_per_page_max || lookups == lookups_per_page_max ||
-        page.rows.size() == rows_per_page_max) {
-      page.next = cursor;
-      break;
-    }
-    counters_.for_each_counter(cursor.row++, 1, visit);
-  }
+  fill(page, cursor, selection, slice);
+  if (page.is_unfinished) return page;
+
   // Only now, because a row that is left out has cost as much time as one that is listed.
   if (query.above_percent)
     std::erase_if(page.rows, [percent = *query.above_percent](const UsageRow& row) {

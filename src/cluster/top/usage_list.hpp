@@ -17,6 +17,7 @@
 #include <tuple>
 #include <utility>
 
+#include "base/slice.hpp"
 #include "callers/roster.hpp"
 #include "callers/secret_callers.hpp"
 #include "counter/counter_table.hpp"
@@ -45,7 +46,9 @@ class UsageList {
         secrets_(secrets),
         terms_(limiter, secrets) {}
 
-  tl::expected<UsagePage, UsageRefusal> page(const UsageQuery& query, WallTime wall);
+  /// `page` is empty, or an unfinished result of the same query.
+  tl::expected<UsagePage, UsageRefusal> page(const UsageQuery& query, WallTime wall, Slice slice,
+                                             UsagePage page);
   /// True if a rule of the last page needs more than its reserve in the table of counters.
   bool is_beyond_reserve() const;
 
@@ -66,6 +69,8 @@ class UsageList {
   /// Finds `envelopes_`, `rules_` and `has_limits_`.
   void prepare(const Selection& selection);
   std::set<CalendarId> calendars_of(const Selection& selection) const;
+  /// Adds rows from `cursor` on, until the page is full or the slice is over.
+  void fill(UsagePage& page, UsageCursor cursor, const Selection& selection, Slice& slice);
   std::optional<UsageRow> row_of(const CounterId& id, const Selection& selection);
   /// Only from rules and overrides, not from the caller's last request, so that all nodes agree.
   std::pair<LimitState, Hits> limit_of(const CounterId& id, const Roster::Entry& entry,

@@ -73,6 +73,10 @@ struct UsagePage {
   std::vector<UsageRow> rows = {};
   std::set<UsageGap> gaps = {};
   std::optional<UsageCursor> next = {};
+  /// The slice was over before the page was full. Pass the page in again, and it goes on at `next`.
+  bool is_unfinished = false;
+  std::size_t scanned = 0;  ///< rows of the table that were read for this page
+  std::size_t lookups = 0;  ///< those of them that were looked up in the roster
 };
 
 enum class UsageRefusal : std::uint8_t { unknown_rule, no_calendar, other_node, too_late };

@@ -108,8 +108,8 @@ class EngineDriver final : private Effects,
   std::vector<Suggestion> suggest(const SuggestQuery& query) {
     return engine_->admin().suggest(query, Loop::now(), Loop::wall(), *this);
   }
-  tl::expected<UsagePage, UsageRefusal> usage(const UsageQuery& query) {
-    return engine_->admin().usage(query, Loop::now(), Loop::wall());
+  tl::expected<UsagePage, UsageRefusal> usage(const UsageQuery& query, Slice slice, UsagePage begun) {
+    return engine_->admin().usage(query, Loop::now(), Loop::wall(), slice, std::move(begun));
   }
   /// Asks all peers how they are doing. A later `status` has their answers.
   void ask_peers() { engine_->vitals().ask_all(Loop::now(), *this); }

@@ -21,12 +21,12 @@ namespace {
 
 using std::chrono::milliseconds;
 
-/// Number of counts that are looked at in one turn of the loop: less than 0.2 ms.
-constexpr std::size_t entries_per_turn = 1000;
 constexpr std::size_t records_per_turn = 8;
 /// Between two attempts to read a file for which the table had no room.
 constexpr Duration reread_pause = std::chrono::minutes(1);
 constexpr std::uint64_t turn_every_ms = 2;
+/// With more time than this between two slices, the loop is busy with requests.
+constexpr Duration busy_turn_min = milliseconds(2);
 constexpr std::size_t bytes_per_job = std::size_t{1} << 20;
 /// A file is replaced when it has more than this beside what it began with, and is twice as large.
 constexpr std::uint64_t growth_min = std::uint64_t{1} << 20;
@@ -208,9 +208,9 @@ void StateKeeper::begin_pass() {
   engine_.saver().save_anew();
 }
 
-bool StateKeeper::collect(std::size_t entries_max) {
+bool StateKeeper::collect(Slice slice) {
   return engine_.saver().save(
-      entries_max, [this](std::span<const std::byte> record) { append_saved_record(bytes_, record); });
+      slice, [this](std::span<const std::byte> record) { append_saved_record(bytes_, record); });
 }
 
 void StateKeeper::submit(bool commits) {
@@ -253,6 +253,7 @@ void StateKeeper::failed(const std::string& error) {
 }
 
 void StateKeeper::on_timer() {
+  if (collection_) return;
   if (job_ && !job_->is_done) {
     if (Loop::now() - submitted_at_ < write_hangs_after) return;
     submitted_at_ = Loop::now();  // it counts as a failure again and again, as a repeated write would
@@ -267,23 +268,34 @@ void StateKeeper::on_timer() {
     if (left.count() > 0) return wake_after(left);  // instead of waking every turn
     begin_pass();
   }
-  const bool is_all = collect(entries_per_turn);
-  if (!is_all && bytes_.size() < bytes_per_job) return;
+  collection_ = std::make_shared<Collection>(*this);
+  sliced_at_ = Loop::now();
+  slices_.add(collection_);
+}
+
+bool StateKeeper::collect_slice(Slice& slice) {
+  // In a flood, new counts can come faster than short slices write them, and the pass would never end.
+  if (Loop::now() - sliced_at_ > busy_turn_min) slice.catch_up();
+  const bool is_all = collect(slice);
+  sliced_at_ = Loop::now();
+  if (!is_all && bytes_.size() < bytes_per_job) return false;
+
+  collection_.reset();
   if (is_all) is_collecting_ = false;
   submit(is_all);  // also if nothing is new: the file may have been deleted
   run_in_background(loop_, [job = job_] { job->run(); });
+  return true;
 }
 
 bool StateKeeper::finish() {
   if (!timer_) return false;
   uv_timer_stop(timer_.get());
+  collection_.reset();
   if (job_ && !await_job()) return false;
   // A pass that has begun does not return to the origins that it has written, so another one follows.
-  while (is_collecting_ && !collect(entries_per_turn)) {
-  }
+  if (is_collecting_) collect(Slice::endless());
   if (!is_collecting_ || engine_.saver().needs_new_file()) begin_pass();
-  while (!collect(entries_per_turn)) {
-  }
+  collect(Slice::endless());
   submit(true);
   job_->is_last = true;
   job_->will = engine_.saver().will(Loop::now(), Loop::wall());

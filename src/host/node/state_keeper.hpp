@@ -29,6 +29,7 @@
 #include "health/status.hpp"
 #include "io/handle.hpp"
 #include "io/loop.hpp"
+#include "io/slice_runner.hpp"
 #include "log/log.hpp"
 #include "node/saved_file.hpp"
 #include "node/saved_folder.hpp"
@@ -76,6 +77,15 @@ class StateKeeper {
     void run();
   };
 
+  class Collection final : public SlicedJob {
+   public:
+    explicit Collection(StateKeeper& keeper) : keeper_(keeper) {}
+    bool work(Slice& slice) override { return keeper_.collect_slice(slice); }
+
+   private:
+    StateKeeper& keeper_;
+  };
+
   /// Why the engine has not taken all records of a file.
   struct Refused {
     bool foreign = false;
@@ -100,7 +110,9 @@ class StateKeeper {
   void on_timer();
   void begin_pass();
   /// Takes the next counts. False if there are more.
-  bool collect(std::size_t entries_max);
+  bool collect(Slice slice);
+  /// One slice of a periodic save. Returns true when it has given a job to the disk's thread.
+  bool collect_slice(Slice& slice);
   void submit(bool commits);
   void harvest();
   /// Blocks until the job is done, and takes its result. False: the disk does not answer.
@@ -115,6 +127,8 @@ class StateKeeper {
   std::string path_;
   std::string listing_problem_;  ///< of the directory, at the start
   Handle<uv_timer_t> timer_;
+  SliceRunner slices_{loop_};
+  std::shared_ptr<Collection> collection_;  ///< while `slices_` runs it
   std::shared_ptr<SavedFile> file_;  ///< null: the next pass begins a new one
   std::shared_ptr<Job> job_;         ///< that is running
   std::vector<std::byte> bytes_;     ///< not given to a job yet
@@ -129,6 +143,7 @@ class StateKeeper {
   bool is_collecting_ = false;
   Instant submitted_at_{};
   Instant pass_began_{};
+  Instant sliced_at_{};  ///< when the last slice ended
   std::optional<Instant> saved_at_;
   SavedCounts counts_;
 };

@@ -134,6 +134,8 @@ class CounterTable {
   /// probable rows of the counters to `rows`; `no_counter_row`: there is none yet. `rows` is as long as
   /// `ids`, and at most `expected_max`.
   void expect(OriginIndex origin, std::span<const CounterId> ids, std::span<CounterRow> rows) const;
+  /// Prefetches the slot of the index that `find` will read.
+  void prefetch(const CounterId& id) const { index_.prefetch(hash_of(id)); }
   /// Prefetches a row that is already known.
   void prefetch(CounterRow row) const { counters_.prefetch(row.value); }
 

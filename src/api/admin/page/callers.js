@@ -68,10 +68,10 @@ class CallersTable {
     keyed(byId("callers").tBodies[0], rows, (row) => `${row.key} ${row.window_s} ${row.window_id}`, () => this.makeRow(), (node, row) => this.updateRow(node, row));
     byId("callers-more").hidden = rows.length < callersFew;
     byId("callers").hidden = rows.length === 0;
-    byId("callers-none").hidden = rows.length > 0;
+    byId("callers-none").hidden = rows.length > 0 || (!top.complete && top.scanned === 0);
     setText(byId("callers-none"), this.by === "denied" ? "This node has denied no caller in the current windows." : "No caller has been counted in the current windows.");
     const notes = ["in the whole cluster, as known to this node, in the current windows"];
-    if (!top.complete) notes.push("still loading");
+    if (!top.complete) notes.push(top.scanned === 0 ? "still loading" : `callers chosen ${duration(top.age_ms)} ago, with their present counts`);
     if (top.asking > 0) notes.push(`${counted(top.asking, "name")} requested from peers`);
     setText(byId("callers-note"), notes.join("; "));
   }

@@ -101,7 +101,10 @@ struct FakeNode final : AdminService, CheckService {
     suggestion.window_s = 60;
     return {suggestion};
   }
-  tl::expected<UsagePage, UsageRefusal> usage(const UsageQuery& /*query*/) override { return UsagePage{}; }
+  tl::expected<UsagePage, UsageRefusal> usage(const UsageQuery& /*query*/, Slice /*slice*/,
+                                              UsagePage&& /*begun*/) override {
+    return UsagePage{};
+  }
   /// Replaces the rules by one that is named "r".
   Rule& only_rule() {
     const auto set = std::make_shared<RuleSet>();

@@ -200,7 +200,7 @@ TEST_SUITE("admin.page_api") {
     for (const auto& [query, expected] : std::vector<std::pair<std::string, std::string>>{
              {"by=colour", "by: expected hits, denied or usage, found \"colour\""},
              {"n=101", "n: expected a number from 1 to 100, found 101"},
-             {"x=1", "query: expected rule, by or n, found \"x\""}}) {
+             {"x=1", "query: expected rule, by, n or watch, found \"x\""}}) {
       CHECK(f.get("/v1/page", query) == 400);
       CHECK(f.document()["message"] == expected);
     }

@@ -62,8 +62,9 @@ TEST_SUITE("admin.top_json") {
       CHECK(refusal("n=" + bad) == "n: expected a number from 1 to 1000, found \"" + bad + "\"");
     CHECK(refusal("rule=").starts_with("rule: expected the name of a rule"));
     CHECK(refusal("rule=" + std::string(257, 'r')).starts_with("rule: expected"));
-    CHECK(refusal("hits=5") == "query: expected rule, by or n, found \"hits\"");
-    CHECK(refusal("domain=x").starts_with("query: expected rule, by or n"));
+    CHECK(refusal("hits=5") == "query: expected rule, by, n or watch, found \"hits\"");
+    CHECK(refusal("watch=1") == "watch: expected true or false, found \"1\"");
+    CHECK(refusal("domain=x").starts_with("query: expected rule, by, n or watch"));
     CHECK(refusal("n=5&n=6").starts_with("query: expected every key once"));
     CHECK(refusal("rule=%zz").starts_with("query: expected"));
   }
@@ -80,7 +81,7 @@ TEST_SUITE("admin.top_json") {
          {"origin": "000000000000000b", "node": "n2", "hits": 20},
          {"origin": "000000000000000a", "node": "n1", "hits": 4},
          {"origin": "000000000000dead", "node": null, "hits": 1}]}],
-      "unnamed": 0, "asking": 0, "scanned": 9, "decisions_per_s": 0, "denied_per_s": 0})"));
+      "unnamed": 0, "asking": 0, "scanned": 9, "age_ms": 0, "decisions_per_s": 0, "denied_per_s": 0})"));
   }
 
   TEST_CASE("a counter without a name has null for rule, principal and limit; a limit of 0 has no usage") {

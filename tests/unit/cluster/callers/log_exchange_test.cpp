@@ -53,7 +53,7 @@ struct LogNet : Net {
   std::set<std::uint64_t> rows(std::size_t node) {
     std::set<std::uint64_t> found;
     sides[node].engine->saver().save_anew();
-    sides[node].engine->saver().save(1'000'000, [&](std::span<const std::byte> bytes) {
+    sides[node].engine->saver().save(Slice::of_rows(1'000'000), [&](std::span<const std::byte> bytes) {
       if (decoder.open(bytes, Port::sync) != wire::Kind::names) return;
       const wire::Names& names = *decoder.names().value();
       if (!(names.*Pages::field)) return;

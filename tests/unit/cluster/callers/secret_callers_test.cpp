@@ -110,7 +110,7 @@ TEST_SUITE("callers.secret_callers") {
     net.deliver();
     CHECK(older.engine->admin().overrides(net.wall()).excerpt().at(0).what == full);
     std::string saved;
-    newer.engine->saver().save(1000, [&](std::span<const std::byte> bytes) {
+    newer.engine->saver().save(Slice::of_rows(1000), [&](std::span<const std::byte> bytes) {
       saved.append(reinterpret_cast<const char*>(bytes.data()), bytes.size());
     });
     CHECK(saved.find(secret_key) == std::string::npos);

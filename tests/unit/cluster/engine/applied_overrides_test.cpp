@@ -63,8 +63,9 @@ TEST_SUITE("engine.applied_overrides") {
 
         Engine rebuilt(options, engine.rules(), net.now);
         engine.saver().save_anew();
-        while (!engine.saver().save(
-            7, [&](auto record) { REQUIRE(rebuilt.saver().restore(record, net.now, wall)); })) {
+        while (!engine.saver().save(Slice::of_rows(7), [&](auto record) {
+          REQUIRE(rebuilt.saver().restore(record, net.now, wall));
+        })) {
         }
         for (int i = 0; i < 10; ++i) {
           const Entries entries = draw_entries(random);
@@ -91,7 +92,9 @@ TEST_SUITE("engine.applied_overrides") {
 
     SUBCASE("saves only what has changed") {
       std::size_t records_count = 0;
-      const auto save = [&] { return side.engine->saver().save(600, [&](auto) { ++records_count; }); };
+      const auto save = [&] {
+        return side.engine->saver().save(Slice::of_rows(600), [&](auto) { ++records_count; });
+      };
       CHECK_FALSE(save());
       CHECK(save());
       records_count = 0;

@@ -16,7 +16,7 @@ struct Backup {
     side.engine->finish_leave(net.now + std::chrono::seconds(1));
     while (side.engine->state() != EngineState::left) net.pass(std::chrono::milliseconds(1));
     Backup backup;
-    REQUIRE(side.engine->saver().save(100'000, [&](std::span<const std::byte> record) {
+    REQUIRE(side.engine->saver().save(Slice::of_rows(100'000), [&](std::span<const std::byte> record) {
       backup.records.emplace_back(record.begin(), record.end());
     }));
     backup.will = side.engine->saver().will(net.now, net.wall());

@@ -22,7 +22,8 @@ struct TightNode : Net {
       file.clear();
       saver.save_anew();
     }
-    while (!saver.save(500, [&](auto record) { file.emplace_back(record.begin(), record.end()); })) {
+    while (!saver.save(Slice::of_rows(500),
+                       [&](auto record) { file.emplace_back(record.begin(), record.end()); })) {
     }
   }
   void restart() {

@@ -11,7 +11,7 @@ using Records = std::vector<std::vector<std::byte>>;
 
 Records saved_by(Engine& engine) {
   Records records;
-  REQUIRE(engine.saver().save(100'000, [&](std::span<const std::byte> record) {
+  REQUIRE(engine.saver().save(Slice::of_rows(100'000), [&](std::span<const std::byte> record) {
     records.emplace_back(record.begin(), record.end());
   }));
   return records;

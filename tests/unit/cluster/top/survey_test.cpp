@@ -10,11 +10,12 @@ namespace starling {
 namespace {
 
 struct Surveyed : Net {
-  explicit Surveyed(const Limit& limit) : Net(RuleSet::built_in()) {
+  explicit Surveyed(const Limit& limit, SliceClock clock = nullptr) : Net(RuleSet::built_in()) {
     rules.rules[0].limits = {limit};
     EngineOptions options = options_for(OriginId{1});
     options.has_neighborhood = false;
     options.counters_max = 100'000;
+    options.slice_clock = clock;
     add(options);
   }
   Side& node() { return sides.front(); }
@@ -80,7 +81,7 @@ TEST_SUITE("top.survey") {
     };
     net.finish_window();
     fill();
-    CHECK(net.suggestion().samples == Survey::slice_rows_max);
+    CHECK(net.suggestion().samples == Slice::usual_rows);
     for (int i = 0; i < 20; ++i) net.tick_after(std::chrono::milliseconds(100));
     CHECK(net.suggestion().total == 10'000);
     CHECK(net.suggestion().watched_s == 60);
@@ -88,6 +89,22 @@ TEST_SUITE("top.survey") {
     fill();
     for (int i = 0; i < 10; ++i) net.tick_after(std::chrono::minutes(3));
     CHECK(net.suggestion().is_incomplete);
+  }
+
+  TEST_CASE("slices of expensive rows are short, unless the loop is too busy to give a plain window enough") {
+    // Each step of rows takes a whole slice.
+    Surveyed net({.requests = 10, .window_s = 60}, [] {
+      static Instant time{};
+      return time += Slice::length;
+    });
+    net.finish_window();
+    for (int caller = 0; caller < 5000; ++caller) net.ask(net.node(), std::to_string(caller));
+    net.finish_window();
+    CHECK(net.suggestion().samples == Slice::rows_per_step);
+    net.tick_after(2 * Slice::length + Slice::pause);
+    CHECK(net.suggestion().samples == 2 * Slice::rows_per_step);
+    net.tick_after(std::chrono::milliseconds(5));
+    CHECK(net.suggestion().samples == 2 * Slice::rows_per_step + Slice::usual_rows);
   }
 
   TEST_CASE("a running period counts callers near their budget, and a finished one becomes a sample") {

@@ -614,7 +614,7 @@ TEST_SUITE("top.top large") {
       view = look(net, a, query);
     }
     CHECK(view.scanned == callers);
-    CHECK(slices >= static_cast<int>(callers / TopScan::slice_rows_max));
+    CHECK(slices >= static_cast<int>(callers / Slice::usual_rows));
     REQUIRE(view.rows.size() == top_rows_max);
     for (std::size_t i = 0; i < top_rows_max; ++i) CHECK(view.rows[i].used == truth[i].first);
 
@@ -645,7 +645,7 @@ TEST_SUITE("top.top large") {
     const std::vector<TopQuery> queries{
         {}, {.by = TopQuery::By::usage}, {.rule = rule}, {.rule = rule, .by = TopQuery::By::usage}};
     for (const TopQuery& query : queries) CHECK_FALSE(look(net, a, query).complete);
-    for (int i = 0; i < 30; ++i) {
+    for (int i = 0; i < 90; ++i) {
       net.now += milliseconds(1);
       a.engine->on_tick(net.now, net.wall(), a);
     }
@@ -655,9 +655,10 @@ TEST_SUITE("top.top large") {
       CHECK(view.rows.size() == 20);
       CHECK(view.rows[0].used == 100);
     }
-    // A fifth takes the place of the one that was not asked for longest.
+    // One too many takes the place of the one that was not asked for longest.
     net.now += milliseconds(1);
-    CHECK_FALSE(look(net, a, {.rule = "fifth"}).complete);
+    for (std::size_t count = queries.size(); count <= TopScans::scans_max; ++count)
+      CHECK_FALSE(look(net, a, {.rule = std::to_string(count)}).complete);
     CHECK_FALSE(look(net, a, queries[0]).complete);
     CHECK(look(net, a, queries[3]).complete);
   }

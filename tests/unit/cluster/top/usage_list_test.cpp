@@ -257,6 +257,26 @@ TEST_SUITE("top.usage_list") {
     CHECK(net.list(joiner, true).gaps.contains(UsageGap::older_node) == is_older);
   }
 
+  TEST_CASE("a page that is read in short slices has the rows of one that is read at once") {
+    Billing net;
+    auto& node = net.add_alone();
+    for (int i = 0; i < 600; ++i) net.ask(node, std::to_string(i), i % 2 == 0 ? 1 : 900);
+    const UsageQuery query{.above_percent = 50};
+    const UsagePage whole = node.engine->admin().usage(query, net.now, net.wall()).value();
+
+    UsagePage page;
+    int slices = 0;
+    do {
+      page = node.engine->admin().usage(query, net.now, net.wall(), Slice::of_rows(7), page).value();
+      net.now += std::chrono::milliseconds(100);
+    } while (page.is_unfinished && ++slices < 1000);
+
+    CHECK(slices > 70);
+    CHECK(page.next == whole.next);
+    CHECK(page.rows.size() == UsageList::rows_per_page_max / 2);
+    CHECK(std::ranges::equal(page.rows, whole.rows, {}, &UsageRow::principal, &UsageRow::principal));
+  }
+
   TEST_CASE("a cursor holds its periods across a border, and is refused by another node and after an hour") {
     Billing net;
     auto& node = net.add_alone();

@@ -5,6 +5,7 @@ unit_sources = files(
   'memory_limit_test.cpp',
   'precise_timer_test.cpp',
   'sigpipe_test.cpp',
+  'slice_runner_test.cpp',
   'udp_socket_test.cpp',
   'unix_address_test.cpp',
   'unix_datagrams_test.cpp',

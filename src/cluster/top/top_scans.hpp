@@ -1,0 +1,77 @@
+/// Keeps one scan for each kind of `top` query, and decides which of them reads its next slice.
+///
+/// A small table is read at once, a large one in slices. A query then gets the result of the last finished
+/// scan.
+///
+/// Status pages and `top --watch` ask again and again, so their scans would never end. They share one budget:
+/// after each of their slices, the next one waits 20 times as long as that one took. So on a large table they
+/// get older results, and the node spends a twentieth of its time on them. All other scans run at full speed.
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <vector>
+
+#include "base/slice.hpp"
+#include "top/top_scan.hpp"
+
+namespace starling {
+
+class TopScans {
+ public:
+  /// Scans that are kept at the same time. Open pages alone can ask nine kinds of queries.
+  static constexpr std::size_t scans_max = 16;
+  static constexpr std::size_t small_table_rows_max = 8192;
+  static constexpr Duration result_age_max = std::chrono::seconds(1);
+  static constexpr Duration scan_kept_for = std::chrono::seconds(10);  ///< after the last query
+  /// Scans for watchers take one part in this many of the time.
+  static constexpr std::int64_t watching_parts = 20;
+
+  /// `counters` and `reader` must outlive this.
+  TopScans(const CounterTable& counters, const CounterReader& reader, SliceClock clock)
+      : counters_(counters), reader_(reader), clock_(clock) {}
+
+  /// The counters that the last scan for this query has found. Begins a new scan if they are too old, and
+  /// says in `view` how good they are.
+  std::vector<CounterId> candidates(const TopQuery& query, Instant now, TopView& view);
+
+  /// Call it at `next_deadline()`, with a reader that is prepared for `now`.
+  void read_slice(Instant now);
+  Instant next_deadline() const { return next_slice_; }
+  void forget_unused(Instant now);
+
+ private:
+  enum class Pace : std::uint8_t {
+    full,
+    /// The first scan for a watcher. It runs at full speed, and later refreshes wait for the time it took.
+    full_on_budget,
+    slow,
+  };
+  struct Kept {
+    TopScan scan;
+    Instant asked_at;
+    Pace pace = Pace::full;
+    Instant fresh_until{};  // of the last result
+  };
+
+  Kept& scan_for(const TopQuery& query, Instant now);
+  bool may_read_at_once(const TopQuery& query, Instant now) const;
+  void begin_if_needed(Kept& kept, const TopQuery& query, Instant now);
+  void read(Kept& kept, Slice& slice, Instant now);
+  /// When the scan may read its next slice; `never` if it does not run.
+  Instant due_at(const Kept& kept) const;
+  void schedule();
+
+  const CounterTable& counters_;
+  const CounterReader& reader_;
+  SliceClock clock_;
+  std::deque<Kept> scans_;
+  std::size_t turn_ = 0;  // index of the scan that is offered the next slice first
+  Instant pause_ends_{};
+  Instant budget_repaid_at_{};
+  Instant next_slice_ = never;
+};
+
+}  // namespace starling

@@ -1,0 +1,38 @@
+/// Runs jobs on the event loop in slices, one job after the other. Requests are answered between the slices.
+#pragma once
+
+#include <cstddef>
+#include <deque>
+#include <memory>
+
+#include "base/slice.hpp"
+#include "io/loop.hpp"
+#include "io/precise_timer.hpp"
+
+namespace starling {
+
+class SlicedJob {
+ public:
+  /// Works until the slice is over. Returns true when the job is done.
+  virtual bool work(Slice& slice) = 0;
+  virtual ~SlicedJob() = default;
+};
+
+class SliceRunner final : private PreciseTimer::Listener {
+ public:
+  static constexpr std::size_t jobs_max = 64;
+
+  /// `loop` must outlive this.
+  explicit SliceRunner(Loop& loop) : timer_(loop, *this) {}
+
+  /// The owner cancels a job by destroying it. Returns false if `jobs_max` jobs wait already.
+  bool add(std::weak_ptr<SlicedJob> job);
+
+ private:
+  void on_timer() override;
+
+  std::deque<std::weak_ptr<SlicedJob>> jobs_;
+  PreciseTimer timer_;
+};
+
+}  // namespace starling
