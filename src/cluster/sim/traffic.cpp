@@ -1,6 +1,8 @@
 // The path of a datagram through the simulator: sent, perhaps damaged or recorded, delivered, processed by
 // the engine.
 #include <algorithm>
+#include <functional>
+#include <string_view>
 
 #include "sim/simulation.hpp"
 
@@ -15,6 +17,12 @@ constexpr std::size_t datagram_overhead_bytes = 1000;
 constexpr std::size_t remembered_max = 512;
 constexpr double remembered_share = 0.25;
 constexpr Duration replay_delay_max = milliseconds(5);
+
+/// A hash of a range of bytes.
+template <class Bytes>
+std::uint64_t trace_word_of(const Bytes& bytes) {
+  return std::hash<std::string_view>{}({reinterpret_cast<const char*>(bytes.data()), bytes.size()});
+}
 
 }  // namespace
 
@@ -40,6 +48,9 @@ void Simulation::send(NodeIndex index, Port via, const Endpoint& to, std::span<c
   ++sent_by_port_[static_cast<std::size_t>(via)];
   const auto target = node_at(to);
   trace(bytes.size() + 2000 * index);
+  trace(trace_word_of(to.address.bytes) + to.port);
+  // Sealing draws no random numbers. So equal bytes mean equal content, sealed with the same key.
+  trace(trace_word_of(bytes));
   if (options_.check_every_step) fail_check(nodes_[index].strangers->on_sent(to.address, via, bytes, now_));
   if (!target || to.port != port_number(via)) return;
   Datagram& datagram = outgoing_;
