@@ -5,15 +5,14 @@
 #include "membership/address_book.hpp"
 #include "membership/census.hpp"
 #include "membership/installation.hpp"
+#include "membership/peer_table.hpp"
 #include "wire/messages.hpp"
 
 namespace starling {
 
-class Membership;
-
 class Foreigners {
  public:
-  Foreigners(Installation own, const Membership& membership) : own_(own), membership_(membership) {}
+  Foreigners(Installation own, const PeerTable& peers) : own_(own), peers_(peers) {}
 
   /// Notes whether the sender is a foreigner. True if it may become a peer. Invalidates `census` if the
   /// address begins or ceases to count as a node.
@@ -28,7 +27,7 @@ class Foreigners {
   bool accepts(const Candidate& at, Instant now) const;
 
   Installation own_;
-  const Membership& membership_;
+  const PeerTable& peers_;
 };
 
 }  // namespace starling

@@ -5,18 +5,14 @@
 /// nodes are sent packets, and N, the number of live nodes. So if a peer is declared dead by mistake, limits
 /// are less exact for a moment, but no count is lost.
 ///
-/// Discovery is a three-way handshake without states of its own. A heartbeat carries the sender's clock, and
-/// the answer echoes it. A node that gets its own clock back knows that the other address is real and that
-/// packets pass in both directions. It then regards the other node as alive. A node answers a heartbeat at
-/// once if the sender does not know it yet, if the sender has just become alive here, or if the sender asks
-/// for an answer. So two nodes know each other after three packets, and a peer that becomes alive causes only
-/// one immediate answer. The periodic heartbeats do the rest.
+/// The work is divided:
+/// - `AddressBook` has the addresses at which nodes may be, from DNS and from peers.
+/// - `HeartbeatSchedule` decides when each address gets a heartbeat.
+/// - `Handshake` decides whether a received heartbeat proves its sender's address.
+/// - `PeerTable` has the peers, and decides which are alive, suspect or dead.
+/// - `Inquiries` asks three other peers about a silent one, because perhaps only its packets to us are lost.
 ///
-/// A silent peer may be dead, or only its packets to us may be lost. So before it is declared dead it is
-/// asked for an answer, and three other peers are asked whether its packets arrive there (`inquiries.hpp`).
-///
-/// A node recognises itself by its origin (the random id of one run of the process), not by its address. If
-/// one of our own heartbeats comes back, the address that it was sent to is ours (`own_addresses.hpp`).
+/// This class acts on what the handshake has found, and writes the part of a heartbeat that concerns them.
 ///
 /// The *neighborhood* is all nodes that the setting `neighborhood.host` names.
 #pragma once
@@ -34,18 +30,17 @@
 #include "membership/address_book.hpp"
 #include "membership/census.hpp"
 #include "membership/foreigners.hpp"
+#include "membership/handshake.hpp"
+#include "membership/heartbeat_schedule.hpp"
 #include "membership/inquiries.hpp"
 #include "membership/own_addresses.hpp"
 #include "membership/own_region.hpp"
-#include "membership/peer.hpp"
+#include "membership/peer_table.hpp"
 #include "membership/vacancies.hpp"
 #include "wire/header.hpp"
 #include "wire/messages.hpp"
 
 namespace starling {
-
-inline constexpr std::size_t peers_max = 1024;
-inline constexpr std::uint32_t large_nodes_min_default = 8;
 
 class Membership {
  public:
@@ -69,16 +64,8 @@ class Membership {
     std::uint32_t large_nodes_min = large_nodes_min_default;  ///< see `is_large`
   };
 
-  Membership(Options options, Random& random)
-      : options_(std::move(options)),
-        random_(random),
-        census_(options_.self, peers_, addresses_),
-        own_addresses_(addresses_, census_),
-        inquiries_(options_.self, peers_, addresses_, random),
-        region_(options_.self),
-        foreigners_(options_.installation, *this),
-        vacancies_(options_.installation.id) {}
-  Membership(const Membership&) = delete;  // `foreigners_` refers to it
+  Membership(Options options, Random& random);
+  Membership(const Membership&) = delete;  // its parts refer to each other
   Membership& operator=(const Membership&) = delete;
 
   /// Takes over the addresses that DNS lists. `own`: those of them that belong to this machine, according to
@@ -121,14 +108,15 @@ class Membership {
     return inquiries_.on_witness(from, witness);
   }
 
-  /// True if a packet of `origin` may come from `from`. For a peer, these are the addresses that it has
-  /// proven (two, if it is dual stack). For any other node, it is the address from which its heartbeats come.
-  bool speaks_from(OriginId origin, const Address& from) const;
+  /// As `PeerTable::speaks_from`.
+  bool speaks_from(OriginId origin, const Address& from) const { return peers_.speaks_from(origin, from); }
   /// The sender of a message, if it is a live peer at a proven address and the message is for this node.
   const Peer* live_sender(OriginId sender, OriginId recipient, const Address& from) const;
 
   /// Call for a delta from a known peer: it is a sign of life too.
-  void on_sign_of_life(OriginId origin, const Address& from, Instant now, Effects& effects);
+  void on_sign_of_life(OriginId origin, const Address& from, Instant now, Effects& effects) {
+    peers_.on_sign_of_life(origin, from, now, effects);
+  }
 
   /// The packets that are due now.
   struct Due {
@@ -138,12 +126,10 @@ class Membership {
   };
   /// Updates the states of peers and addresses, and fills in what is due.
   void on_tick(Instant now, Effects& effects, Due& due);
-  Instant next_deadline() const { return next_tick_; }
+  Instant next_deadline() const { return schedule_.next_tick(); }
   /// Requests wait for newly listed nodes until then. A handshake whose packets cross or are lost would
   /// otherwise pause for a heartbeat interval.
-  void hurry_until(Instant end, Instant now) {
-    if (std::exchange(hurried_until_, end) != end) next_tick_ = std::min(next_tick_, now);
-  }
+  void hurry_until(Instant end, Instant now) { schedule_.hurry_until(end, now); }
 
   /// While `is_wanted`, the peer at `at` is asked for heartbeats as fast as it answers.
   void ask_again(const Endpoint& at, bool is_wanted) {
@@ -158,67 +144,68 @@ class Membership {
   void compose_aside(const Endpoint& to, const Heard& heard, wire::NodeState state, Instant now,
                      WallTime wall, wire::Heartbeat& out);
 
-  Peer* find(OriginId origin) { return find_peer(peers_, origin); }
-  const Peer* find(OriginId origin) const { return find_peer(peers_, origin); }
+  Peer* find(OriginId origin) { return peers_.find(origin); }
+  const Peer* find(OriginId origin) const { return peers_.find(origin); }
   /// A live peer whose version lacks the feature; null if there is none.
   const Peer* peer_without(wire::Feature feature) const {
-    for (const auto& [origin, peer] : peers_)
+    for (const auto& [origin, peer] : peers_.all())
       if (peer.live() && !peer.can(feature)) return &peer;
     return nullptr;
   }
   /// The peer after `last`, in a circle, that `can_answer`; null if there is none.
   const Peer* next_to_ask(OriginId last) const;
-  const PeerMap& peers() const { return peers_; }
+  const PeerMap& peers() const { return peers_.all(); }
   const AddressBook& addresses() const { return addresses_; }
+  const Census& census() const { return peers_.census(); }
 
   /// Number of times that a peer became live or ceased to be.
-  std::uint64_t live_changes() const { return live_changes_; }
+  std::uint64_t live_changes() const { return peers_.live_changes(); }
   /// Live nodes, this one included.
-  std::uint32_t nodes_count() const { return live_count_ + 1; }
+  std::uint32_t nodes_count() const { return peers_.nodes_count(); }
   /// True if a packet to each peer costs so much that nodes save packets and bytes where they can.
-  bool is_large() const { return nodes_count() >= options_.large_nodes_min; }
+  bool is_large() const { return peers_.is_large(); }
   std::uint32_t large_nodes_min() const { return options_.large_nodes_min; }
   /// Live nodes, and in addition those that DNS lists but that neither answer nor are vacant.
   /// Addresses that are known to belong to one node count once; any other address counts as a node.
-  std::uint32_t known_count() const { return census_.counts().known_count; }
+  std::uint32_t known_count() const { return census().counts().known_count; }
   /// Of the known nodes, those that may admit hits: not those whose port is closed, nor those that DNS has
   /// listed a moment ago, nor held ones.
-  std::uint32_t sharing_count() const { return census_.counts().sharing_count; }
+  std::uint32_t sharing_count() const { return census().counts().sharing_count; }
   /// Of the known nodes, new ones with other keys that are still unready (`engine/start_guard.hpp`).
-  std::uint32_t held_count() const { return census_.counts().held_count; }
+  std::uint32_t held_count() const { return census().counts().held_count; }
   /// Nodes that have left, and that DNS still lists. They are not in `known_count`.
-  std::uint32_t stopped_count() const { return census_.counts().stopped_count; }
+  std::uint32_t stopped_count() const { return census().counts().stopped_count; }
   void on_other_keys(const Endpoint& from, wire::Records records, Instant now) {
-    census_.on_other_keys(from, records, now);
+    peers_.census().on_other_keys(from, records, now);
   }
   /// Of the known nodes, those without a share that have never been a peer.
-  std::uint32_t unstarted_count() const { return census_.counts().unstarted_count; }
+  std::uint32_t unstarted_count() const { return census().counts().unstarted_count; }
   /// Dead peers that DNS has never listed, until they are forgotten. They may run behind a partition, and
   /// nothing else tells when they are gone.
-  std::uint32_t lost_count() const { return census_.counts().lost_count; }
+  std::uint32_t lost_count() const { return census().counts().lost_count; }
   /// The highest `nodes_count` so far.
-  std::uint32_t nodes_most() const { return nodes_most_; }
+  std::uint32_t nodes_most() const { return peers_.nodes_most(); }
   /// True if a live peer joins, and none has said after `since` that it is ready. This node may be the only
   /// source of counts. An older word may be from a peer that stops too, and relies on this node.
   bool has_only_joiners(Instant since) const;
   /// True if an address that DNS lists is this node's.
-  bool lists_self() const { return census_.counts().lists_self; }
+  bool lists_self() const { return census().counts().lists_self; }
   /// True if the node at this address has left, or belongs to another installation.
-  bool is_vacant(const Candidate& candidate) const { return census_.is_vacant(candidate); }
+  bool is_vacant(const Candidate& candidate) const { return census().is_vacant(candidate); }
   /// The position of this node among the live nodes in the order of their origins, from 0.
-  std::uint32_t rank() const { return census_.counts().rank; }
+  std::uint32_t rank() const { return census().counts().rank; }
   /// True if no peer is live but there should be one: DNS lists other nodes, or it lists no address at all
   /// (yet), not even this node's. Also if this region reaches no other one, and has at most half of the
   /// nodes.
   bool isolated() const {
-    if (live_count_ != 0) return region_.is_cut_off();
+    if (nodes_count() > 1) return region_.is_cut_off();
     return known_count() > 1 + held_count() ||
-           (options_.has_neighborhood && !census_.counts().somebody_is_listed);
+           (options_.has_neighborhood && !census().counts().somebody_is_listed);
   }
   /// True if DNS lists addresses, and each is our own or a live peer's.
   bool everybody_listed_is_here() const;
   bool has_neighborhood() const { return options_.has_neighborhood; }
-  Duration heartbeat_interval() const;
+  Duration heartbeat_interval() const { return peers_.heartbeat_interval(); }
   /// D, the peer delay: how long a hit may be on its way to the peers (`peer_delay.hpp`). It is the largest
   /// delay that any live node has measured, rounded up to a power of two from 1 ms to 64 ms. So it is the
   /// same on all nodes that receive each other's heartbeats.
@@ -233,60 +220,37 @@ class Membership {
   std::uint64_t rules_digest() const { return options_.rules_digest; }
 
  private:
-  /// Handles a heartbeat whose sender has proven that it is at `from` and receives our packets.
-  Heard on_answer(const Endpoint& from, Candidate& candidate, const wire::Heartbeat& heartbeat, Instant now,
+  /// For a heartbeat whose sender has proven that it is at `from`, and receives this node's packets.
+  Heard on_proven(const Endpoint& from, Candidate& source, const wire::Heartbeat& heartbeat, Instant now,
                   WallTime wall, Effects& effects);
-  void set_state(Peer& peer, PeerState state, Instant now, Effects& effects);
-  void take_vacancies(const wire::Heartbeat& heartbeat, Instant now, Effects& effects);
-  void introduce_self(wire::NodeState state, Instant now, WallTime wall, wire::Heartbeat& out);
-  void on_own_heartbeat(const Endpoint& from, const wire::Heartbeat& heartbeat, Instant now);
-  /// True if a live peer uses this address and its packets arrived lately.
-  bool is_occupied(const Candidate& candidate, const Endpoint& at, Instant now) const;
-  static Instant written_at(const wire::Heartbeat& heartbeat);
-  /// False if the heartbeat was delayed, perhaps on purpose, for so long that its sender may be dead by now.
-  bool is_timely(const wire::Heartbeat& heartbeat, Instant now) const;
-  bool is_joining_slow_cluster() const;
-  /// True if heartbeats to the peer may leave something out (`quiet_link.hpp`).
-  bool is_quiet(const Peer* peer, Instant now) const;
-  Patience patience(const Peer& peer) const;
-  void update_peer_delay(Instant now);
-  /// Fills in the addresses that are due for a heartbeat.
-  void greet(Instant now, Duration interval, Due& due);
-  bool is_hurried(const Candidate& candidate, Instant now) const;
-  Duration pause_after(const Endpoint& at, const Candidate& candidate, Duration interval) const;
-  void forgive_own_pause(Instant now);
-  void age_peers(Instant now, Effects& effects);
-  void age_candidates(Instant now);
-  void take_over(Candidate& address, const Endpoint& at, OriginId by, Instant now, Heard& heard,
-                 Effects& effects);
-  Peer& admit(const Endpoint& from, const wire::Heartbeat& heartbeat, Instant now, Heard& heard,
-              Effects& effects);
+  /// For one whose source address may be forged. It adds no peer, and revives none.
+  Heard on_unproven(Proof proof, const Endpoint& from, const Candidate& source,
+                    const wire::Heartbeat& heartbeat, wire::Form form, Instant now, Effects& effects);
+  /// Finds or adds an address that is in use. Null if the address book is full.
+  Candidate* learn_address(const Endpoint& endpoint, Instant now);
+  void learn_of_other_nodes(const Endpoint& from, const wire::Heartbeat& heartbeat, Instant now,
+                            Effects& effects);
+  void choose_address(Peer& peer, const Endpoint& from, Candidate& source, Instant now);
+  void count_lost_heartbeats(const Endpoint& from, const wire::Heartbeat& heartbeat);
   void estimate(Peer& peer, const wire::Heartbeat& heartbeat, Instant now, WallTime wall, Effects& effects);
+  void update_peer_delay(Instant now);
+  void age_candidates(Instant now);
+  void introduce_self(wire::NodeState state, Instant now, WallTime wall, wire::Heartbeat& out);
+  void list_some_peers(const Endpoint& to, wire::Heartbeat& out);
 
   Options options_;
-  Random& random_;
   AddressBook addresses_;
-  PeerMap peers_;
-  Census census_;
+  PeerTable peers_;
   OwnAddresses own_addresses_;
+  Foreigners foreigners_;
+  Handshake handshake_;
+  HeartbeatSchedule schedule_;
   Inquiries inquiries_;
   OwnRegion region_;
-  Foreigners foreigners_;
-  Vacancies vacancies_;              // as of the last tick
-  std::uint64_t last_clock_ns_ = 0;  // the newest clock that was sent
-  mutable Endpoint missed_;          // where `everybody_listed_is_here` last found no live node
-  std::uint32_t live_count_ = 0;
-  std::uint32_t nodes_most_ = 1;
-  std::uint64_t live_changes_ = 0;
+  Vacancies vacancies_;      // as of the last tick
+  mutable Endpoint missed_;  // where `everybody_listed_is_here` last found no live node
   MeasuredDelay measured_delay_;
   Duration peer_delay_ = peer_delay_min;
-  Instant next_tick_{};
-  Instant last_tick_{};
-  Instant hurried_until_{};
-  bool is_joining_ = false;
-  // The first address that the last tick left out, because it had reached the maximum number of heartbeats to
-  // addresses that have never answered. The next tick begins there.
-  Endpoint greet_next_;
   OriginId exchange_next_;  // the first peer in the sample of the next heartbeat
 };
 

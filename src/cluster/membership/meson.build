@@ -2,6 +2,8 @@ membership_sources = files(
   'address_book.cpp',
   'census.cpp',
   'foreigners.cpp',
+  'handshake.cpp',
+  'heartbeat_schedule.cpp',
   'inquiries.cpp',
   'installation.cpp',
   'membership.cpp',
@@ -9,4 +11,5 @@ membership_sources = files(
   'own_region.cpp',
   'peer.cpp',
   'peer_delay.cpp',
+  'peer_table.cpp',
   'vacancies.cpp')
