@@ -19,8 +19,6 @@ constexpr Duration sweep_interval = seconds(1);
 constexpr std::uint32_t doubts_max = 3;
 /// How long an origin of which nothing is held is remembered after a pull that brought nothing usable.
 constexpr Duration asked_in_vain_kept = seconds(60);
-/// About as many counts fit into a delta.
-constexpr std::size_t entries_per_datagram = 56;
 
 }  // namespace
 
@@ -28,125 +26,25 @@ Gossip::Gossip(Options options, GossipStore& store, Membership& membership, Rand
     : options_(options),
       store_(store),
       membership_(membership),
-      queue_(options.queue, random),
       origins_(options.self),
       catch_up_(membership, origins_),
       pager_(store),
       outbox_(options.cluster_tag, options.sealer, options.egress_bytes_per_s),
-      watchers_(options.self, store, membership, queue_, outbox_),
       streams_(options.self, store, membership, origins_, pager_, outbox_, counts_),
       relay_(options.self, membership, streams_, outbox_),
       repair_(options.self, membership, origins_, pager_, streams_, outbox_),
       long_windows_(options.self, store, membership, origins_, pager_, streams_, outbox_),
+      publisher_({.self = options.self, .queue = options.queue, .sync_mode = options.sync_mode},
+                 {.store = store,
+                  .membership = membership,
+                  .origins = origins_,
+                  .streams = streams_,
+                  .relay = relay_,
+                  .long_windows = long_windows_,
+                  .outbox = outbox_,
+                  .counts = counts_},
+                 random),
       saver_(options.self, store, origins_) {}
-
-inline Urgency Gossip::urgency_of(CounterRow counter, const Held& held, Instant now) {
-  const std::uint32_t nodes_count = membership_.nodes_count();
-  if (leaving_) return Urgency::now;
-  if (nodes_count == 1 || options_.sync_mode == SyncMode::fixed) return Urgency::soon;
-  const Hits unpublished = held.own.hits - held.own.published;
-  const Hits remaining = saturating_sub(held.limit, held.own.value);
-  const Urgency found = urgency(unpublished, remaining, nodes_count);
-  if (!membership_.is_large()) return found;
-  queue_.set_may_hold(counter, held.may_hold);
-  if (found != Urgency::now || !held.may_hold) return found;
-  const bool waits = (held.limit < held_limit_per_node_max * nodes_count &&
-                      is_single_and_safe(unpublished, remaining, nodes_count)) ||
-                     watchers_.takes(counter, held.own, held.limit, now);
-  return waits ? Urgency::soon : Urgency::now;
-}
-
-void Gossip::on_admitted(CounterRow counter, const Held& held, Instant now) {
-  const Urgency urgency = urgency_of(counter, held, now);
-  if (urgency == Urgency::late && held.wait_max > Duration::zero()) {
-    queue_.add_late(counter, held.limit, now + held.wait_max, now);
-  } else {
-    queue_.add(counter, held.limit, urgency == Urgency::now, now);
-  }
-}
-
-/// Peers' hits reduce what remains of the limit, so hits that this node holds back may have become urgent.
-/// Without this check the peers would use up the rest of the limit without knowing these hits.
-void Gossip::reconsider(CounterRow joined, Instant now) {
-  const std::optional<Hits> limit = queue_.limit_of_waiting(joined);
-  if (!limit) return;
-  const Held held{.own = store_.own(joined),
-                  .limit = store_.is_just_corrected(joined) ? 0 : *limit,
-                  .may_hold = queue_.is_held(joined)};
-  const Urgency urgency = urgency_of(joined, held, now);
-  if (urgency != Urgency::late) queue_.add(joined, *limit, urgency == Urgency::now, now);
-}
-
-void Gossip::publish(std::span<const CounterRow> counters, Instant now) {
-  Origin& self = origins_[own_origin];
-  streams_.on_log_changed();
-  const bool has_companions = store_.has_companions();
-  const auto give_version = [&](CounterRow counter) {
-    self.watermark = Version{self.watermark.value + 1};
-    self.log.move(counter, store_.publish_own(counter, self.watermark, now), self.watermark);
-  };
-  for (const CounterRow counter : counters) {
-    if (store_.is_long(counter)) {
-      long_windows_.add(counter);
-      continue;
-    }
-    const CounterRow companion = has_companions ? store_.companion_of(counter) : no_counter_row;
-    if (companion != no_counter_row) give_version(companion);
-    give_version(counter);
-  }
-  long_windows_.publish(now);
-}
-
-void Gossip::publish_everything(Instant now) {
-  due_.clear();
-  queue_.take_all(now, due_);
-  publish(due_, now);
-}
-
-void Gossip::send_everything(Instant now, Effects& effects) {
-  const Version before = origins_[own_origin].watermark;
-  publish_everything(now);
-  if (origins_[own_origin].watermark > before) push_to_all(before, Purpose::urgent, now, effects);
-  long_windows_.push_continued(Purpose::urgent, now, effects);
-}
-
-/// Merges all entries that can be merged. Of several errors it returns table_full, by which the caller knows
-/// that counts are missing.
-Result<void> Gossip::join(OriginIndex index, std::span<const wire::DeltaEntry> entries, Instant now,
-                          bool is_urgent) {
-  Origin& origin = origins_[index];
-  Result<void> outcome;
-  std::array<Result<GossipStore::Joined>, GossipStore::joined_max> all_joined;
-  while (!entries.empty()) {
-    const std::span joined = std::span(all_joined).first(std::min(entries.size(), all_joined.size()));
-    store_.join(index, entries.first(joined.size()), joined);
-    for (const auto& each : joined) {
-      if (!each) continue;
-      queue_.prefetch(each->counter);
-      origin.log.prefetch_run(each->published_before);
-    }
-    for (const auto& each : joined)
-      if (each) origin.log.prefetch_place(each->published_before);
-    for (std::size_t i = 0; i < joined.size(); ++i) {
-      const wire::DeltaEntry& entry = entries[i];
-      if (joined[i]) {
-        if (entry.version <= joined[i]->published_before) continue;  // a repeated entry, or an outdated one
-        origin.log.move(joined[i]->counter, joined[i]->published_before, entry.version);
-        if (entry.version <= origin.saved) origin.saved = Version{entry.version.value - 1};
-        if (is_urgent) watchers_.heat(joined[i]->counter, now);
-        reconsider(joined[i]->counter, now);
-      } else {
-        const bool missed = entry.version > origin.watermark && !store_.is_over(entry);
-        if (missed) origin.refused.add(entry);
-        if (missed && joined[i].error().code == ErrorCode::table_full) origin.refetch.on_refused();
-        if (outcome || joined[i].error().code == ErrorCode::table_full)
-          outcome = tl::unexpected(joined[i].error());
-      }
-    }
-    entries = entries.subspan(joined.size());
-  }
-  return outcome;
-}
 
 bool Gossip::may_merge(const wire::Delta& delta) const {
   return delta.sender != options_.self && delta.origin != options_.self && delta.to <= version_max;
@@ -157,58 +55,128 @@ Result<void> Gossip::on_delta(const wire::Delta& delta, const Address& from, boo
   if (delta.sender == options_.self) return fail(ErrorCode::from_self);
   if (delta.to > version_max) return tl::unexpected(wire::bad(wire::Field::version_range));
   counts_.entries_received += delta.entries.size();
+
+  // Counts are taken from anybody, and any number of times. The rest of a delta is only its sender's claim.
+  // The first counts of a joining node may arrive before the heartbeat that makes it a peer here.
   Stream* stream = streams_.find(delta.sender);
   const Peer* sender = membership_.find(delta.sender);
-  // The first counts of a joining node may arrive before the heartbeat that makes it a peer here.
-  const bool believed = !is_repeated && (sender != nullptr || delta.sender == delta.origin) &&
-                        membership_.speaks_from(delta.sender, from);
-  if (believed && stream != nullptr && sender != nullptr && delta.recipient == options_.self) {
+  const bool is_first_hand = delta.sender == delta.origin;
+  const bool may_claim = !is_repeated && (sender != nullptr || is_first_hand);
+  const bool is_believed = may_claim && membership_.speaks_from(delta.sender, from);
+
+  // A delta also carries the sender's ack for this node's counts.
+  const bool is_for_this_node = delta.recipient == options_.self;
+  if (is_believed && is_for_this_node && stream != nullptr && sender != nullptr) {
     streams_.on_ack(*stream, *sender, delta.ack, now, effects);
-    watchers_.on_delta(delta, now);
+    publisher_.on_hints(delta, now);
   }
-  if (delta.entries.empty() && delta.to == delta.from) {  // an ack, or the answer that nothing is held there
-    Origin* pulled = delta.origin == delta.sender ? nullptr : origins_.find(delta.origin);
-    if (believed && pulled != nullptr && pulled->id != options_.self)
-      repair_.after_pulled(*pulled, delta, now, effects);
+
+  // An empty delta is only that ack, or it answers a pull: the sender holds no more of that origin.
+  if (delta.entries.empty() && delta.to == delta.from) {
+    Origin* pulled = is_believed && !is_first_hand ? origins_.find(delta.origin) : nullptr;
+    if (pulled != nullptr && pulled->id != options_.self) repair_.after_pulled(*pulled, delta, now, effects);
     return {};
   }
 
+  // Only this node knows its own counts.
   if (delta.origin == options_.self) {
     effects.notify(Notice{.kind = Notice::Kind::own_origin_from_afar, .peer = delta.sender});
     return fail(ErrorCode::from_self);
   }
+
   const auto index = origins_.intern(delta.origin);
   if (!index) return tl::unexpected(index.error());
   look_for_clash(*index, delta, now);
-  const Result<void> outcome = join(*index, delta.entries, now, !delta.patient);
+  const Result<void> outcome = merge(*index, delta.entries, now, !delta.patient);
   origins_.note_held(*index);
+  if (!is_believed) return outcome;
+
+  // The origin itself waits for an ack. Any other sender has answered a pull, or relays for a far region.
   Origin& origin = origins_[*index];
-  // Refused entries do not hold the watermark back: sending them again helps only when there is room. But
-  // what this node passes on to peers claims no more than `whole()`.
-  if (!believed) return outcome;
-  if (!delta.partial && delta.to > origin.watermark) {
-    if (delta.from <= origin.watermark) {
-      origin.watermark = origin.beyond.advance(delta.to);
-      origin.behind_since = never;
-    } else {
-      origin.beyond.add(delta.from, delta.to);
-    }
-  }
-  if (delta.sender != delta.origin) {
+  raise_watermark(origin, delta);
+  if (!is_first_hand) {
     if (delta.relay == wire::Relay::none) repair_.after_pulled(origin, delta, now, effects);
   } else if (stream != nullptr) {
-    if (delta.relay == wire::Relay::wanted && delta.recipient == options_.self)
-      relay_.pass_on(delta, now, effects);
-    const bool enough = ++stream->deltas_to_ack >= deltas_per_ack;
-    // A patient delta is acknowledged by the next heartbeat, which is sent anyway.
-    if (enough || !delta.patient) {
-      stream->ack_at = std::min(stream->ack_at, enough ? now : now + ack_delay);
-      streams_.watch(delta.sender, *stream);
-    }
-    // An ack that is due now waits for the tick, so that it covers all deltas that have arrived together.
-    if (next_urgent() > now) tick_streams(now, effects);
+    if (delta.relay == wire::Relay::wanted && is_for_this_node) relay_.pass_on(delta, now, effects);
+    acknowledge(*stream, delta, now, effects);
   }
   return outcome;
+}
+
+/// Merges all entries that can be merged. Of several errors it returns table_full, by which the caller knows
+/// that counts are missing.
+Result<void> Gossip::merge(OriginIndex index, std::span<const wire::DeltaEntry> entries, Instant now,
+                           bool is_urgent) {
+  Origin& origin = origins_[index];
+  Result<void> outcome;
+
+  const auto on_merged = [&](const wire::DeltaEntry& entry, const GossipStore::Joined& merged) {
+    const bool is_repeated_or_outdated = entry.version <= merged.published_before;
+    if (is_repeated_or_outdated) return;
+
+    // The log lets this node pass the count on, to a peer or to its saved file.
+    origin.log.move(merged.counter, merged.published_before, entry.version);
+    if (entry.version <= origin.saved) origin.saved = Version{entry.version.value - 1};
+    publisher_.on_merged(merged.counter, is_urgent, now);
+  };
+
+  const auto on_refused = [&](const wire::DeltaEntry& entry, const Error& error) {
+    const bool is_full = error.code == ErrorCode::table_full;
+    const bool is_missed = entry.version > origin.watermark && !store_.is_over(entry);
+    if (is_missed) origin.refused.add(entry);
+    if (is_missed && is_full) origin.refetch.on_refused();
+    if (outcome || is_full) outcome = tl::unexpected(error);
+  };
+
+  // The table takes the entries in batches, so that their cache misses overlap.
+  std::array<Result<GossipStore::Joined>, GossipStore::joined_max> results;
+  while (!entries.empty()) {
+    const std::span batch = std::span(results).first(std::min(entries.size(), results.size()));
+    store_.join(index, entries.first(batch.size()), batch);
+
+    for (const auto& merged : batch) {
+      if (!merged) continue;
+      prefetch(merged->counter);
+      origin.log.prefetch_run(merged->published_before);
+    }
+    for (const auto& merged : batch)
+      if (merged) origin.log.prefetch_place(merged->published_before);
+
+    for (std::size_t i = 0; i < batch.size(); ++i) {
+      if (batch[i]) {
+        on_merged(entries[i], *batch[i]);
+      } else {
+        on_refused(entries[i], batch[i].error());
+      }
+    }
+    entries = entries.subspan(batch.size());
+  }
+  return outcome;
+}
+
+/// Refused entries do not hold the watermark back, because sending them again helps only when there is room.
+/// But towards its peers, this node claims no more than `Origin::whole`.
+void Gossip::raise_watermark(Origin& origin, const wire::Delta& delta) {
+  if (delta.partial || delta.to <= origin.watermark) return;
+
+  // A delta before this one is missing. The watermark passes this range when that one has arrived.
+  const bool is_beyond_gap = delta.from > origin.watermark;
+  if (is_beyond_gap) return origin.beyond.add(delta.from, delta.to);
+
+  origin.watermark = origin.beyond.advance(delta.to);
+  origin.behind_since = never;
+}
+
+void Gossip::acknowledge(Stream& stream, const wire::Delta& delta, Instant now, Effects& effects) {
+  // The delta of a periodic flush is *patient*: the next heartbeat acknowledges it, which is sent anyway.
+  const bool are_many_unacked = ++stream.deltas_to_ack >= deltas_per_ack;
+  if (are_many_unacked || !delta.patient) {
+    stream.ack_at = std::min(stream.ack_at, are_many_unacked ? now : now + ack_delay);
+    streams_.watch(delta.sender, stream);
+  }
+
+  // An ack that is due now waits for the tick, so that it covers all deltas that have arrived together.
+  if (next_urgent() > now) tick_streams(now, effects);
 }
 
 Result<void> Gossip::restore(const wire::Delta& delta, Instant now) {
@@ -217,7 +185,7 @@ Result<void> Gossip::restore(const wire::Delta& delta, Instant now) {
   const auto index = origins_.intern(delta.origin);
   if (!index) return tl::unexpected(index.error());
   look_for_clash(*index, delta, now);
-  const Result<void> outcome = join(*index, delta.entries, now);
+  const Result<void> outcome = merge(*index, delta.entries, now);
   origins_.note_held(*index);
   return outcome;
 }
@@ -321,7 +289,7 @@ void Gossip::look_for_clash(OriginIndex index, const wire::Delta& delta, Instant
 void Gossip::end_clash(OriginId witness, Instant now) {
   const OriginIndex index = long_windows_.continued();
   const std::vector<wire::DeltaEntry> entries = long_windows_.end_clash(witness);
-  (void)join(index, entries, now);  // cannot fail: the shares exist
+  (void)merge(index, entries, now);  // cannot fail: the shares exist
 }
 
 void Gossip::compose(OriginId to, Instant now, wire::Heartbeat& heartbeat) {
@@ -335,7 +303,7 @@ void Gossip::compose(OriginId to, Instant now, wire::Heartbeat& heartbeat) {
   }
   stream->on_acked();
   heartbeat.wants_holdings = repair_.wants_holdings(now) || catch_up_.wants_holdings(to);
-  if (const Duration overdue = queue_.overdue(now); overdue > Egress::depth)
+  if (const Duration overdue = publisher_.queue().overdue(now); overdue > Egress::depth)
     heartbeat.overdue_ms =
         static_cast<std::uint32_t>(std::min<Duration>(overdue, std::chrono::hours(24)) / milliseconds(1));
   if (heartbeat.lists_holdings) repair_.list_holdings(to, *stream, heartbeat);
@@ -344,18 +312,12 @@ void Gossip::compose(OriginId to, Instant now, wire::Heartbeat& heartbeat) {
 void Gossip::forget(CounterRow counter, OriginIndex origin, Version version) {
   origins_[origin].log.remove(counter, version);
   origins_.note_held(origin);
-  if (origin != own_origin) return;
-  queue_.forget(counter);
-  long_windows_.forget(counter);
-  streams_.on_log_changed();
+  if (origin == own_origin) publisher_.forget(counter);
 }
 
 void Gossip::on_tick(Instant now, Effects& effects) {
   catch_up_.follow();
-  watchers_.follow(now);
-  // Apart, because only a single packet overtakes the older counts on their way to a peer.
-  flush_urgent(now, effects);
-  flush_lazy(now, effects);
+  publisher_.on_tick(now, effects);
   long_windows_.push_clashed(now, effects);
   tick_streams(now, effects);
   if (next_sweep_ <= now) {
@@ -364,61 +326,9 @@ void Gossip::on_tick(Instant now, Effects& effects) {
   }
 }
 
-void Gossip::flush_urgent(Instant now, Effects& effects) {
-  watchers_.send(now, effects);
-  if (queue_.urgent_at() <= now && now < pace_.next()) queue_.postpone_urgent(pace_.next());
-  if (queue_.urgent_at() <= now && !outbox_.may_send(Purpose::urgent, now))
-    queue_.postpone_urgent(outbox_.next(Purpose::urgent));
-  due_.clear();
-  queue_.take_urgent(now, due_);
-  if (due_.empty()) return;
-  // A packet goes to each peer anyway. Hits of buckets that go with it cause no alarm later, which would cost
-  // another one. Those of windows stay: each would make all other nodes that hold hits repeat their hints.
-  const auto is_of_bucket = [this](CounterRow counter) {
-    wire::DeltaEntry entry;
-    store_.read(counter, own_origin, entry);
-    return entry.label.kind() == RowKind::bucket_hits;
-  };
-  if (Watchers::are_worthwhile(membership_.nodes_count(), membership_))
-    queue_.take_held(saturating_sub(entries_per_datagram / 3, due_.size()), is_of_bucket, due_);
-  ++counts_.urgent_flushes;
-  pace_.on_flush(streams_.size(), streams_.size(), now);
-  send_due(Purpose::urgent, now, effects);
-}
-
-void Gossip::flush_lazy(Instant now, Effects& effects) {
-  if (queue_.lazy_at() <= now && !outbox_.may_send(Purpose::lazy, now))
-    queue_.postpone_lazy(outbox_.next(Purpose::lazy));
-  std::size_t counters_max = PublishQueue::lazy_per_turn_max;
-  if (!streams_.empty())
-    counters_max = std::clamp(outbox_.datagrams_max(Purpose::lazy) / streams_.size() * entries_per_datagram,
-                              entries_per_datagram, counters_max);
-  due_.clear();
-  queue_.take_due(now, due_, counters_max);
-  if (due_.empty() && !long_windows_.can_publish()) return;
-  ++counts_.lazy_flushes;
-  send_due(Purpose::lazy, now, effects);
-}
-
-void Gossip::send_due(Purpose purpose, Instant now, Effects& effects) {
-  const Version before = origins_[own_origin].watermark;
-  publish(due_, now);
-  push_to_all(before, purpose, now, effects);
-  long_windows_.push_continued(purpose, now, effects);
-}
-
 void Gossip::send_urgent(Instant now, Effects& effects) {
-  flush_urgent(now, effects);
+  publisher_.flush_urgent(now, effects);
   tick_streams(now, effects);
-}
-
-void Gossip::push_to_all(Version before, Purpose purpose, Instant now, Effects& effects) {
-  for (auto& [origin, stream] : streams_.all()) {
-    Peer* peer = membership_.find(origin);
-    if (peer == nullptr || !peer->live()) continue;
-    if (relay_.waits_for_relay(stream, *peer, before, purpose, now)) continue;
-    streams_.push(stream, *peer, purpose, before, now, effects);
-  }
 }
 
 void Gossip::tick_streams(Instant now, Effects& effects) {
@@ -427,13 +337,12 @@ void Gossip::tick_streams(Instant now, Effects& effects) {
 }
 
 Instant Gossip::next_deadline() const {
-  return std::min({queue_.next_deadline(), streams_.next_deadline(), next_sweep_, relay_.next_deadline(),
-                   watchers_.next_deadline()});
+  return std::min(
+      {publisher_.next_deadline(), streams_.next_deadline(), next_sweep_, relay_.next_deadline()});
 }
 
 Instant Gossip::next_urgent() const {
-  return std::min(
-      {queue_.urgent_at(), streams_.next_deadline(), relay_.next_deadline(), watchers_.next_deadline()});
+  return std::min({publisher_.next_urgent(), streams_.next_deadline(), relay_.next_deadline()});
 }
 
 void Gossip::drop_stale_rows(Instant now) {
@@ -480,16 +389,14 @@ void Gossip::finish_join() {
 }
 
 void Gossip::begin_leave(Instant now, Effects& effects) {
-  leaving_ = true;
   relay_.begin_leave();
   long_windows_.succession().decide([](const wire::Bequest&) { return false; });
-  publish_everything(now);
-  long_windows_.push_continued(Purpose::urgent, now, effects);
+  publisher_.begin_leave(now, effects);
   streams_.resend_unacked(now, effects);
 }
 
 bool Gossip::everything_acked() const {
-  return queue_.empty() && std::ranges::all_of(streams_.all(), [&](const auto& item) {
+  return publisher_.queue().empty() && std::ranges::all_of(streams_.all(), [&](const auto& item) {
            const Peer* peer = membership_.find(item.first);
            return peer == nullptr || !peer->live() || !peer->hears_us || is_acked_by(item.first);
          });
@@ -499,12 +406,13 @@ bool Gossip::is_acked_by(OriginId peer) const {
   const OriginIndex index = long_windows_.continued();
   const Version continued = index == own_origin ? Version{} : origins_[index].watermark;
   const Stream* stream = streams_.find(peer);
-  return queue_.empty() && stream != nullptr && stream->acked >= origins_[own_origin].watermark &&
+  return publisher_.queue().empty() && stream != nullptr && stream->acked >= origins_[own_origin].watermark &&
          stream->continued_held >= continued;
 }
 
 GossipSizes Gossip::sizes() const {
-  GossipSizes sizes{.streams = streams_.size(), .in_flight_most = 0, .waiting = queue_.places_count()};
+  GossipSizes sizes{
+      .streams = streams_.size(), .in_flight_most = 0, .waiting = publisher_.queue().places_count()};
   for (const auto& [origin, stream] : streams_.all())
     sizes.in_flight_most = std::max(sizes.in_flight_most, stream.in_flight.size());
   return sizes;

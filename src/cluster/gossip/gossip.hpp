@@ -6,8 +6,7 @@
 /// entries in any order, and raises its watermark for O if the delta begins at or below it. Acks are
 /// exchanged between each pair of peers and have a constant size.
 ///
-/// - New counts go directly to every peer, as soon as the flush rule demands (`flush_rule.hpp`,
-///   `publish_queue.hpp`, `watchers.hpp`).
+/// - New counts go directly to every peer, and the sooner the nearer their limit is (`publisher.hpp`).
 /// - Free space in a packet repeats entries that are not acknowledged (`delta_pager.hpp`). What stays
 ///   unacknowledged for a retransmission timeout is sent again from the peer's watermark (`streams.hpp`).
 /// - When there is more to send than allowed, less important packets wait (`egress.hpp`), and
@@ -36,19 +35,16 @@
 #include "gossip/catch_up.hpp"
 #include "gossip/delta_pager.hpp"
 #include "gossip/delta_saver.hpp"
-#include "gossip/flush_pace.hpp"
-#include "gossip/flush_rule.hpp"
 #include "gossip/gossip_counts.hpp"
 #include "gossip/long_windows.hpp"
 #include "gossip/origin_table.hpp"
 #include "gossip/outbox.hpp"
-#include "gossip/publish_queue.hpp"
+#include "gossip/publisher.hpp"
 #include "gossip/region_relay.hpp"
 #include "gossip/repair.hpp"
 #include "gossip/store.hpp"
 #include "gossip/streams.hpp"
 #include "gossip/succession.hpp"
-#include "gossip/watchers.hpp"
 #include "membership/membership.hpp"
 
 namespace starling {
@@ -69,15 +65,11 @@ class Gossip {
   Gossip(Options options, GossipStore& store, Membership& membership, Random& random);
 
   /// Prefetches the memory that `on_admitted` will read.
-  void prefetch(CounterRow counter) const { queue_.prefetch(counter); }
-  struct Held {
-    GossipStore::Own own;  ///< the counter after the admission
-    Hits limit = 0;        ///< the limit that applies to the counter
-    Duration wait_max{};   ///< how long its hits may stay unpublished while they change no decision
-    bool may_hold = false;  ///< a large cluster may hold them, or send only hints
-  };
+  void prefetch(CounterRow counter) const { publisher_.queue().prefetch(counter); }
   /// Call after this node has admitted hits in `counter`.
-  void on_admitted(CounterRow counter, const Held& held, Instant now);
+  void on_admitted(CounterRow counter, const Publisher::Unpublished& hits, Instant now) {
+    publisher_.on_admitted(counter, hits, now);
+  }
 
   /// Merges a delta. Counts are accepted from any sender. What the sender claims (its ack, and that the range
   /// is complete) is accepted only from an address that the sender has proven. A sender that is not a peer
@@ -110,7 +102,7 @@ class Gossip {
   Instant next_urgent() const;
 
   /// Sends all that is held back now.
-  void send_everything(Instant now, Effects& effects);
+  void send_everything(Instant now, Effects& effects) { publisher_.flush_everything(now, effects); }
   /// This node shuts down: publishes everything, and from now on each hit at once.
   void begin_leave(Instant now, Effects& effects);
   /// True if every live peer that receives our packets has acknowledged everything that we published. The
@@ -173,46 +165,35 @@ class Gossip {
  private:
   static constexpr std::uint32_t deltas_per_ack = 8;
 
-  /// May hand the counter to the watchers.
-  Urgency urgency_of(CounterRow counter, const Held& held, Instant now);
-  Result<void> join(OriginIndex index, std::span<const wire::DeltaEntry> entries, Instant now,
-                    bool is_urgent = false);
-  void reconsider(CounterRow joined, Instant now);
-  void publish(std::span<const CounterRow> counters, Instant now);
-  void publish_everything(Instant now);
+  Result<void> merge(OriginIndex index, std::span<const wire::DeltaEntry> entries, Instant now,
+                     bool is_urgent = false);
+  static void raise_watermark(Origin& origin, const wire::Delta& delta);
+  void acknowledge(Stream& stream, const wire::Delta& delta, Instant now, Effects& effects);
   /// Call before the delta is merged.
   void look_for_clash(OriginIndex index, const wire::Delta& delta, Instant now);
   void end_clash(OriginId witness, Instant now);
   static void doubt_ack(Stream& stream, Version said);
   static void doubt_watermark(Origin& origin, Version published);
   void on_holdings(const Peer& peer, const wire::Heartbeat& heartbeat, Instant now, Effects& effects);
-  void push_to_all(Version before, Purpose purpose, Instant now, Effects& effects);
   void tick_streams(Instant now, Effects& effects);
   void drop_stale_rows(Instant now);
-  void flush_urgent(Instant now, Effects& effects);
-  void flush_lazy(Instant now, Effects& effects);
-  void send_due(Purpose purpose, Instant now, Effects& effects);
 
   Options options_;
   GossipStore& store_;
   Membership& membership_;
-  PublishQueue queue_;
   OriginTable origins_;
   CatchUp catch_up_;
   DeltaPager pager_;
   Outbox outbox_;
-  Watchers watchers_;
-  FlushPace pace_;  // of urgent flushes
   GossipCounts counts_;
   Streams streams_;
   RegionRelay relay_;
   Repair repair_;
   LongWindows long_windows_;
+  Publisher publisher_;
   DeltaSaver saver_;
   bool waits_for_room_ = false;
-  bool leaving_ = false;
   Instant next_sweep_{};
-  std::vector<CounterRow> due_;  // scratch
 };
 
 }  // namespace starling

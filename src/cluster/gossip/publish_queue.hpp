@@ -66,7 +66,7 @@ class PublishQueue {
     return hits_of_rough(item.limit);
   }
 
-  /// Remembers `Gossip::Held::may_hold` until the counter is gone.
+  /// Remembers `Publisher::Unpublished::may_hold` until the counter is gone.
   void set_may_hold(CounterRow counter, bool may_hold) { items_[counter.value].may_hold = may_hold; }
   /// True if that is set, and the counter waits for the next periodic flush or a later one. Takes any number.
   bool is_held(CounterRow counter) const {

@@ -1,6 +1,7 @@
 /// Delivers deltas to each live peer: sends this node's versions, retransmits them, and sends acks.
 ///
-/// It owns one `Stream` for each peer, and their timers. What is published, and when, is decided by `Gossip`.
+/// It owns one `Stream` for each peer, and their timers. What is published, and when, is decided by
+/// `Publisher`.
 #pragma once
 
 #include <cstddef>
