@@ -15,14 +15,6 @@ using std::chrono::seconds;
 
 constexpr Duration expiry_check_interval = milliseconds(250);
 constexpr Duration table_full_notice_interval = seconds(10);
-/// Maximum size of an answer to an address that may be forged, as a multiple of the packet that it answers.
-constexpr std::size_t answer_factor_max = 3;
-/// LEAVE messages to each peer. They are not acknowledged, and a peer that misses all takes this node for
-/// killed. At 5 % loss, that happens to one peer in three million.
-constexpr int goodbyes_count = 5;
-/// Between heartbeats to a peer that has answered no claim. Only the last few clocks prove an answer, so one
-/// heartbeat for each claim would make this node ignore the peer, even its LEAVE message.
-constexpr Duration greeting_interval_min = milliseconds(25);
 
 /// `std::min` of a list is a loop over an array, and each turn of the event loop pays for that.
 template <class... Others>
@@ -46,10 +38,6 @@ MemoryModel memory_model_of(const TableUse& table, const Roster& roster, bool ke
   model.rows = std::min(1 + ratio(on_top, table.counters),
                         ratio(table.numbers_max, table.counters_max) / model.numbers);
   return model;
-}
-
-bool is_about_keys(ErrorCode code) {
-  return code == ErrorCode::not_sealed || code == ErrorCode::sealed || code == ErrorCode::unknown_key;
 }
 
 }  // namespace
@@ -123,6 +111,15 @@ Engine::Engine(EngineOptions options, RuleSet rules, Instant now)
                  now),
       live_origins_(membership_, gossip_, lifecycle_, pauses_),
       upkeep_({counters_, limiter_, store_, membership_, gossip_, overrides_, roster_, record_clock_}),
+      heartbeats_({.membership = membership_,
+                   .gossip = gossip_,
+                   .overrides = overrides_,
+                   .clue_exchange = clue_exchange_,
+                   .roster_exchange = roster_exchange_,
+                   .roster_writer = roster_writer_,
+                   .lifecycle = lifecycle_,
+                   .disturbances = disturbances_,
+                   .upkeep = upkeep_}),
       admin_(options_.origin, options_.node_name,
              {counters_, limiter_, membership_, gossip_, secrets_, overrides_, clue_exchange_, roster_,
               roster_writer_, top_, lifecycle_, live_origins_, upkeep_, wall_}),
@@ -130,7 +127,7 @@ Engine::Engine(EngineOptions options, RuleSet rules, Instant now)
               roster_exchange_, lifecycle_, upkeep_, wall_}) {
   on_rules();
   STARLING_CHECK(options_.origin != OriginId{});
-  show(options_.keys);
+  note_keys(options_.keys);
   options_.keys = {};  // the sealer and the unsealer have copies; this one is wiped
 }
 
@@ -153,38 +150,14 @@ Result<void> Engine::on_datagram(const Endpoint& from, Port port, std::span<cons
     ++counts_.datagrams_accepted;
   } else {
     ++counts_.dropped[static_cast<std::size_t>(outcome.error().code)];
-    if (port == Port::heartbeat) on_unreadable(from, bytes, outcome.error().code, now, effects);
+    if (port == Port::heartbeat)
+      heartbeats_.on_unreadable(from, bytes, outcome.error().code, now, wall, effects);
     // Overrides have a table of their own, and `table_full_` is not about it.
     const bool is_about_overrides = kind && *kind == wire::Kind::overrides;
     if (outcome.error().code == ErrorCode::table_full && !is_about_overrides) table_full_ = true;
   }
   if (limiter_.has_news()) settle(now, wall);
   return outcome;
-}
-
-void Engine::on_unreadable(const Endpoint& from, std::span<const std::byte> bytes, ErrorCode reason,
-                           Instant now, Effects& effects) {
-  const bool is_bare = bytes.size() == wire::header_bytes;
-  if (is_bare ? reason != ErrorCode::too_short : !is_about_keys(reason)) return;
-  auto header = wire::Header::read(bytes);
-  if (!header || header->kind != wire::Kind::heartbeat) return;
-  lifecycle_.guard().on_word({.at = from, .has_other_keys = true}, header->records, now);
-  if (is_bare) return;
-  membership_.on_other_keys(from, header->records, now);
-
-  const wire::Records own = lifecycle_.records_for(nullptr, wall_);
-  const bool is_holder = own == wire::Records::some || own == wire::Records::budgets;
-  const bool waits = header->records == wire::Records::wanted;
-  const bool may_wait = waits || header->records == wire::Records::untold;
-  if (is_holder && waits) lifecycle_.guard().on_waiter(now);
-  if (!is_holder || !may_wait || !lifecycle_.guard().take_answer(now)) return;
-
-  // Older nodes report the form of what they refuse, so it is that of this node's other packets.
-  header->form = sealer_.seals() ? wire::Form::sealed : wire::Form::plain;
-  header->records = own;
-  std::array<std::byte, wire::header_bytes> answer{};
-  header->write(answer);
-  gossip_.outbox().send_encoded(answer, from, Purpose::heartbeat, effects, Port::heartbeat);
 }
 
 Result<void> Engine::dispatch(const Endpoint& from, wire::Kind kind, std::size_t bytes_count, Instant now,
@@ -208,10 +181,20 @@ Result<void> Engine::dispatch(const Endpoint& from, wire::Kind kind, std::size_t
       if (!pull) return tl::unexpected(pull.error());
       return gossip_.on_pull(**pull, from.address, now, effects);
     }
-    case wire::Kind::heartbeat:
-      return on_heartbeat(from, bytes_count, now, wall, effects);
-    case wire::Kind::inquiry:
-      return on_inquiry(from, now, effects);
+    case wire::Kind::heartbeat: {
+      const auto heartbeat = decoder_.heartbeat();
+      if (!heartbeat) return tl::unexpected(heartbeat.error());
+      HeartbeatExchange::Arrival arrival{.from = from, .bytes_count = bytes_count, .key = {}};
+      if (const auto& seal = decoder_.seal()) arrival.key = seal->key;
+      const auto taken = heartbeats_.on_heartbeat(**heartbeat, arrival, now, wall, effects);
+      if (taken) update_state(now, wall, effects);
+      return taken;
+    }
+    case wire::Kind::inquiry: {
+      const auto inquiry = decoder_.inquiry();
+      if (!inquiry) return tl::unexpected(inquiry.error());
+      return heartbeats_.on_inquiry(from, **inquiry, now, effects);
+    }
     case wire::Kind::witness: {
       const auto witness = decoder_.witness();
       if (!witness) return tl::unexpected(witness.error());
@@ -265,80 +248,6 @@ Result<void> Engine::dispatch(const Endpoint& from, wire::Kind kind, std::size_t
     }
   }
   return fail(ErrorCode::unknown_kind);
-}
-
-Result<void> Engine::on_heartbeat(const Endpoint& from, std::size_t bytes_count, Instant now, WallTime wall,
-                                  Effects& effects) {
-  const auto heartbeat = decoder_.heartbeat();
-  if (!heartbeat) return tl::unexpected(heartbeat.error());
-  const auto& seal = decoder_.seal();
-  const auto heard = membership_.on_heartbeat(from, **heartbeat, now, wall, effects,
-                                              seal ? wire::Form::sealed : wire::Form::plain);
-  if (!heard) return tl::unexpected(heard.error());
-  if (heard->peer != nullptr) heard->peer->key = seal ? std::optional(seal->key) : std::nullopt;
-  // This node can read the sender, but the sender may lack the key with which this node seals.
-  const bool has_other_keys =
-      seal ? !sealer_.seals() || seal->key != counts_.keys.ids.front() : sealer_.seals();
-  if (heard->peer == nullptr && has_other_keys) membership_.on_other_keys(from, (*heartbeat)->records, now);
-  const bool is_unmet = heard->peer == nullptr && (*heartbeat)->state != wire::NodeState::left;
-  lifecycle_.guard().on_word({.at = from, .has_other_keys = has_other_keys},
-                             is_unmet ? (*heartbeat)->records : wire::Records::none, now);
-  gossip_.on_heartbeat(*heard, **heartbeat, now, effects);
-  for (OverrideSync* sync : overrides_.syncs()) sync->on_heartbeat(*heard, **heartbeat, now, effects);
-  // Without a peer the address is not proven and may be forged.
-  const std::size_t bytes_max =
-      heard->peer == nullptr ? answer_factor_max * bytes_count : wire::datagram_bytes_max;
-  if (heard->reply_wanted && heard->stranger != OriginId{})
-    answer_aside(from, *heard, bytes_max, now, wall, effects);
-  else if (heard->reply_wanted)
-    send_heartbeat(from, bytes_max, now, wall, effects);
-  // After the reply, which a new peer needs before it takes a question.
-  if (heard->peer != nullptr) {
-    disturbances_.on_heartbeat(*heard->peer, now);
-    membership_.ask_again(from, gossip_.catch_up().has_missed_holdings(heard->peer->origin));
-    // A joining peer's logs are partial copies of ours. Until it is ready, they count as empty.
-    const bool is_copying =
-        heard->peer->node_state == wire::NodeState::joining && state() != EngineState::joining;
-    const auto announced = [&](std::uint64_t told) { return is_copying && told > 1 ? 1 : told; };
-    clue_exchange_.on_heartbeat(*heard->peer, announced((*heartbeat)->clues), now, effects);
-    roster_exchange_.on_heartbeat(*heard->peer, announced((*heartbeat)->roster), now, effects);
-    if (state() == EngineState::joining && (*heartbeat)->roster == 0 && keeps_roster())
-      roster_writer_.note_older_node(wall);
-  }
-  update_state(now, wall, effects);
-  return {};
-}
-
-Result<void> Engine::on_inquiry(const Endpoint& from, Instant now, Effects& effects) {
-  const auto inquiry = decoder_.inquiry();
-  if (!inquiry) return tl::unexpected(inquiry.error());
-  const auto witness = membership_.on_inquiry(from, **inquiry, now);
-  if (!witness) return tl::unexpected(witness.error());
-  if (*witness) gossip_.outbox().send(**witness, from, Purpose::heartbeat, effects, Port::heartbeat);
-  return {};
-}
-
-void Engine::send_heartbeat(const Endpoint& to, std::size_t bytes_max, Instant now, WallTime wall,
-                            Effects& effects) {
-  membership_.compose(to, static_cast<wire::NodeState>(state()), now, wall, heartbeat_);
-  send_composed(to, bytes_max, now, effects);
-}
-
-void Engine::answer_aside(const Endpoint& to, const Membership::Heard& heard, std::size_t bytes_max,
-                          Instant now, WallTime wall, Effects& effects) {
-  membership_.compose_aside(to, heard, static_cast<wire::NodeState>(state()), now, wall, heartbeat_);
-  send_composed(to, bytes_max, now, effects);
-}
-
-void Engine::send_composed(const Endpoint& to, std::size_t bytes_max, Instant now, Effects& effects) {
-  gossip_.compose(heartbeat_.recipient, now, heartbeat_);
-  for (OverrideSync* sync : overrides_.syncs()) sync->compose(heartbeat_);
-  heartbeat_.records = lifecycle_.records_for(membership_.find(heartbeat_.recipient), wall_);
-  heartbeat_.clues = clue_exchange_.announcement();
-  heartbeat_.roster = keeps_roster() ? roster_exchange_.announcement() : 0;
-  const std::span<const std::byte> datagram = gossip_.outbox().encoder().encode(heartbeat_);
-  if (datagram.size() <= bytes_max)
-    gossip_.outbox().send_encoded(datagram, to, Purpose::heartbeat, effects, Port::heartbeat);
 }
 
 void Engine::settle(Instant now, WallTime wall) {
@@ -400,24 +309,13 @@ void Engine::on_tick(Instant now, WallTime wall, Effects& effects) {
   pauses_.on_running(now);
   disturbances_.on_running(state() == EngineState::joining, now);
   // Peers must hear of new rules before they meet a client that was told the new limit.
-  if (std::exchange(has_unannounced_rules_, false)) send_heartbeats(now, wall, effects);
-  due_.heartbeats.clear();
-  due_.inquiries.clear();
+  if (std::exchange(has_unannounced_rules_, false)) heartbeats_.send_to_all(now, wall, effects);
   membership_.hurry_until(strict_.awaited_until(), now);
-  membership_.on_tick(now, effects, due_);
-  for (const Endpoint& endpoint : due_.heartbeats)
-    send_heartbeat(endpoint, wire::datagram_bytes_max, now, wall, effects);
-  for (const auto& [to, inquiry] : due_.inquiries)
-    gossip_.outbox().send(inquiry, to, Purpose::heartbeat, effects, Port::heartbeat);
+  heartbeats_.on_tick(now, wall, effects);
   const ClusterState around = live_origins_.cluster_state(now, wall);
   limiter_.set_has_old_peer(around.has_old_peer);
   strict_.on_tick(around, effects);
-  for (const OriginId origin : strict_.take_ungreeted()) {
-    const Peer* peer = membership_.find(origin);
-    const Candidate* at = peer != nullptr ? membership_.addresses().find(peer->heartbeat) : nullptr;
-    if (at != nullptr && now - at->last_heartbeat >= greeting_interval_min)
-      send_heartbeat(peer->heartbeat, wire::datagram_bytes_max, now, wall, effects);
-  }
+  for (const OriginId origin : strict_.take_ungreeted()) heartbeats_.greet(origin, now, wall, effects);
   gossip_.on_tick(now, effects);
   if (roster_exchange_.next_deadline() <= now) roster_exchange_.on_tick(now, effects);
   if (clue_exchange_.next_deadline() <= now) clue_exchange_.on_tick(now, effects);
@@ -483,13 +381,7 @@ void Engine::update_state(Instant now, WallTime wall, Effects& effects) {
   lifecycle_.update(now, effects);
   roster_exchange_.set_ready(state() == EngineState::ready);
   disturbances_.on_running(state() == EngineState::joining, now);
-  if (state() != EngineState::left) return;
-  for (int i = 0; i < goodbyes_count; ++i) send_heartbeats(now, wall, effects);
-}
-
-void Engine::send_heartbeats(Instant now, WallTime wall, Effects& effects) {
-  for (const auto& [origin, peer] : membership_.peers())
-    if (peer.live()) send_heartbeat(peer.heartbeat, wire::datagram_bytes_max, now, wall, effects);
+  if (state() == EngineState::left) heartbeats_.send_leave(now, wall, effects);
 }
 
 PreparedRules Engine::replace_rules(PreparedRules rules) {
@@ -521,10 +413,11 @@ void Engine::on_rules() {
 void Engine::replace_keys(const wire::KeyRing& keys) {
   sealer_.replace(keys);
   unsealer_.replace(keys);
-  show(keys);
+  note_keys(keys);
 }
 
-void Engine::show(const wire::KeyRing& keys) {
+void Engine::note_keys(const wire::KeyRing& keys) {
+  heartbeats_.set_own_key(keys.seals() ? std::optional(keys.keys.front().id()) : std::nullopt);
   counts_.keys.plain = keys.plain;
   counts_.keys.ids.clear();
   for (const wire::MasterKey& key : keys.keys) counts_.keys.ids.push_back(key.id());
@@ -543,7 +436,7 @@ EngineCounts Engine::counts() const {
   counts.counters_refused += counters_.refused_count();
   counts.counters_expired = upkeep_.removed_count();
   counts.table = counters_.use();
-  counts.memory = memory_model_of(counts.table, roster_, keeps_roster());
+  counts.memory = memory_model_of(counts.table, roster_, heartbeats_.keeps_roster());
   counts.counters_needed = upkeep_.period_rows().counters_needed(counts.table, wall_);
   counts.counters_used = counts.table.counters;
   counts.counters_max = counts.table.counters_max;

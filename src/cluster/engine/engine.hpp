@@ -14,6 +14,7 @@
 /// - `Limiter` decides about requests, and `CounterTable` has the merged counts of all nodes.
 /// - `Gossip` sends this node's counts to its peers, and merges theirs.
 /// - `Membership` knows which nodes are live, and `Lifecycle` when this one has joined or may leave.
+/// - `HeartbeatExchange` sends heartbeats, and passes received ones to the parts that they concern.
 /// - `RuntimeOverrides` keeps and exchanges what operators change.
 /// - `StrictAdmission` asks the peers before a request passes a strict limit.
 /// - `TopBoard` finds the callers with the most hits.
@@ -44,6 +45,7 @@
 #include "engine/disturbances.hpp"
 #include "engine/engine_admin.hpp"
 #include "engine/engine_saver.hpp"
+#include "engine/heartbeat_exchange.hpp"
 #include "engine/lifecycle.hpp"
 #include "engine/live_origins.hpp"
 #include "engine/rules_exchange.hpp"
@@ -216,27 +218,12 @@ class Engine {
  private:
   Result<void> dispatch(const Endpoint& from, wire::Kind kind, std::size_t bytes_count, Instant now,
                         WallTime wall, Effects& effects);
-  Result<void> on_heartbeat(const Endpoint& from, std::size_t bytes_count, Instant now, WallTime wall,
-                            Effects& effects);
-  /// For a refused datagram, whose header may still tell about its sender's records.
-  void on_unreadable(const Endpoint& from, std::span<const std::byte> bytes, ErrorCode reason, Instant now,
-                     Effects& effects);
-  Result<void> on_inquiry(const Endpoint& from, Instant now, Effects& effects);
-  /// Sends nothing if the heartbeat would be larger than `bytes_max`.
-  void send_heartbeat(const Endpoint& to, std::size_t bytes_max, Instant now, WallTime wall,
-                      Effects& effects);
-  /// Answers a node that sends from the address of another live peer.
-  void answer_aside(const Endpoint& to, const Membership::Heard& heard, std::size_t bytes_max, Instant now,
-                    WallTime wall, Effects& effects);
-  void send_composed(const Endpoint& to, std::size_t bytes_max, Instant now, Effects& effects);
   void on_rules();
   void update_state(Instant now, WallTime wall, Effects& effects);
-  void send_heartbeats(Instant now, WallTime wall, Effects& effects);
-  void show(const wire::KeyRing& keys);
+  void note_keys(const wire::KeyRing& keys);
   CountedDecision conclude(const Request& request, AppliedLimits& applied, const ClusterState& around,
                            BeginsCall begins);
   void settle(Instant now, WallTime wall);
-  bool keeps_roster() const { return upkeep_.spare_windows().has_calendars() || roster_.end() > 0; }
 
   EngineOptions options_;
   KeyedHash hash_;
@@ -265,6 +252,7 @@ class Engine {
   Disturbances disturbances_{membership_, counters_, limiter_.doubt()};
   LiveOrigins live_origins_;
   TableUpkeep upkeep_;
+  HeartbeatExchange heartbeats_;
   WallTime wall_{};  // of the last input
   EngineAdmin admin_;
   EngineSaver saver_;
@@ -275,8 +263,6 @@ class Engine {
   std::uint64_t counters_refused_reported_ = 0;
   bool table_full_ = false;
   bool has_unannounced_rules_ = false;
-  Membership::Due due_;        // scratch
-  wire::Heartbeat heartbeat_;  // scratch
 };
 
 }  // namespace starling
