@@ -210,6 +210,9 @@ class Engine {
   bool has_given_way(const Window& window) const { return upkeep_.spare_windows().has_given_way(window); }
   bool has_room() const { return !counters_.full(); }
   std::uint64_t rules_digest() const { return membership_.rules_digest(); }
+  /// These two are for the simulator's checks.
+  const Membership& membership() const { return membership_; }
+  const Gossip& gossip() const { return gossip_; }
   const SecretCallers& secrets() const { return secrets_; }
   const Peer* peer_without(wire::Feature feature) const { return membership_.peer_without(feature); }
   VitalsExchange& vitals() { return vitals_; }

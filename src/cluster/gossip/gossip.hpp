@@ -159,6 +159,8 @@ class Gossip {
   std::size_t origin_rows_count() const { return origins_.rows_count(); }
   /// Number of times that an origin got an index or lost it.
   std::uint64_t origins_changes() const { return origins_.changes_count(); }
+  const OriginTable& origins() const { return origins_; }
+  const Streams& streams() const { return streams_; }
   Outbox& outbox() { return outbox_; }
   const Outbox& outbox() const { return outbox_; }
 

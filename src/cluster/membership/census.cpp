@@ -32,11 +32,15 @@ bool Census::is_vacant(const Candidate& candidate) const {
 
 const Census::Counts& Census::recount() const {
   is_stale_ = false;
-  counts_ = {};
+  counts_ = count();
+  return counts_;
+}
+
+Census::Counts Census::count() const {
+  Counts counts;
   const auto is_live = [](const auto& item) { return item.second.live(); };
   const auto nodes_count = static_cast<std::uint32_t>(std::ranges::count_if(peers_, is_live)) + 1;
-  counts_.rank =
-      static_cast<std::uint32_t>(std::count_if(peers_.begin(), peers_.lower_bound(self_), is_live));
+  counts.rank = static_cast<std::uint32_t>(std::count_if(peers_.begin(), peers_.lower_bound(self_), is_live));
 
   std::vector<OriginId> missing;
   std::vector<OriginId> silent;
@@ -45,8 +49,8 @@ const Census::Counts& Census::recount() const {
   std::vector<OriginId> stopped;
   for (const auto& [endpoint, candidate] : addresses_.all()) {
     if (!candidate.in_dns || candidate.foreigner.has_answered) continue;
-    counts_.somebody_is_listed = true;
-    counts_.lists_self = counts_.lists_self || candidate.is_own();
+    counts.somebody_is_listed = true;
+    counts.lists_self = counts.lists_self || candidate.is_own();
     const Peer* peer = find_peer(peers_, candidate.origin);
     if (candidate.is_own() || (peer != nullptr && peer->live())) continue;
     if (is_vacant(candidate)) {
@@ -63,19 +67,19 @@ const Census::Counts& Census::recount() const {
   }
   // An answer without this node is older than it. If peers cannot tell what has become of the pods in it,
   // because they are new or of 0.2.0, these have most likely left.
-  if (last_tick_ < cached_until_ && !counts_.lists_self && nodes_count > 1) std::erase(silent, OriginId{});
-  counts_.known_count = nodes_count + nodes_among(missing);
-  counts_.sharing_count = nodes_count + nodes_among(silent);
-  counts_.stopped_count = nodes_among(stopped);
-  counts_.held_count = nodes_among(held);
-  counts_.unstarted_count = nodes_among(missing) - nodes_among(may_run);
+  if (last_tick_ < cached_until_ && !counts.lists_self && nodes_count > 1) std::erase(silent, OriginId{});
+  counts.known_count = nodes_count + nodes_among(missing);
+  counts.sharing_count = nodes_count + nodes_among(silent);
+  counts.stopped_count = nodes_among(stopped);
+  counts.held_count = nodes_among(held);
+  counts.unstarted_count = nodes_among(missing) - nodes_among(may_run);
   for (const auto& [origin, peer] : peers_) {
     if (peer.state != PeerState::dead || peer.was_listed) continue;
     const Candidate* at = addresses_.find(peer.heartbeat);
     // If another node has taken its address, it has ended. If DNS lists the address, it is counted above.
-    if (at == nullptr || (at->tenant == origin && !at->in_dns)) ++counts_.lost_count;
+    if (at == nullptr || (at->tenant == origin && !at->in_dns)) ++counts.lost_count;
   }
-  return counts_;
+  return counts;
 }
 
 void Census::set_origin(Candidate& candidate, OriginId origin) {

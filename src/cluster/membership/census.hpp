@@ -9,6 +9,7 @@
 #include <chrono>
 #include <cstdint>
 #include <map>
+#include <optional>
 
 #include "base/ids.hpp"
 #include "base/time.hpp"
@@ -38,10 +39,15 @@ class Census {
     std::uint32_t rank = 0;
     bool somebody_is_listed = false;
     bool lists_self = false;
+
+    friend bool operator==(const Counts&, const Counts&) = default;
   };
   /// Read for every decision, but computed only if something in it has changed since the last read. While a
   /// large cluster forms, every heartbeat changes something, and there are hardly any reads.
   const Counts& counts() const { return is_stale_ ? recount() : counts_; }
+  /// The counts as they are now, and what `counts` would return without counting. Neither changes the cache.
+  Counts count() const;
+  std::optional<Counts> cached() const { return is_stale_ ? std::nullopt : std::optional(counts_); }
   bool is_vacant(const Candidate& candidate) const;
 
   /// Call after a change of a peer or an address that can change the counts.

@@ -126,6 +126,11 @@ void Simulation::check_sizes(NodeIndex node) {
       fail_check(fmt::format("bounds: node {}: found {} {}, expected at most {}", node, used, what, bound));
 }
 
+void Simulation::check_inside(NodeIndex node) {
+  const std::string broken = nodes_[node].inner_checks->check();
+  if (!broken.empty()) fail_check(fmt::format("invariant: node {}: {}", node, broken));
+}
+
 void Simulation::check_counted_once(const CountedDecision& decision, Hits hits) {
   for (std::size_t i = 0; i < decision.limits.size(); ++i) {
     if (decision.limits[i].unlimited || decision.limits[i].denial == Denial::blocked) continue;

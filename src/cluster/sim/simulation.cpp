@@ -100,6 +100,7 @@ void Simulation::start(NodeIndex index) {
   if (node.keys) options.keys = *node.keys;
   node.engine = std::make_unique<Engine>(options, node.rules.value_or(options_.rules), now_);
   node.strangers = std::make_unique<StrangerAccount>(options.origin, reader_);
+  node.inner_checks = std::make_unique<InnerChecks>(node.engine->membership(), node.engine->gossip());
   node.armed = never;
   node.paused_until = Instant{};
   node.expiry_clock = ExpiryClock{};
@@ -130,6 +131,7 @@ void Simulation::start_all() {
 void Simulation::kill(NodeIndex index) {
   SimulatedNode& node = nodes_[index];
   if (node.engine) died_[node.engine->origin()] = now_;
+  node.inner_checks.reset();
   node.engine.reset();
   node.strangers.reset();
   ++node.life;
@@ -293,6 +295,7 @@ void Simulation::tick(NodeIndex index) {
     check_any(index);
     check_sizes(index);
     check_dead(index);
+    check_inside(index);
   }
   arm(index);
 }

@@ -25,6 +25,7 @@
 #include "engine/engine.hpp"
 #include "engine/expiry_clock.hpp"
 #include "sim/events.hpp"
+#include "sim/inner_checks.hpp"
 #include "sim/ledger.hpp"
 #include "sim/network.hpp"
 #include "sim/override_truth.hpp"
@@ -260,6 +261,7 @@ class Simulation {
   struct SimulatedNode {
     std::unique_ptr<Engine> engine;
     std::unique_ptr<StrangerAccount> strangers;
+    std::unique_ptr<InnerChecks> inner_checks;
     std::uint64_t life = 0;  // number of starts and stops; older events are ignored
     Instant armed = never;
     WallClock::duration skew{};
@@ -343,6 +345,7 @@ class Simulation {
   void check_has_room(NodeIndex node, const LimitStatus& status);
   void check_report(NodeIndex node, const LimitStatus& status);
   void check_sizes(NodeIndex node);
+  void check_inside(NodeIndex node);
   /// Records what the node itself has given back by now.
   void see_refunds(NodeIndex node);
   /// What was given back of `charged`, as the node sees it.

@@ -183,6 +183,7 @@ Result<void> Simulation::take_in(const Datagram& datagram) {
     check_crooked(datagram, outcome);
   if (is_watched) check_sealed(datagram, is_second, outcome, sent_before, peers_before);
   if (options_.check_every_step && datagram.port == Port::sync) check_delta(datagram, outcome);
+  if (options_.check_every_step) check_inside(to);
   arm(to);
   return outcome;
 }
