@@ -67,6 +67,15 @@ TEST_SUITE("engine.gossip_packets") {
     CHECK(net.sent(0, Purpose::ack) == 1);
   }
 
+  TEST_CASE("an ack that is due leaves during a long turn of the loop") {
+    GossipNet net({});
+    REQUIRE(net.tell(net.counts_of(GossipNet::origin(1), 0)));
+    net.now += 40ms;
+    CHECK(net.sent(0, Purpose::ack) == 0);
+    net.engine(0).send_urgent(net.now, net.wall(), net.sides[0]);
+    CHECK(net.sent(0, Purpose::ack) == 1);
+  }
+
   TEST_CASE("a lost delta is repeated soon, then less often, but at least every two seconds") {
     GossipNet net({.delay = 20ms});
     net.lose(wire::Kind::delta, 0);

@@ -6,6 +6,6 @@ unit_sources = files(
   'origin_table_test.cpp',
   'publish_log_test.cpp',
   'publish_queue_test.cpp',
-  'delta_cache_test.cpp',
+  'catch_up_test.cpp', 'delta_cache_test.cpp',
   'succession_test.cpp',
 )

@@ -8,6 +8,22 @@
 
 namespace starling {
 TEST_SUITE("membership.membership") {
+  TEST_CASE("gaps in the numbers of a peer's heartbeats are its loss, also if their echoes prove nothing") {
+    for (const bool is_proven : {true, false}) {
+      Fixture f;
+      f.meet(OriginId{7}, at(7));
+      for (std::uint16_t number = 1; number < 100; number += 2) {
+        f.now += milliseconds(10);
+        const wire::Heartbeat ours = f.compose(at(7));
+        wire::Heartbeat theirs = f.from(OriginId{7}, &ours);
+        theirs.number = number;
+        if (!is_proven) theirs.echo_ns = 0;
+        REQUIRE(f.hear(at(7), theirs));
+      }
+      CHECK(f.membership.find(OriginId{7})->loss.percent() == 49);
+    }
+  }
+
   TEST_CASE("an address from DNS is only a candidate until it echoes our clock") {
     Fixture f;
     const Endpoint listed[] = {at(2)};
