@@ -18,7 +18,7 @@ std::string with_hidden_value(std::string_view text) {
   const std::size_t start = separator == std::string_view::npos ? 0 : separator + 1;
   const std::string_view key = text.substr(0, start == 0 ? 0 : separator);
   const std::string_view value = text.substr(start);
-  if (!may_be_credential(key, value)) return std::string(text);
+  if (value.starts_with('/') || !may_be_credential(key, value)) return std::string(text);
   return std::string(text.substr(0, start)) + Fingerprint::of(value).text();
 }
 

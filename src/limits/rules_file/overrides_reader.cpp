@@ -28,6 +28,11 @@ std::string discreet(std::string_view value) {
   return is_path || !looks_like_credential(value) ? std::string(value) : Fingerprint::meant_by(value).text();
 }
 
+/// For a line that the user should write. A fingerprint there would be no pattern, so it names a placeholder.
+std::string_view discreet_example(std::string_view value, std::string_view placeholder) {
+  return discreet(value) == value ? value : placeholder;
+}
+
 std::string discreet(const Matcher& matcher) {
   if (matcher.kind == Matcher::Kind::list) return "[...]";
   return discreet(matcher.to_string());
@@ -206,8 +211,8 @@ Caller OverridesReader::read_principal(const YamlNode& node, std::string_view li
   const Reach reach = reach_of(rule_, *name);
   if (name->ends_with('*')) {
     reader_.error(node.place(),
-                  fmt::format("{0}: expected a complete value (write a prefix as {{KEY: {1}}}), found {1}",
-                              what, in_quotes(discreet(*name))));
+                  fmt::format("{}: expected a complete value (write a prefix as {{KEY: {}}}), found {}", what,
+                              in_quotes(discreet_example(*name, "PREFIX*")), in_quotes(discreet(*name))));
   } else if (rule_.match.empty() && reader_.errors_count() > 0) {
     // probably an error in `match`, which was reported already
   } else if (!reach.has_key) {
@@ -224,7 +229,8 @@ Caller OverridesReader::read_principal(const YamlNode& node, std::string_view li
   } else if (Matcher::read("", *name).kind != Matcher::Kind::equal) {
     reader_.warn(node.place(), fmt::format("{}: expected a complete value, found {}, which matches only this "
                                            "exact text; write a network or a pattern as {{KEY: {}}}",
-                                           what, in_quotes(discreet(*name)), in_quotes(discreet(*name))));
+                                           what, in_quotes(discreet(*name)),
+                                           in_quotes(discreet_example(*name, "PATTERN"))));
   }
   return caller;
 }

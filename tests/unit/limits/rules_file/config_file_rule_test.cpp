@@ -166,6 +166,9 @@ TEST_SUITE("rules_file.config_file_rule") {
       check_errors(
           text("[\"al*\"]"),
           {column(1) + "expected a complete value (write a prefix as {KEY: \"al*\"}), found \"al*\""});
+      check_errors(
+          text("[\"internal-service-*\"]"),
+          {column(1) + "expected a complete value (write a prefix as {KEY: \"PREFIX*\"}), found \"fp~"});
       check_errors(text("[a, b, a]"), {column(7) + "\"a\" is there twice; remove one of the two"});
       check_errors(text("[{p: a, q: b}, {q: b, p: a}]"), {column(15) + "{p: a, q: b} is there twice"});
     }
