@@ -51,6 +51,10 @@ class Blocks(Case):
         done = subprocess.run(words, capture_output=True, text=True, check=False)
         self.assertEqual((done.returncode, done.stderr), (0, ""))
 
+    def test_an_error_keeps_its_exit_code_with_standard_error_closed(self):
+        done = subprocess.run(["sh", "-c", '"$@" 2>&-', "sh", binary(), "block", "add"], check=False)
+        self.assertEqual(done.returncode, 2)
+
     def test_commands_name_a_wider_block_and_no_narrower_one(self):
         self.do("block add customer=192.0.2.0/24")
         commands = ["ignore add", "override set --rule plan --limit 5/year", "block list", "block remove --own"]

@@ -20,8 +20,10 @@ bool put(std::string_view text) {
 }
 
 void occupy_standard_descriptors() {
+  // Input and output must still fail. Messages to stderr just vanish, because a failed one would throw.
   for (const int descriptor : {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO})
-    if (fcntl(descriptor, F_GETFD) == -1) open("/dev/null", descriptor == STDIN_FILENO ? O_WRONLY : O_RDONLY);
+    if (fcntl(descriptor, F_GETFD) == -1)
+      open("/dev/null", descriptor == STDOUT_FILENO ? O_RDONLY : O_WRONLY);
 }
 
 bool is_output_a_terminal() {
