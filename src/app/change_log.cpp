@@ -87,6 +87,7 @@ void ChangeLog::compare() {
               config = cli::LoadedConfig{.settings = settings_},
               wall = Loop::wall()]() -> BackgroundJob::Sequel {
     const auto hides = [&](std::string_view key, std::string_view value) {
+      if (config.settings.secret_keys.are_shown()) return false;
       return may_be_credential(key, value) || secrets.contains(value);
     };
     const auto was = without_sent_rules(before);

@@ -193,9 +193,10 @@ class Logs(ClusterCase):
         for node in nodes:
             node.wait_log(f"rule changed rule=last-{self.reloads_count} ")
 
-    def begin(self, count):
+    def begin(self, count, **settings):
         self.reloads_count = 0
-        return self.cluster(count, config=self.rules(self.rules_with({"id": "a"}).replace('"id": "*", ', "")), log_level="debug")
+        return self.cluster(count, config=self.rules(self.rules_with({"id": "a"}).replace('"id": "*", ', "")), log_level="debug",
+                            **settings)
 
     def command(self, node, *arguments):
         done = self.starling(*arguments, "--server", node.address)
@@ -227,6 +228,11 @@ class Logs(ClusterCase):
             node.wait_log("expected a list of callers")
             self.assertIn(self.fingerprint(f"{KEY}-token-old1"), node.log())
             self.assertEqual([line for line in node.log().splitlines() if MARK in line], [])
+
+    def test_the_setting_that_shows_secrets_shows_them_in_changed_rules_too(self):
+        (node,) = nodes = self.begin(1, show_secrets="on")
+        self.change_rules(nodes, self.rules_with({"token": KEY}))
+        self.assertRegex(node.log(), f"rule changed rule=fixed-token .*token={KEY}")
 
     def test_hosts_paths_and_models_are_readable_until_a_gateway_marks_them(self):
         (node,) = nodes = self.begin(1)
