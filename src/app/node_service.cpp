@@ -117,6 +117,7 @@ void NodeService::watch() {
     if (front_end.name != "http") continue;
     health.observe(Incident::forwarded_ignored, front_end.forwarded_ignored);
     health.observe(Incident::forwarded_short, front_end.forwarded_short);
+    health.observe(Incident::forwarded_direct, front_end.forwarded_direct);
     health.observe(Incident::forwarded_whole, front_end.forwarded_whole);
     health.facts().absent_sources = front_end.absent_sources;
   }

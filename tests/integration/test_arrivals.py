@@ -103,6 +103,13 @@ class Arrivals(ClusterCase):
             self.ask(X_Forwarded_For=f"203.0.113.{number}")
         self.assertEqual(self.doctor("forwarded_short")[::2], ("failed", 3))
 
+    def test_a_second_balancer_that_the_gateway_does_not_trust_is_a_note(self):
+        self.start("client_ip", attributes="client_ip", trusted_hops=2)
+        for number in range(20):
+            self.ask(X_Forwarded_For=f"203.0.113.{number}, 10.0.0.1")
+            self.ask(X_Forwarded_For="10.0.0.2")
+        self.assertEqual(self.doctor("forwarded_direct")[::2], ("note", 0))
+
     def test_one_private_address_and_a_rule_that_never_matches_are_notes(self):
         self.start("inside", "outside", "many", "never")
         for number in range(100):

@@ -92,6 +92,7 @@ tl::expected<void, std::string> AttributeSources::find(const Attribute& attribut
 void AttributeSources::describe(FrontEndStatus& status) const {
   status.forwarded_ignored = client_.forwarded_ignored();
   status.forwarded_short = client_.forwarded_short();
+  status.forwarded_direct = client_.forwarded_direct();
   status.forwarded_whole = client_.forwarded_whole();
   for (std::size_t i = 0; i < map_.attributes().size(); ++i) {
     const Attribute& attribute = map_.attributes()[i];

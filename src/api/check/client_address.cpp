@@ -71,7 +71,7 @@ std::string_view ClientAddress::forwarded_client(std::span<const http::Header> h
   // A gateway that does not trust its load balancer sends a short header too. Then no header is ever whole,
   // or the headers of some routes name the balancer as the client.
   const bool is_direct_client = !leftmost.empty() && forwarded_whole_ > 0 && leftmost != balancer_;
-  if (!is_direct_client) ++forwarded_short_;
+  ++(is_direct_client ? forwarded_direct_ : forwarded_short_);
   return leftmost;
 }
 

@@ -56,6 +56,8 @@ class ClientAddress {
   std::uint64_t forwarded_ignored() const { return forwarded_ignored_; }
   /// Requests since the start whose header had too few values, unless they came from a direct client.
   std::uint64_t forwarded_short() const { return forwarded_short_; }
+  /// Those from a direct client. A load balancer that the gateway does not trust looks the same.
+  std::uint64_t forwarded_direct() const { return forwarded_direct_; }
   /// Requests since the start whose header had a value for each proxy.
   std::uint64_t forwarded_whole() const { return forwarded_whole_; }
 
@@ -67,6 +69,7 @@ class ClientAddress {
   ClientPrefixes prefixes_;
   std::uint64_t forwarded_ignored_ = 0;
   std::uint64_t forwarded_short_ = 0;
+  std::uint64_t forwarded_direct_ = 0;
   std::uint64_t forwarded_whole_ = 0;
   std::string balancer_;  ///< the last value of the latest whole header, if there are several proxies
   std::array<char, INET6_ADDRSTRLEN> address_text_{};

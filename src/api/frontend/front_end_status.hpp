@@ -30,6 +30,7 @@ struct FrontEndStatus {
   std::uint64_t forwarded_ignored = 0;
   /// Checks whose X-Forwarded-For had fewer values than `--trusted-hops`, and those with enough.
   std::uint64_t forwarded_short = 0;
+  std::uint64_t forwarded_direct = 0;
   std::uint64_t forwarded_whole = 0;
   std::vector<AbsentSource> absent_sources = {};
   std::uint64_t bad_queries = 0;  ///< of checks

@@ -53,8 +53,8 @@ std::string_view row_of_note(std::string_view code) {
   if (code.starts_with("callers_") || code == "limit_spent" || is_about_denials(code)) return "callers";
   if (code.starts_with("gateway_")) return "gateway";
   if (code == "no_neighborhood" || code == "not_headless") return "neighborhood";
-  const std::set<std::string_view> matching{"source_unused", "one_private_address", "rule_never_matched",
-                                            "by_key_absent"};
+  const std::set<std::string_view> matching{"source_unused", "forwarded_direct", "one_private_address",
+                                            "rule_never_matched", "by_key_absent"};
   return matching.contains(code) ? "matching" : "limits";
 }
 

@@ -21,9 +21,22 @@ void advise_on_forwarded(const NodeStatus& status, AdviceList& out) {
             "is then the address that connects to this node, so all clients behind a proxy share "
             "one limit. Set --trusted-hops to the number of proxies that add to that header.",
             count, lately);
+
+  const auto are_many = [&](std::uint64_t count) {
+    return count >= short_checks_min &&
+           count * whole_per_short_max >= status[Incident::forwarded_whole].recent;
+  };
+  // A node cannot tell a direct client from a load balancer that the gateway does not trust.
+  if (const std::uint64_t count = status[Incident::forwarded_direct].recent; are_many(count))
+    out.check(
+        "forwarded_direct",
+        "{} check(s) {} did not come through a load balancer that the gateway trusts. That is right for "
+        "direct clients. If `starling top` shows the address of a balancer, its clients share one limit: add "
+        "it to the trusted addresses in the gateway's file.",
+        count, lately);
+
   const Incidents::View& too_few = status[Incident::forwarded_short];
-  if (too_few.recent >= short_checks_min &&
-      too_few.recent * whole_per_short_max >= status[Incident::forwarded_whole].recent)
+  if (are_many(too_few.recent))
     out.event(
         {.code = "forwarded_short",
          .quiet_for = too_few.quiet_for,

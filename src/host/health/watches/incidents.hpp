@@ -57,7 +57,8 @@ enum class Incident : std::uint8_t {
   unmatched,          ///< a request that no rule can match because of its domain or its keys
   forwarded_ignored,  ///< a check had an X-Forwarded-For header, and --trusted-hops is 0
   forwarded_short,    ///< a check had fewer addresses in X-Forwarded-For than --trusted-hops
-  forwarded_whole,    ///< no problem, but the measure for `forwarded_short`
+  forwarded_direct,   ///< the same while other checks had enough, so it may have bypassed the load balancer
+  forwarded_whole,    ///< no problem, but the measure for those two
   calls_unended,      ///< a call was over by its lease, because no gateway reported its end
   costs_unknown,      ///< a call has ended without the cost that a limit has waited for
   costs_known,        ///< no problem, but the measure for `costs_unknown`
