@@ -383,7 +383,7 @@ class Refuses(unittest.TestCase):
         said, complaint = io.StringIO(), io.StringIO()
         with mock.patch.object(module.steps, "run", run), mock.patch.object(module.steps, "check"), \
                 mock.patch.object(module.steps, "plot_python"), contextlib.redirect_stdout(said), contextlib.redirect_stderr(complaint):
-            self.assertEqual(module.main(["all", "--quick", "--baseline", "old"]), 1)
+            self.assertEqual(module.main(["all", "--quick", "--baseline", "old", "--released", "old"]), 1)
         self.assertRegex(complaint.getvalue(), r"bench: memory: KeyError: 'starling_counters' \(test_bench\.py:\d+\)\n")
         self.assertIn("bench: idle: expected nodes, found none\n", complaint.getvalue())
         self.assertIn(f"bench: 2 of {len(steps.modules)} steps failed", complaint.getvalue())

@@ -106,8 +106,8 @@ def extract(record):
         rows.append(f"| {title} | {' '.join(ours[0].split())} | {'<br>'.join(others)} | `{step}` |")
     ways = [row for row in find("gateways", r"(?s)\| gateway \|.*?(?=\n\n)")[0].splitlines() if not re.search("files of |Unix socket", row)]
     costs = find("cluster", r"(\d+ (?:shared )?nodes), (?!idle)([^|]*): CPU" + _cells + r" ([^|]*) \|")
-    steps = dict.fromkeys([step for step, *_ in extracted] + ["cluster", "gateways"])
-    return {"node": "\n".join(rows), "cluster": _cost_table(costs),
+    steps = dict.fromkeys([step for step, *_ in extracted] + ["cluster", "gateways", "looking"])
+    return {"node": "\n".join(rows), "cluster": _cost_table(costs), "looking": find("looking", r"(?s)\| p99, ms \|.*?(?=\n\n)")[0],
             "gateways": "\n".join(ways), "conditions": stated_once({step: conditions(step) for step in steps})}
 
 

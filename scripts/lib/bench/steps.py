@@ -22,6 +22,7 @@ from bench import (
     idle,
     latency,
     lists,
+    looking,
     memory,
     million,
     overrides,
@@ -36,12 +37,12 @@ from bench.processes import BenchError, need
 
 modules = {"core": core, "frontends": front_step, "memory": memory, "latency": latency, "idle": idle, "swarm": swarm, "stalls": stalls, "tls": tls,
            "gateways": gateways, "rivals": rivals, "strict": strict, "cluster": cluster, "parallel": parallel, "million": million,
-           "overrides": overrides, "lists": lists}
+           "overrides": overrides, "lists": lists, "looking": looking}
 # The programs that each step needs from scripts/build; `core` builds more.
 node, load = "src/app/starling", "tests/load/starling-load"
 built = {"core": (), "frontends": (node, load, "tests/bench/bare_http", "tests/bench/bare_grpc"), "memory": (node,), "latency": (node, load, "tests/bench/count_delay"), "idle": (node,), "swarm": (node,), "stalls": (node, load), "tls": (node,),
          "gateways": (node,), "rivals": (node, load), "strict": (node, load), "cluster": (node, load), "parallel": (node,), "million": (),
-         "overrides": (node,), "lists": (node,)}
+         "overrides": (node,), "lists": (node,), "looking": (node,)}
 plotter = pathlib.Path(__file__).resolve().parent / "plot.py"
 
 
@@ -59,6 +60,8 @@ def check(names, build_dir):
 def absent(options: argparse.Namespace) -> dict[str, str]:
     """The steps that `all` leaves out, and why. Rivals come from outside the distribution."""
     reasons = {} if options.baseline else {"million": "it needs --baseline"}
+    if not options.released:
+        reasons["looking"] = "it needs --released"
     for name in ("rivals", "strict", "cluster"):
         try:
             check([name], options.build_dir)
