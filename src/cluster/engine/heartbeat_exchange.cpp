@@ -24,7 +24,7 @@ bool is_about_keys(ErrorCode code) {
 
 Result<void> HeartbeatExchange::on_heartbeat(const wire::Heartbeat& heartbeat, const Arrival& arrival,
                                              Instant now, WallTime wall, Effects& effects) {
-  // Membership decides whether the sender is a peer. `heard->peer` is null unless it has proven its address.
+  // Membership decides whether the sender is a peer. `heard->peer` is set only if this heartbeat is a proof.
   const wire::Form form = arrival.key ? wire::Form::sealed : wire::Form::plain;
   const auto heard = parts_.membership.on_heartbeat(arrival.from, heartbeat, now, wall, effects, form);
   if (!heard) return tl::unexpected(heard.error());

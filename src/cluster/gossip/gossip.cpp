@@ -56,7 +56,8 @@ Result<void> Gossip::on_delta(const wire::Delta& delta, const Address& from, boo
   if (delta.to > version_max) return tl::unexpected(wire::bad(wire::Field::version_range));
   counts_.entries_received += delta.entries.size();
 
-  // Counts are taken from anybody, and any number of times. The rest of a delta is only its sender's claim.
+  // The counts are always merged. The ack and the range of versions are believed only if the packet comes
+  // from its sender's address, and is no copy of an earlier packet. (A retransmission is a new packet.)
   // The first counts of a joining node may arrive before the heartbeat that makes it a peer here.
   Stream* stream = streams_.find(delta.sender);
   const Peer* sender = membership_.find(delta.sender);
@@ -114,7 +115,8 @@ Result<void> Gossip::merge(OriginIndex index, std::span<const wire::DeltaEntry> 
     const bool is_repeated_or_outdated = entry.version <= merged.published_before;
     if (is_repeated_or_outdated) return;
 
-    // The log lets this node pass the count on, to a peer or to its saved file.
+    // The log lets this node pass the count on, to a peer or to its saved file. If later versions are saved
+    // already, the next save must begin before this one.
     origin.log.move(merged.counter, merged.published_before, entry.version);
     if (entry.version <= origin.saved) origin.saved = Version{entry.version.value - 1};
     publisher_.on_merged(merged.counter, is_urgent, now);
@@ -125,7 +127,9 @@ Result<void> Gossip::merge(OriginIndex index, std::span<const wire::DeltaEntry> 
     const bool is_missed = entry.version > origin.watermark && !store_.is_over(entry);
     if (is_missed) origin.refused.add(entry);
     if (is_missed && is_full) origin.refetch.on_refused();
-    if (outcome || is_full) outcome = tl::unexpected(error);
+
+    const bool is_first_error = outcome.has_value();
+    if (is_first_error || is_full) outcome = tl::unexpected(error);
   };
 
   // The table takes the entries in batches, so that their cache misses overlap.
@@ -155,8 +159,9 @@ Result<void> Gossip::merge(OriginIndex index, std::span<const wire::DeltaEntry> 
 }
 
 /// Refused entries do not hold the watermark back, because sending them again helps only when there is room.
-/// But towards its peers, this node claims no more than `Origin::whole`.
+/// Peers that pull from this node are told only the version up to which it has stored all (`Origin::whole`).
 void Gossip::raise_watermark(Origin& origin, const wire::Delta& delta) {
+  // A partial delta has only some of the counts in its range.
   if (delta.partial || delta.to <= origin.watermark) return;
 
   // A delta before this one is missing. The watermark passes this range when that one has arrived.
@@ -175,7 +180,8 @@ void Gossip::acknowledge(Stream& stream, const wire::Delta& delta, Instant now, 
     streams_.watch(delta.sender, stream);
   }
 
-  // An ack that is due now waits for the tick, so that it covers all deltas that have arrived together.
+  // If something is due now, a tick follows, and one ack then covers all deltas that have arrived together.
+  // Otherwise this node is awake anyway, and sends the acks that are nearly due.
   if (next_urgent() > now) tick_streams(now, effects);
 }
 

@@ -28,7 +28,10 @@ inline Urgency Publisher::urgency_of(CounterRow counter, const Unpublished& hits
   const Urgency by_rule = urgency(unpublished, remaining, nodes_count);
   if (!parts_.membership.is_large()) return by_rule;
 
-  // In a large cluster a flush costs many packets, so urgent hits may wait in two cases.
+  // In a large cluster a flush costs many packets, so urgent hits may wait for the periodic one. A single
+  // hit may wait if the limit would hold even if every node kept one back. More may wait if two nodes, the
+  // *watchers*, are told of them by a *hint*, and raise an *alarm* when all hints together come near the
+  // limit.
   queue_.set_may_hold(counter, hits.may_hold);
   if (by_rule != Urgency::now || !hits.may_hold) return by_rule;
   const bool is_small_limit = hits.limit < held_limit_per_node_max * nodes_count;
@@ -95,8 +98,8 @@ void Publisher::flush_urgent(Instant now, Effects& effects) {
   queue_.take_urgent(now, due_);
   if (due_.empty()) return;
 
-  // A packet goes to each peer anyway, so waiting hits of token buckets go with it. They then cause no alarm
-  // later. Waiting hits of windows stay: each would make all other nodes with such hits repeat their hints.
+  // A packet goes to each peer anyway, so waiting hits of token buckets go with it, and need no urgent flush
+  // later. Waiting hits of windows stay, because publishing them would make other nodes repeat their hints.
   const auto is_of_bucket = [this](CounterRow counter) {
     wire::DeltaEntry entry;
     parts_.store.read(counter, own_origin, entry);

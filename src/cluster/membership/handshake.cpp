@@ -46,7 +46,10 @@ Proof Handshake::judge_echo(const Endpoint& from, const Candidate& source, const
   if (is_old) return Proof::untimely;
 
   if (source.has_sent(heartbeat.echo_ns)) return Proof::complete;
-  if (!own_addresses_.on_indirect_answer(heartbeat)) return Proof::unknown_echo;
+
+  // If the clock went to another address, that address is recorded as the sender's too.
+  const bool went_elsewhere = own_addresses_.on_indirect_answer(heartbeat);
+  if (!went_elsewhere) return Proof::unknown_echo;
 
   // The last clock that a peer has received may have gone to its second address. That is enough for a live
   // peer which sends from the address that it has proven before.

@@ -109,7 +109,7 @@ Membership::Heard Membership::on_proven(const Endpoint& from, Candidate& source,
   choose_address(peer, from, source, now);
   peer.sync = Endpoint{peer.heartbeat.address, heartbeat.sync_port};
 
-  // A repeated or overtaken heartbeat is no news. It must not keep a dead peer alive.
+  // A repeated or overtaken heartbeat is no news. It must neither end a suspicion nor revive a peer.
   const bool is_news = peer.is_news(heartbeat, now);
   peer.on_heartbeat(heartbeat, std::min(Handshake::written_at(heartbeat), now), now);
 

@@ -1,15 +1,15 @@
 /// Holds the peers and detects their failures. No other class changes the state of a peer.
 ///
-/// | from           | to      | when |
-/// |----------------|---------|------|
-/// | unknown        | alive   | the handshake with it is complete (`handshake.hpp`) |
-/// | alive          | suspect | none of its packets has arrived here for 0.8 s |
-/// | suspect        | alive   | one of its packets arrives |
-/// | alive, suspect | dead    | none has arrived here or at the peers that were asked for 2.8 s
-/// (`inquiries.hpp`) | | alive, suspect | dead    | another node completes a handshake from its address | |
-/// any            | left    | it says that it leaves; a dead peer also if other peers say so | | dead, left
-/// | alive   | it completes a handshake again | | dead, left     | unknown | a minute has passed, and DNS
-/// does not list it |
+/// A *sign of life* is a new heartbeat or delta from the peer's own address. These are all changes of state:
+///
+/// - unknown -> alive: a heartbeat proves its address (`handshake.hpp`).
+/// - alive -> suspect: this node has had no sign of life for 0.8 s.
+/// - suspect -> alive: a sign of life arrives.
+/// - alive, suspect -> dead: neither this node nor the peers that it asks have had one for 2.8 s.
+/// - alive, suspect -> dead: another origin proves the same address.
+/// - any -> left: it says that it leaves. For a dead peer, it is enough that another peer says so.
+/// - dead, left -> alive: a new heartbeat proves its address again.
+/// - dead, left -> unknown: a minute has passed, and DNS does not list it.
 ///
 /// An alive or suspect peer is *live*: it gets this node's counts, and counts as a node of the cluster.
 /// Both timeouts are longer where heartbeats are rarer (`patience_at`).
@@ -58,7 +58,7 @@ class PeerTable {
   void mark_left(Peer& peer, Instant now, Effects& effects);
   /// Another peer reports that the node at this address has left.
   void on_reported_left(const Endpoint& at, Instant now, Effects& effects);
-  /// Some packet of `origin` has arrived. That keeps a live peer alive, but does not bring back a dead one.
+  /// A new heartbeat or delta of `origin` has arrived. That ends a suspicion, but revives no dead peer.
   void on_sign_of_life(OriginId origin, const Address& from, Instant now, Effects& effects);
   /// Declares silent peers suspect or dead, and removes those that have been gone for long.
   void on_tick(Instant now, Effects& effects);
