@@ -9,6 +9,8 @@ namespace {
 constexpr Duration budget_advance = std::chrono::milliseconds(250);
 /// A longer slice was interrupted, as on a paused machine. Watchers must not wait 20 times that long.
 constexpr Duration charged_per_slice_max = std::chrono::milliseconds(50);
+/// A slice also wakes the loop and finds the caches cold, which its own clock does not see.
+constexpr Duration wake_up_cost = std::chrono::microseconds(100);
 /// Each answer reads its candidates again, in one piece. These are read beyond the rows that it shows,
 /// because they may have moved up since the scan.
 constexpr std::size_t spare_candidates = 200;
@@ -88,7 +90,7 @@ void TopScans::read(Kept& kept, Slice& slice, Instant now) {
   kept.scan.read_slice(counters_, reader_, slice);
 
   if (kept.pace != Pace::full) {
-    const Duration charged = std::min(slice.took(), charged_per_slice_max);
+    const Duration charged = std::min(slice.took(), charged_per_slice_max) + wake_up_cost;
     budget_repaid_at_ = std::max(budget_repaid_at_, now) + watching_parts * charged;
   }
 
