@@ -87,12 +87,13 @@ void ChangeLog::compare() {
               config = cli::LoadedConfig{.settings = settings_},
               wall = Loop::wall()]() -> BackgroundJob::Sequel {
     const auto hides = [&](std::string_view key, std::string_view value) {
-      if (config.settings.secret_keys.are_shown()) return false;
       return may_be_credential(key, value) || secrets.contains(value);
     };
     const auto was = without_sent_rules(before);
     const auto is = without_sent_rules(after);
-    const cli::Json diff = cli::diff_document({config, config, *was, *is, hides}, wall);
+    const cli::Json diff = config.settings.secret_keys.are_shown()
+                               ? cli::diff_document({config, config, *was, *is}, wall)
+                               : cli::diff_document({config, config, *was, *is, hides}, wall);
     return [this, changes = diff.at("changes")] {
       log_changes(changes, *log_);
       compare();
