@@ -184,7 +184,7 @@ void StateKeeper::start() {
 }
 
 void StateKeeper::Job::run() {
-  error = file->append(bytes);
+  error = file->append(std::exchange(bytes, {}));  // this thread frees the buffer too
   if (error.empty() && !will.empty()) error = file->append_will(will, will_scope);
   if (error.empty() && commits) error = file->commit();
   if (error.empty() && commits) {
@@ -278,7 +278,11 @@ bool StateKeeper::collect_slice(Slice& slice) {
   if (Loop::now() - sliced_at_ > busy_turn_min) slice.catch_up();
   const bool is_all = collect(slice);
   sliced_at_ = Loop::now();
-  if (!is_all && bytes_.size() < bytes_per_job) return false;
+  if (!is_all && bytes_.size() < bytes_per_job) {
+    // Growing this buffer later would copy it in one piece, which takes as long as ten slices.
+    bytes_.reserve(2 * bytes_per_job);
+    return false;
+  }
 
   collection_.reset();
   if (is_all) is_collecting_ = false;
