@@ -60,7 +60,7 @@ def _loop_ms(node: Node) -> float:
 
 def _waits_during(node: Node, work: Callable[[], object]) -> dict[str, float]:
     """Sends single checks at random times until `work` returns."""
-    waits = []
+    waits: list[float] = []
     with (
         socket.create_connection((node.address, http_port), wait_s_max) as line,
         concurrent.futures.ThreadPoolExecutor(1) as pool,
