@@ -268,8 +268,12 @@ void StateKeeper::on_timer() {
     if (left.count() > 0) return wake_after(left);  // instead of waking every turn
     begin_pass();
   }
-  collection_ = std::make_shared<Collection>(*this);
+
+  // Most saves fit into their first slice.
   sliced_at_ = Loop::now();
+  Slice first(&Loop::now);
+  if (collect_slice(first)) return;
+  collection_ = std::make_shared<Collection>(*this);
   slices_.add(collection_);
 }
 
