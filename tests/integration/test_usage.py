@@ -119,7 +119,7 @@ class Usage(UsageCase):
         def set_clock(*date):
             offset = datetime.datetime(*date, tzinfo=datetime.UTC).timestamp() - time.time()
             os.replace(self.rules(f"{offset:+.0f}", "clock.new"), self.directory / "clock")
-        set_clock(2021, 3, 20)  # in the past: libfaketime subtracts its offset from the times of a timerfd, which must stay positive
+        set_clock(2021, 3, 20)
         dynamic = os.environ.get("STARLING_DYNAMIC", binary().replace("src/app/starling", "tests/integration/starling-dynamic"))
         nodes = self.three(saves=True, state_names="on", program=dynamic, environment={
             "LD_PRELOAD": library[0], "FAKETIME_TIMESTAMP_FILE": str(self.directory / "clock"), "FAKETIME_CACHE_DURATION": "1",

@@ -3,7 +3,6 @@
 #include <sys/timerfd.h>
 #include <unistd.h>
 
-#include <algorithm>
 #include <cstdint>
 #include <memory>
 
@@ -12,7 +11,7 @@
 namespace starling {
 
 PreciseTimer::PreciseTimer(Loop& loop, Listener& listener) : listener_(listener) {
-  // The clock of uv_hrtime, so that deadlines need no conversion.
+  // The clock of uv_hrtime, by which deadlines are given.
   descriptor_ = timerfd_create(CLOCK_MONOTONIC, TFD_NONBLOCK | TFD_CLOEXEC);
   STARLING_CHECK(descriptor_ >= 0);
   auto initialised = std::make_unique<uv_poll_t>();
@@ -33,11 +32,13 @@ void PreciseTimer::arm(Instant deadline) {
   armed_ = deadline;
   itimerspec spec{};  // all zero disarms
   if (deadline != never) {
-    const std::int64_t ns = std::max<std::int64_t>(1, deadline.time_since_epoch().count());
+    // The time is relative, because libfaketime moves absolute ones, and the timer would then never fire.
+    const Instant now = Loop::now();
+    const std::int64_t ns = deadline > now ? (deadline - now).count() : 1;
     spec.it_value.tv_sec = ns / 1'000'000'000;
     spec.it_value.tv_nsec = ns % 1'000'000'000;
   }
-  STARLING_CHECK(timerfd_settime(descriptor_, TFD_TIMER_ABSTIME, &spec, nullptr) == 0);
+  STARLING_CHECK(timerfd_settime(descriptor_, 0, &spec, nullptr) == 0);
 }
 
 void PreciseTimer::on_readable() {
