@@ -1,0 +1,302 @@
+// Does a node that becomes ready have the counts that its peers have read from their files?
+#include <doctest/doctest.h>
+
+#include <map>
+
+#include "rack.hpp"
+#include "wire/header.hpp"
+
+namespace starling::rack {
+namespace {
+
+/// Draws stops and kills of one node or of all, backups, and nodes that join later. A node that becomes ready
+/// must have what its peers had when it started.
+class DrawnRestores {
+ public:
+  struct Tally {
+    int ready = 0;
+    int gave_up = 0;
+    int lacking = 0;
+    Duration waited{};
+  };
+
+  explicit DrawnRestores(std::uint64_t seed) : random_(seed) {
+    rack_.counters_max = 20'000;
+    // A low limit stands for a large table.
+    if (random_.chance(0.6)) rack_.egress_bytes_per_s = 100'000;
+    rack_.is_lost = [this](const Machine::Packet& packet) {
+      return packet.via == Port::sync && random_.chance(loss_);
+    };
+  }
+
+  Tally live() {
+    for (int event = 0; event < 30; ++event) {
+      draw(random_.below(Rack::size));
+      pass(random_.below(random_.chance(0.5) ? 10 : 200));
+    }
+    pass(500);
+    return tally_;
+  }
+
+ private:
+  static constexpr std::size_t customers_count = 3000;
+
+  struct Run {
+    std::uint64_t number = 0;
+    Instant began{};
+    bool is_judged = true;
+    Bytes will;
+    std::map<std::uint64_t, std::vector<Hits>> of_peers;  // by the number of their run
+  };
+
+  void draw(std::size_t index) {
+    Machine& at = rack_.machines[index];
+    if (!at.engine) {
+      if (random_.chance(0.5)) wipe(index);
+      return start(index);
+    }
+    if (at.is(EngineState::leaving)) return;
+    switch (random_.below(10)) {
+      case 0:
+        return rack_.begin_stop(at);
+      case 1:
+        return kill(index);
+      case 2:
+        return restart_all();
+      case 3:
+        at.save();
+        backup_ = at.disk;
+        return;
+      case 4:  // The backup is copied to the files that the node has.
+        kill(index);
+        at.disk.insert(at.disk.end(), backup_.begin(), backup_.end());
+        return start(index);
+      default:  // A joining node publishes no long windows, and gateways do not ask it.
+        if (at.is(EngineState::ready)) serve(at);
+    }
+  }
+
+  void serve(Machine& at) {
+    for (auto calls = random_.below(customers_count); calls > 0; --calls) {
+      const std::size_t customer = random_.below(customers_count);
+      rack_.call(at, std::to_string(customer));
+
+      // The counter gets a later version than any running join waits for (protocol/README.md).
+      for (Run& run : runs_)
+        for (auto& [number, counts] : run.of_peers) counts[customer] = 0;
+    }
+  }
+
+  void wipe(std::size_t index) {
+    rack_.machines[index].disk.clear();
+    runs_[index].will.clear();
+  }
+
+  /// The last save may be old, so that the files of the nodes differ.
+  void kill(std::size_t index) {
+    Machine& at = rack_.machines[index];
+    if (random_.chance(0.7)) at.save();
+    at.engine.reset();
+    rack_.resolve();
+  }
+
+  void restart_all() {
+    const bool is_crash = random_.chance(0.5);
+    std::vector<std::size_t> stopped;
+    for (std::size_t i = 0; i < Rack::size; ++i) {
+      if (!rack_.machines[i].engine) continue;
+      stopped.push_back(i);
+      is_crash ? kill(i) : rack_.begin_stop(rack_.machines[i]);
+    }
+    while (std::ranges::any_of(rack_.machines, [](const Machine& each) { return each.engine != nullptr; }))
+      pass(1);
+
+    if (random_.chance(0.25)) {  // a return to exactly the state of the backup
+      for (std::size_t i = 0; i < Rack::size; ++i) wipe(i);
+      rack_.machines[stopped.front()].disk = backup_;
+    }
+    for (const std::size_t index : stopped) {
+      start(index);
+      pass(random_.below(3) * random_.below(50));
+    }
+  }
+
+  void start(std::size_t index) {
+    Machine& at = rack_.machines[index];
+    const Bytes will = std::move(runs_[index].will);
+    Run& run = runs_[index] = {.number = rack_.starts_count + 1, .began = rack_.now, .is_judged = false};
+    for (std::size_t i = 0; i < Rack::size; ++i)
+      if (rack_.machines[i].engine) run.of_peers[runs_[i].number] = counts_of(rack_.machines[i]);
+
+    const std::vector<Bytes> disk = at.disk;
+    rack_.start(at);
+    at.disk = disk;
+    if (!will.empty() && random_.chance(0.7)) at.engine->saver().inherit(will);  // a reboot voids it
+    rack_.resolve();
+  }
+
+  void pass(std::uint64_t steps) {
+    for (; steps > 0; --steps) {
+      rack_.run(20ms);
+      for (std::size_t i = 0; i < Rack::size; ++i) {
+        Machine& at = rack_.machines[i];
+        if (at.is(EngineState::ready) && !std::exchange(runs_[i].is_judged, true)) judge(at, runs_[i]);
+        if (!at.is(EngineState::left)) continue;
+        at.save();
+        runs_[i].will = at.engine->saver().will(rack_.now, rack_.wall(at));
+        at.engine.reset();
+        rack_.resolve();
+      }
+    }
+  }
+
+  std::vector<Hits> counts_of(Machine& at) const {
+    std::vector<Hits> counts(customers_count);
+    for (std::size_t i = 0; i < customers_count; ++i) counts[i] = rack_.call(at, std::to_string(i), 0);
+    return counts;
+  }
+
+  void judge(Machine& at, const Run& run) {
+    ++tally_.ready;
+    tally_.waited += rack_.now - run.began;
+    const std::vector<Hits> own = counts_of(at);
+    bool lacks = false;
+    for (std::size_t i = 0; i < Rack::size; ++i) {
+      const Machine& peer = rack_.machines[i];
+      const auto theirs = run.of_peers.find(runs_[i].number);
+      if (theirs == run.of_peers.end() || !(peer.is(EngineState::ready) || peer.is(EngineState::joining)))
+        continue;
+      lacks = lacks || !std::ranges::equal(own, theirs->second, std::greater_equal<>());
+    }
+    if (lacks)
+      ++(at.has_timed_out && rack_.now - run.began >= transfer_stall_max ? tally_.gave_up : tally_.lacking);
+  }
+
+  Random random_;
+  Rack rack_{std::array{"month", "1d", "1h"}.at(random_.below(3))};
+  double loss_ = random_.chance(0.3) ? 0.05 : 0;
+  std::array<Run, Rack::size> runs_;
+  std::vector<Bytes> backup_;
+  Tally tally_;
+};
+
+bool is_pull(const Machine::Packet& packet) {
+  return wire::kind_of(packet.bytes) == wire::Kind::pull;
+}
+
+}  // namespace
+
+TEST_SUITE("sim.restores") {
+  TEST_CASE("a ready node has every count that its peers had when it started") {
+    DrawnRestores::Tally all;
+    for_each_start_seed("1:60", [&](std::uint64_t seed) {
+      const DrawnRestores::Tally tally = DrawnRestores(seed).live();
+      CHECK(tally.lacking == 0);
+      all.ready += tally.ready;
+      all.gave_up += tally.gave_up;
+      all.lacking += tally.lacking;
+      all.waited += tally.waited;
+    });
+    CHECK(100 * all.gave_up <= all.ready);
+    MESSAGE(all.ready, " nodes became ready in ", all.waited / 1ms, " ms; ", all.lacking,
+            " lacked counts, and ", all.gave_up, " more had given up");
+  }
+
+  TEST_CASE("a join lasts while restored counts arrive, also beyond the stall limit") {
+    Rack rack("1h");
+    rack.counters_max = 20'000;
+    rack.egress_bytes_per_s = 30'000;
+    rack.start_cluster(1);
+    rack.crash_with_counts(rack.machines[0], 15'000);
+    CHECK(rack.join(rack.machines[1]) > transfer_stall_max);
+    CHECK(rack.sum(rack.machines[1], 15'000) == 15'000);
+  }
+
+  TEST_CASE("after a hard join timeout, the bill is incomplete until the restored counts are there") {
+    Rack rack("1h");
+    Machine& young = rack.machines[1];
+    rack.counters_max = 20'000;
+    rack.egress_bytes_per_s = 30'000;
+    rack.is_join_timeout_hard = true;
+    rack.start_cluster(1);
+    rack.crash_with_counts(rack.machines[0], 15'000);
+    CHECK(rack.join(young) < 2100ms);
+    for (int step = 0; step < 3000 && !rack.billed(young); ++step) rack.run(20ms);
+    CHECK(rack.billed(young).has_value());
+    CHECK(rack.sum(young, 15'000) == 15'000);
+  }
+
+  TEST_CASE("counts that never arrive hold a node for the stall limit, and then concern nothing") {
+    Rack rack("1h", "strict");
+    Machine& young = rack.machines[1];
+    rack.start_cluster(1);
+    rack.crash_with_counts(rack.machines[0], 100);
+    rack.is_lost = is_pull;
+    const Duration took = rack.join(young);
+    CHECK(took >= transfer_stall_max);
+    CHECK(took < transfer_stall_max + 500ms);
+    CHECK(young.has_timed_out);
+    CHECK_FALSE(young.engine->counts().lacks_counts);
+    CHECK(rack.billed(young).has_value());
+
+    // The first call has no proof yet, and makes the node ask for one.
+    rack.call(young, "new");
+    rack.run(200ms);
+    const Hits used = rack.call(young, "new", 0);
+    CHECK(rack.call(young, "new") == used + 1);
+  }
+
+  TEST_CASE("a node that has restored more than its peers waits for one answer of each") {
+    Rack rack("1h");
+    rack.start_cluster(1);
+    std::array<std::vector<Bytes>, 4> disks;
+    for (std::size_t i = 0; i < disks.size(); ++i) {
+      rack.call(rack.machines[0], std::to_string(i));
+      rack.run(12s);
+      rack.machines[0].save();
+      disks[i] = rack.machines[0].disk;
+    }
+
+    // Without pulls, the three peers stay different.
+    rack.is_lost = is_pull;
+    for (std::size_t i = 0; i < 3; ++i) {
+      rack.machines[i].disk = disks[i];
+      rack.start(rack.machines[i]);
+    }
+    rack.meet();
+    rack.is_lost = [&](const Machine::Packet& packet) {
+      return wire::kind_of(packet.bytes) == wire::Kind::delta &&
+             packet.to.address != rack.machines[3].address.address;
+    };
+    rack.machines[3].disk = disks[3];
+    CHECK(rack.join(rack.machines[3]) < 600ms);
+    CHECK_FALSE(rack.machines[3].has_timed_out);
+  }
+
+  TEST_CASE("without restored counts, a flood of full tables delays no join") {
+    for (const std::string_view per : {"1d", "1h"}) {
+      Rack rack(per);
+      rack.start_cluster(4);
+      int invented_count = 0;
+      const auto flood = [&] {
+        for (Machine& each : rack.machines)
+          for (int i = 0; i < 10 && each.is(EngineState::ready); ++i)
+            rack.call(each, std::to_string(invented_count++));
+        rack.run(20ms);
+      };
+      for (std::size_t i = 0; i < 8; ++i) {
+        Machine& at = rack.machines[i % 4];
+        for (int step = 0; step < 200; ++step) flood();
+        rack.begin_stop(at);
+        while (!at.is(EngineState::left)) flood();
+        const Instant began = rack.now;
+        rack.start(at);
+        rack.resolve();
+        while (!at.is(EngineState::ready)) flood();
+        CHECK(rack.now - began < 600ms);
+      }
+    }
+  }
+}
+
+}  // namespace starling::rack
