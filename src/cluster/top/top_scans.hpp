@@ -26,7 +26,9 @@ class TopScans {
   static constexpr std::size_t scans_max = 16;
   static constexpr std::size_t small_table_rows_max = 8192;
   static constexpr Duration result_age_max = std::chrono::seconds(1);
-  static constexpr Duration scan_kept_for = std::chrono::seconds(10);  ///< after the last query
+  /// After the last query. A first scan does not wait for the budget, so watchers with a long interval must
+  /// find their last one.
+  static constexpr Duration scan_kept_for = std::chrono::minutes(2);
   /// Scans for watchers take one part in this many of the time.
   static constexpr std::int64_t watching_parts = 14;
 

@@ -168,6 +168,20 @@ TEST_SUITE("top.top_scans") {
     CHECK(scanned < (net.now - began) / 12);
   }
 
+  TEST_CASE("a watcher with a long interval finds its last scan, and waits for the budget like any other") {
+    WatchedNode net(60'000);
+    const TopQuery rare{.is_refresh = true};
+    net.top(rare);
+    net.run_for(std::chrono::seconds(60));
+
+    // The first scans of other watchers use up the budget.
+    for (int other = 0; other < 12; ++other) net.top({.rule = std::to_string(other), .is_refresh = true});
+    net.run_for(std::chrono::milliseconds(200));
+    const TopView view = net.top(rare);
+    CHECK_FALSE(view.is_scanning);
+    CHECK_FALSE(view.rows.empty());
+  }
+
   TEST_CASE("one scan by usage serves both lists of the status page") {
     WatchedNode net(20'000);
     net.top({.by = TopQuery::By::usage});
