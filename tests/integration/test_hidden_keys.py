@@ -119,20 +119,29 @@ class HiddenKeys(ClusterCase):
             for node in nodes:
                 node.kill()
 
-    def test_a_hidden_key_that_spells_an_address_spends_only_the_limit_of_its_sender(self):
+    def test_a_hidden_key_that_spells_an_address_does_not_spend_the_limit_of_that_address(self):
         for header, more in (("X-Api-Key", {}), ("X-Key", {}), ("X-Key", {"address_keys": "principal"})):
             node = self.start(f"principal={header}|@client_ip", secret_keys="principal", **more)
             self.assertEqual(self.passed(node, 5, "192.0.2.1", key="192.0.2.2"), 3)
-            self.assertEqual([self.passed(node, 5, each) for each in ("192.0.2.1", "192.0.2.2")], [0, 3])
+            self.assertEqual(self.passed(node, 5, "192.0.2.2"), 3)
+            # A header that is always a secret loses such a value. In another it is a key like any other.
+            self.assertEqual(self.passed(node, 5, "192.0.2.1"), 0 if header == "X-Api-Key" else 3)
             self.assertNotIn("192.0.2.", str(node.get("/v1/top").body))
             node.kill()
 
     def test_clients_whose_address_comes_in_a_header_keep_their_own_limits(self):
-        for header in ("X-Real-IP", "X-Azure-ClientIP", "CF-Connecting-IPv6", "X-Envoy-External-Address"):
-            node = self.start(f"principal=X-Api-Key|{header}|@client_ip", secret_keys="principal")
+        usual = ("X-Real-IP", "X-Azure-ClientIP", "CF-Connecting-IPv6", "X-Envoy-External-Address")
+        for header in (*usual, "X-Remote-Address", "IP-Address", "X-Origin"):
+            node = self.start(f"principal=X-Key|{header}|@client_ip", secret_keys="principal")
             for address in addresses[:2]:
+                for forged in (address, f"{header} {address}"):
+                    decision(node, headers={"X-Key": forged})
                 statuses = [decision(node, headers={header: address})[0] for _ in range(4)]
                 self.assertEqual(statuses, [200, 200, 200, 429], header)
+
+            self.starling("block", "add", "principal=192.0.2.9", "--server", node.address)
+            if header in usual:
+                self.assertEqual(decision(node, headers={header: "192.0.2.9"})[2], "blocked")
             node.kill()
 
     def test_a_block_of_a_hidden_address_applies_to_each_of_its_spellings(self):

@@ -35,6 +35,17 @@ bool poses_as_address(std::string_view key, const Attribute& attribute) {
          Address::parse(key.substr(0, key.find('/')));
 }
 
+bool is_always_secret(const AttributeSource& source) {
+  return source.fact || is_credential_header(source.header);
+}
+
+/// A header that only `--secret-keys` hides may hold API keys or addresses, and a node cannot know which. To
+/// ignore an address would merge the limits of all clients behind a proxy. So it becomes a caller of its own,
+/// whom no other header can name, because no header has a line break.
+std::string_view kept_apart(const AttributeSource& source, std::string_view address, std::string& text) {
+  return text.assign(source.header).append("\n").append(address);
+}
+
 }  // namespace
 
 AttributeSources::AttributeSources(AttributeMap map, std::uint8_t trusted_hops)
@@ -70,9 +81,11 @@ tl::expected<void, std::string> AttributeSources::find(const Attribute& attribut
     const auto value = value_of(source, question);
     if (!value) return tl::unexpected(value.error());
     ++states[first].searches;
-    if (value->empty() || (source.is_credential && poses_as_address(*value, attribute))) continue;
+    const bool poses = source.is_credential && poses_as_address(*value, attribute);
+    if (value->empty() || (poses && is_always_secret(source))) continue;
+
     states[first].has_come = true;
-    entry.value = *value;
+    entry.value = poses ? kept_apart(source, *value, states[first].text) : *value;
     entry.is_secret = source.is_secret;
     if (source.fact == RequestFact::client_ip) entry.counted_as = client_of(question.request).counted_as;
     break;

@@ -64,6 +64,7 @@ class AttributeSources {
     bool is_api_key = false;
     bool has_come = false;
     std::uint64_t searches = 0;
+    std::string text;  // its value in the current request, if that had to be changed
   };
   using SourceStates = std::array<SourceState, attribute_sources_max>;
 
