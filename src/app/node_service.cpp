@@ -15,6 +15,25 @@
 #include "rules/matching.hpp"
 
 namespace starling {
+namespace {
+
+bool is_meant(std::string_view rule, std::string_view only_rule) {
+  return only_rule.empty() || rule == only_rule;
+}
+
+/// Calls `count` with a request of this caller. Returns 0 if one of its fingerprints is unknown.
+template <class Count>
+std::size_t count_about(EngineDriver& node, std::string_view domain, std::span<const Entry> caller,
+                        std::string_view only_rule, const Count& count) {
+  const auto resolved = node.resolve(domain, caller, only_rule);
+  if (!resolved) return 0;
+
+  const Descriptor descriptor{.entries = *resolved};
+  const Request about{.domain = domain, .descriptors = std::span(&descriptor, 1), .hits = 0};
+  return static_cast<std::size_t>(count(about));
+}
+
+}  // namespace
 
 std::string NodeService::metrics() {
   return metrics::page({.node = node_.counts(),
@@ -59,26 +78,23 @@ void NodeService::give_addresses_to_networks(std::string_view domain, std::span<
 
 std::size_t NodeService::network_limits_of(std::string_view domain, std::span<const Entry> caller,
                                            std::string_view only_rule) {
-  const auto resolved = node_.resolve(domain, caller, only_rule);
-  if (!resolved) return 0;
-  const Descriptor descriptor{.entries = *resolved};
-  const Request about{.domain = domain, .descriptors = std::span(&descriptor, 1), .hits = 0};
-  return static_cast<std::size_t>(std::ranges::count_if(node_.limits(about), [&](const LimitView& view) {
-    return view.is_by_network && view.kind != LimitKind::unlimited &&
-           (only_rule.empty() || view.rule == only_rule);
-  }));
+  return count_about(node_, domain, caller, only_rule, [&](const Request& about) {
+    return std::ranges::count_if(node_.limits(about), [&](const LimitView& view) {
+      return view.is_by_network && view.kind != LimitKind::unlimited && is_meant(view.rule, only_rule);
+    });
+  });
 }
 
 std::size_t NodeService::traces_of(std::string_view domain, std::span<const Entry> caller,
                                    std::string_view only_rule) {
-  const auto resolved = node_.resolve(domain, caller, only_rule);
-  if (!resolved) return 0;
-  const Descriptor descriptor{.entries = *resolved};
-  const Request about{.domain = domain, .descriptors = std::span(&descriptor, 1), .hits = 0};
-  const auto is_meant = [&](const auto& view) { return only_rule.empty() || view.rule == only_rule; };
-  const auto is_ban = [&](const LimitView& view) { return is_meant(view) && view.banned_for_ms > 0; };
-  return static_cast<std::size_t>(std::ranges::count_if(node_.counters(about), is_meant) +
-                                  std::ranges::count_if(node_.limits(about), is_ban));
+  const auto is_counter = [&](const CounterView& view) { return is_meant(view.rule, only_rule); };
+  const auto is_ban = [&](const LimitView& view) {
+    return is_meant(view.rule, only_rule) && view.banned_for_ms > 0;
+  };
+  return count_about(node_, domain, caller, only_rule, [&](const Request& about) {
+    return std::ranges::count_if(node_.counters(about), is_counter) +
+           std::ranges::count_if(node_.limits(about), is_ban);
+  });
 }
 
 void NodeService::respell(std::span<Entry> entries) {
