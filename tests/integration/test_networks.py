@@ -138,11 +138,26 @@ class Shown(Case):
 class Hidden(Shown):
     is_hidden = True
 
-    def test_a_block_of_a_fingerprint_says_that_a_network_needs_its_own_name(self):
-        self.start(strict_rules, 1)
-        self.assertIn("give the network itself", self.do(f"block add {self.name_of('198.51.100.0/24')}"))
-        self.assertNotIn("give the network itself", self.do("block add client_ip=198.51.100.0/24"))
-        self.assertEqual(self.passing("198.51.100.{}", count=3), 0)
+    def test_a_block_of_the_fingerprint_of_a_network_is_refused_and_one_of_an_address_applies(self):
+        self.start(strict_rules)
+        for network, address in (("198.51.100.0/24", "198.51.100.7"), ("2001:db8:5::/48", "2001:db8:5::7")):
+            name = self.name_of(network)
+            self.assertEqual(self.passing(address, first=0, count=1), 1)
+            self.wait_shown(name, f"1 of {limit}")
+            for words in (f"block add {name}", f"block add {name.split('=')[1]}", f"ignore add {name}"):
+                self.assertIn("give the network itself", self.do(words, 1))
+            self.assertEqual(json.loads(self.do("override list -o json"))["overrides"], [])
+
+            self.assertNotIn("give the network itself", self.do(f"block add {self.name_of(address)}"))
+            self.assertEqual(self.nodes[-1].check(client_ip=address).headers["Starling-Reason"], "blocked")
+            self.do(f"block remove {self.name_of(address)}")
+
+    def test_the_fingerprint_of_a_network_needs_the_other_keys_of_its_rule(self):
+        self.start(strict_rules.replace('    match: {client_ip: "*"}', '    match: {client_ip: "*", path: /login}'), 1)
+        self.nodes[0].check(client_ip="198.51.100.7", path="/login")
+        name = self.name_of("198.51.100.0/24")
+        self.assertIn("also give the other keys", self.do(f"counters show {name}", 1))
+        self.assertIn(f"1 of {limit}", self.do(f"counters show {name} path=/login"))
 
 
 class Commands(Case):
@@ -152,6 +167,19 @@ class Commands(Case):
         self.assertEqual((self.passing("2001:db8:1:{}::7"), self.passing("203.0.113.{}")), (5, addresses_count))
         self.assertIn(f"{limit} of {limit}", self.do("counters show client_ip=2001:db8:1::/48"))
         self.assertIn("each ipv4 /24, each ipv6 /48", self.do("status"))
+
+    def test_usage_knows_the_limit_of_a_network_beside_exempt_addresses(self):
+        rules = strict_rules.replace(f"{limit}, per: {window}", f"{limit}, per: year")
+        self.start(rules, 2)
+        self.do("override set --rule network client_ip=198.51.100.7 --unlimited")
+        for address in ("203.0.113.9", "198.51.100.9"):
+            self.nodes[0].check(client_ip=address)
+
+        def limits():
+            listed = self.starling("usage", "-o", "json", "--server", self.nodes[1].address).stdout
+            return [row["limit"] for row in json.loads(listed or "{}").get("rows", [])]
+
+        wait_equal("the limits on the node that had no check", limits, [limit, limit])
 
     def test_a_rule_for_all_of_ipv6_may_stay_unused(self):
         rules = [

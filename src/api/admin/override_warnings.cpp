@@ -164,11 +164,6 @@ std::string odd_for_networks(const RuntimeOverride& what, const Rule& rule) {
       callers.push_back(*own);
   });
 
-  // The fingerprint of a principal is mostly that of an API key.
-  if (what.principal.empty() && std::ranges::any_of(callers, &Matcher::names_fingerprint))
-    return fmt::format(
-        "if this is the fingerprint of a network under rule {}, it matches nobody; give the network itself",
-        in_quotes(rule.name));
   if (!splits_network(rule, callers)) return {};
   if (!sets_amount(what) && what.kind != RuntimeOverride::Kind::ignoring) return {};
   return fmt::format(

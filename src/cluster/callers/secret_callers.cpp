@@ -114,8 +114,12 @@ void SecretCallers::note_network(std::uint32_t rule, const Descriptor& descripto
   const RuleTag tag = limiter_.index().tag(rule);
   leave(limiter_.callers().question_of(rule, caller), tag, ends_s,
         [&] { return limiter_.callers().caller_state(rule, descriptor).value_or(0); });
-  for (const Entry& entry : caller.entries)
-    if (keys_.is_secret(entry)) note_patterns(entry, tag, ends_s);
+  for (const Entry& entry : caller.entries) {
+    if (!keys_.is_secret(entry)) continue;
+    note_patterns(entry, tag, ends_s);
+    if (const Fingerprint name = Fingerprint::of_caller(entry); name != Fingerprint::of_value(entry))
+      leave(question(Topic::network, name.value), tag, ends_s, [] { return 0U; });
+  }
 }
 
 void SecretCallers::note_patterns(const Entry& entry, RuleTag tag, std::uint64_t ends_s) {
@@ -238,6 +242,12 @@ bool SecretCallers::is_secret_principal(std::string_view rule, std::string_view 
     for (const std::string_view key : written_.caller_keys()) visit(key);
   // Beside a rule per API key there may be one per user, and "alice" is no API key.
   return under_any && (under_all || is_credential(value));
+}
+
+bool SecretCallers::names_network(std::string_view text) const {
+  const auto fingerprint = Fingerprint::parse(text);
+  return fingerprint &&
+         limiter_.callers().clues().find(question(Topic::network, fingerprint->value)) != nullptr;
 }
 
 const Rule* SecretCallers::rule_named(std::string_view name) const {

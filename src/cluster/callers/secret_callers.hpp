@@ -9,10 +9,11 @@
 /// | the patterns of a key, a fingerprint  | which of them fit the secret (`key_patterns.hpp`)     |
 /// | a key                                 | none: gateways mark values of this key as secret      |
 /// | a fingerprint                         | none: it is a secret, although it looks like none     |
+/// | a fingerprint                         | none: it is that of a network                         |
 ///
-/// A rule with `by_network` leaves the first two for the fingerprint of the network as well, because that
-/// names its caller. The last two are for values that come without a mark: from operators, rules files and
-/// older nodes.
+/// The third and fourth are for values that come without a mark: from operators, rules files and older nodes.
+/// A rule with `by_network` leaves the last, and the first two for the fingerprint of the network as well,
+/// because that names its caller.
 ///
 /// Only `resolve` reads a text as a fingerprint, and only requests of operators go through it. So a client
 /// that sends a fingerprint is a caller of its own.
@@ -81,12 +82,14 @@ class SecretCallers {
   bool is_secret(std::string_view key, std::string_view value) const;
   /// The same for a value in a list of `rule`, where it has no key. Empty `rule`: of all rules.
   bool is_secret_principal(std::string_view rule, std::string_view value) const;
+  /// True if `text` is the fingerprint of a network that a rule with `by_network` has counted.
+  bool names_network(std::string_view text) const;
   /// The rule with this present or first name; null if there is none.
   const Rule* rule_named(std::string_view name) const;
 
  private:
   static constexpr std::size_t recent_count = std::size_t{1} << 16;
-  enum class Topic : std::uint8_t { patterns = 1, key, value };
+  enum class Topic : std::uint8_t { patterns = 1, key, value, network };
 
   void on_secret(const Request& request, const CountedDecision& decision, WallTime wall);
   void note_network(std::uint32_t rule, const Descriptor& descriptor, std::uint64_t ends_s);

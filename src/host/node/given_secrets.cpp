@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
 #include "base/shown_text.hpp"
 #include "engine/secret_overrides.hpp"
 #include "io/loop.hpp"
@@ -16,6 +18,11 @@ tl::expected<std::span<const Entry>, std::string> resolve_given(Engine& engine, 
       return tl::unexpected(fmt::format("{}: {}", shown(entry.key), fault));
   const auto resolved = engine.admin().resolve(domain, given, only_rule, Loop::wall());
   if (resolved.unknown == nullptr) return resolved.entries;
+  if (engine.secrets().names_network(resolved.unknown->value))
+    return tl::unexpected(fmt::format(
+        "{}: expected a caller of {}, found the fingerprint of a network; also give the other keys that its "
+        "rule with `by_network` matches, or give the network itself",
+        shown(resolved.unknown->key), resolved.rule.empty() ? "a rule" : "rule " + in_quotes(resolved.rule)));
   return tl::unexpected(fmt::format(
       "{}: expected the fingerprint of a caller that the cluster has counted under {}, found {}; give the "
       "key itself, or try again after the caller's next request",
@@ -29,6 +36,14 @@ tl::expected<std::string, std::string> admit_secrets(const Engine& engine, const
   for (const Matcher& matcher : what.match)
     if (fault.empty()) fault = fingerprint_fault(matcher.to_string());
   if (!fault.empty()) return tl::unexpected(std::move(fault));
+
+  // Overrides are compared with single addresses, and a fingerprint does not tell which a network has.
+  const auto names_network = [&](std::string_view text) { return engine.secrets().names_network(text); };
+  if (names_network(what.principal) || std::ranges::any_of(what.match, names_network, &Matcher::text))
+    return tl::unexpected<std::string>(
+        "expected an address or a network, found the fingerprint of a network, which matches nobody; give "
+        "the network itself, such as client_ip=203.0.113.0/24");
+
   const Peer* older = engine.peer_without(wire::Feature::secrets);
   if (older == nullptr) return {};
   if (names_fingerprint(what))

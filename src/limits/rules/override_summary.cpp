@@ -14,8 +14,11 @@ void OverrideSummary::count(const Rule& rule, std::span<const Matcher> match, st
     if (std::ranges::count(match, key, &Matcher::key) > 0) ++in_name;
   });
   const bool has_other_key = in_name < match.size();
-  const bool has_address = std::ranges::any_of(
-      match, [](const Matcher& matcher) { return matcher.network || Address::parse(matcher.text); });
+  // Exempt addresses count nothing, so they do not change the limit of the rest of their network.
+  const bool may_change_limit = !rule.by_network || !limits.empty();
+  const bool has_address = may_change_limit && std::ranges::any_of(match, [](const Matcher& matcher) {
+                             return matcher.network || Address::parse(matcher.text);
+                           });
   adjust(all_count_, counting);
   if (has_other_key) adjust(other_keys_count_, counting);
   if (has_other_key && in_name > 0) adjust(mixed_keys_count_, counting);

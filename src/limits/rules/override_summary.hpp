@@ -25,6 +25,7 @@ class OverrideSummary {
   bool has_other_keys() const { return other_keys_count_ > 0; }
   /// An override matches such a key and one of the caller.
   bool has_mixed_keys() const { return mixed_keys_count_ > 0; }
+  /// An override for an address or a network may give a caller that is a network another limit.
   bool has_addresses() const { return addresses_count_ > 0; }
   /// True if an override with another key or an address has this limit.
   bool has_hidden_limit(std::uint32_t window_s, Hits amount) const {
