@@ -47,8 +47,9 @@ test('sim chaos', starling_exe, args: ['simulate', '--chaos', '--seeds', '1:10']
 test('sim restarts', starling_exe, args: ['simulate', '--restarts', '--seeds', '1:50'], suite: 'sim', timeout: 300)
 
 # A program of its own, because it uses the network of the engine's unit tests.
-records_tests = executable('records_tests', 'records_test.cpp', 'restores_test.cpp', 'starts_test.cpp',
-  dependencies: [engine_dep, rules_file_dep, fmt_dep, doctest_dep])
+records_tests = executable('records_tests', 'records_test.cpp', 'removals_test.cpp', 'restores_test.cpp', 'starts_test.cpp',
+  dependencies: [sim_dep, rules_file_dep, fmt_dep, doctest_dep])
 test('sim records', records_tests, args: '-ts=sim.records', suite: ['sim', 'long'], timeout: 300)
+test('sim removals', records_tests, args: '-ts=sim.removals', suite: ['sim', 'long'], timeout: 300)
 test('sim restores', records_tests, args: '-ts=sim.restores', suite: ['sim', 'long'], timeout: 300)
 test('sim starts', records_tests, args: '-ts=sim.starts', suite: ['sim', 'long'], timeout: 300)

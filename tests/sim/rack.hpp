@@ -10,6 +10,7 @@
 
 #include "engine/engine.hpp"
 #include "rules_file/config_file.hpp"
+#include "sim/recount.hpp"
 
 namespace starling::rack {
 
@@ -34,6 +35,7 @@ struct Machine final : Effects {
   std::unique_ptr<Engine> engine;
   std::deque<Packet> sent;
   std::vector<Bytes> disk;
+  sim::RemovalWatch removals;
   bool is_silent = false;  // without an engine, it does not answer "port closed"
   bool drops_counts = false;
   bool has_timed_out = false;  // in its last join
@@ -161,6 +163,9 @@ struct Rack {
     for (const Instant end = now + duration; now < end; now += 20ms)
       for (Machine& each : machines) {
         if (each.engine && each.engine->next_deadline() <= now) each.engine->on_tick(now, wall(each), each);
+        if (each.engine) {
+          if (const std::string broken = each.removals.check(*each.engine); !broken.empty()) FAIL(broken);
+        }
         now += 5us;  // a round trip without any time is not believed
         for (const auto& packet : std::exchange(each.sent, {})) carry(each, packet);
       }

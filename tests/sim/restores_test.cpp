@@ -81,7 +81,9 @@ class DrawnRestores {
       const std::size_t customer = random_.below(customers_count);
       rack_.call(at, std::to_string(customer));
 
-      // The counter gets a later version than any running join waits for (protocol/README.md).
+      // The counter gets a later version than any running join waits for. So it can arrive after the join, if
+      // its packet is lost or held back too (protocol/README.md).
+      if (loss_ == 0 && rack_.egress_bytes_per_s == egress_bytes_per_s_default) continue;
       for (Run& run : runs_)
         for (auto& [number, counts] : run.of_peers) counts[customer] = 0;
     }

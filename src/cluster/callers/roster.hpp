@@ -114,6 +114,8 @@ class Roster {
   const Terms& terms() const { return terms_; }
   std::size_t size() const { return order_.size(); }
   std::size_t bytes() const { return room_.total(); }
+  /// Free ones included. Removed rows free their slots, so this is the largest `size` so far.
+  std::size_t slots_count() const { return rows_.size(); }
 
  private:
   using Slot = std::uint32_t;

@@ -211,7 +211,9 @@ class Engine {
   bool has_given_way(const Window& window) const { return upkeep_.spare_windows().has_given_way(window); }
   bool has_room() const { return !counters_.full(); }
   std::uint64_t rules_digest() const { return membership_.rules_digest(); }
-  /// These two are for the simulator's checks.
+  /// These are for the simulator's checks.
+  const CounterTable& counters() const { return counters_; }
+  const Roster& roster() const { return roster_; }
   const Membership& membership() const { return membership_; }
   const Gossip& gossip() const { return gossip_; }
   const SecretCallers& secrets() const { return secrets_; }

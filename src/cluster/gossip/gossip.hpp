@@ -161,6 +161,8 @@ class Gossip {
   std::uint64_t origins_changes() const { return origins_.changes_count(); }
   const OriginTable& origins() const { return origins_; }
   const Streams& streams() const { return streams_; }
+  const PublishQueue& queue() const { return publisher_.queue(); }
+  const LongWindows& long_windows() const { return long_windows_; }
   Outbox& outbox() { return outbox_; }
   const Outbox& outbox() const { return outbox_; }
 

@@ -51,6 +51,8 @@ class LongWindows {
   void forget(CounterRow counter) {
     if (!long_due_.empty()) std::erase(long_due_, counter);
   }
+  /// The counters that wait; one may be listed several times.
+  const std::vector<CounterRow>& due() const { return long_due_; }
   /// True if counters wait, and it is decided under which origin they are published.
   bool can_publish() const { return !long_due_.empty() && succession_.decided(); }
   /// Does nothing unless `can_publish`.

@@ -100,6 +100,8 @@ class PublishQueue {
     return empty() || overdue_since_ > now ? Duration{} : now - overdue_since_;
   }
 
+  bool has(CounterRow counter) const { return items_[counter.value].queued != Queued::no; }
+  std::size_t size() const { return queued_count_; }
   bool empty() const { return queued_count_ == 0; }
   /// Places in use in all queues, including those of counters that were removed meanwhile.
   std::size_t places_count() const { return urgent_.size() + lazy_.size() + late_.size(); }

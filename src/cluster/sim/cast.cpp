@@ -52,6 +52,10 @@ Cast::Cast(std::uint64_t seed, Random& random) : scene(scene_of(seed)) {
   arena.length = faults_length;
   arena.calm = options.link;
   arena.forgeries = scene == Scene::forged;
+
+  // Derived from the seed instead of drawn, so that the other seeds do not change.
+  constexpr std::uint64_t own_installation = 0x1111'1111'0000'0001;
+  if (seed % 6 >= 4) arena.installation = options.engine.installation.id = own_installation;
 }
 
 void Cast::draw_rules(Random& random) {

@@ -127,7 +127,8 @@ void Simulation::check_sizes(NodeIndex node) {
 }
 
 void Simulation::check_inside(NodeIndex node) {
-  const std::string broken = nodes_[node].inner_checks->check();
+  std::string broken = nodes_[node].inner_checks->check();
+  if (broken.empty()) broken = nodes_[node].removals.check(*nodes_[node].engine);
   if (!broken.empty()) fail_check(fmt::format("invariant: node {}: {}", node, broken));
 }
 

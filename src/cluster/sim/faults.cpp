@@ -157,6 +157,30 @@ class Leave final : public Fault {
   NodeIndex node_;
 };
 
+void start_anew(Simulation& simulation, NodeIndex node) {
+  if (simulation.is_up(node)) simulation.kill(node);
+  simulation.start(node);
+}
+
+/// A pod of another installation runs at the address of a node. The others go on greeting that address.
+class OtherInstallation final : public Fault {
+ public:
+  OtherInstallation(NodeIndex node, Installation other) : node_(node), other_(other) {}
+  std::string begin(Simulation& simulation) override {
+    simulation.set_installation(node_, other_);
+    start_anew(simulation, node_);
+    return fmt::format("node {} is replaced by a pod of installation {:016x}", node_, other_.id);
+  }
+  void end(Simulation& simulation) override {
+    simulation.set_installation(node_, std::nullopt);
+    start_anew(simulation, node_);
+  }
+
+ private:
+  NodeIndex node_;
+  Installation other_;
+};
+
 class Dns final : public Fault {
  public:
   Dns(NodeIndex node, std::string_view what, std::vector<Endpoint> listed)
@@ -199,6 +223,10 @@ class Drawing {
         plan(span(milliseconds(100)), std::make_unique<ForeignKeys>(node(), arena_.keys));
     }
     if (arena_.forgeries) plan(span(seconds(2)), std::make_unique<Strangers>(true, true));
+    if (arena_.installation != 0) {
+      for (std::uint64_t count = 1 + random_.below(2); count > 0; --count) draw_other_installation();
+      for (std::uint64_t count = 1 + random_.below(3); count > 0; --count) draw_leave_during_start();
+    }
     return std::move(plans_);
   }
 
@@ -313,6 +341,24 @@ class Drawing {
         add_dead(1 + random_.below(5));
         return std::make_unique<Dns>(node(), "is stale", listed);
     }
+  }
+
+  void draw_other_installation() {
+    // The low half of the id stands for the Service, and the high half for the namespace.
+    const std::uint64_t other = arena_.installation + (std::uint64_t{1} << (random_.chance(0.5) ? 0U : 32U));
+    const NodeIndex replaced = node();
+    const Span when = span(milliseconds(100));
+    if (random_.chance(0.5)) plan(when, std::make_unique<Dns>(replaced, "is empty", std::vector<Endpoint>{}));
+    plan(when, std::make_unique<OtherInstallation>(replaced, Installation{.id = other}));
+  }
+
+  /// The node that leaves may be the starting one.
+  void draw_leave_during_start() {
+    const Span down = span();
+    plan(down, std::make_unique<Crash>(node()));
+
+    const Duration leaves_at = std::min(down.end + upto(milliseconds(400)), arena_.length);
+    plan({leaves_at, std::min(leaves_at + upto(seconds(5)), arena_.length)}, std::make_unique<Leave>(node()));
   }
 
   void draw_one(int kind) {

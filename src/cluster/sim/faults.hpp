@@ -40,6 +40,9 @@ struct Arena {
   std::shared_ptr<wire::KeyRing> keys = std::make_shared<wire::KeyRing>();
   bool keys_change = false;
   bool keys_go_wrong = false;  ///< single nodes get a wrong key file
+  /// Not 0: the nodes are pods of this installation. Other installations get their addresses, and pods are
+  /// stopped during a start.
+  std::uint64_t installation = 0;
 };
 
 std::vector<PlannedFault> draw_faults(Random& random, const Arena& arena);

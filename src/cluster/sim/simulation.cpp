@@ -98,9 +98,11 @@ void Simulation::start(NodeIndex index) {
   options.sync_port = port_number(Port::sync);
   options.has_neighborhood = options_.connected;
   if (node.keys) options.keys = *node.keys;
+  if (node.installation) options.installation = *node.installation;
   node.engine = std::make_unique<Engine>(options, node.rules.value_or(options_.rules), now_);
   node.strangers = std::make_unique<StrangerAccount>(options.origin, reader_);
   node.inner_checks = std::make_unique<InnerChecks>(node.engine->membership(), node.engine->gossip());
+  node.removals = {};
   node.armed = never;
   node.paused_until = Instant{};
   node.expiry_clock = ExpiryClock{};

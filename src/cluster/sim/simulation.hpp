@@ -30,6 +30,7 @@
 #include "sim/network.hpp"
 #include "sim/override_truth.hpp"
 #include "sim/reader.hpp"
+#include "sim/recount.hpp"
 #include "sim/stranger_account.hpp"
 
 namespace starling::sim {
@@ -121,6 +122,11 @@ class Simulation {
   /// Sends `per_second` requests to the node at random (Poisson) times until `until`, each of 1 to
   /// `hits_max` hits.
   void load(NodeIndex node, std::string_view principal, double per_second, Instant until, Hits hits_max = 1);
+
+  /// From its next start on, the node belongs to this installation. Empty: to that of the options.
+  void set_installation(NodeIndex node, std::optional<Installation> installation) {
+    nodes_[node].installation = installation;
+  }
 
   /// Replaces the rules of one node; it keeps them after a restart.
   void replace_rules(NodeIndex node, RuleSet rules);
@@ -262,6 +268,7 @@ class Simulation {
     std::unique_ptr<Engine> engine;
     std::unique_ptr<StrangerAccount> strangers;
     std::unique_ptr<InnerChecks> inner_checks;
+    RemovalWatch removals;
     std::uint64_t life = 0;  // number of starts and stops; older events are ignored
     Instant armed = never;
     WallClock::duration skew{};
@@ -274,6 +281,7 @@ class Simulation {
     std::vector<Waiting> waiting;       // requests that wait while it is paused
     std::optional<RuleSet> rules;       // empty: those of the options
     std::optional<wire::KeyRing> keys;  // empty: those of the options
+    std::optional<Installation> installation;  // likewise
     bool keys_are_foreign = false;
     bool is_estranged = false;  // it uses foreign keys, or will
     bool keys_unread = false;   // the engine still uses the previous keys
