@@ -138,6 +138,21 @@ class Load(CustomerCase):
             self.load(text)
             self.assertEqual(self.values(), before)
 
+    def test_what_a_load_deletes_in_a_rule_depends_on_the_entries_of_that_rule(self):
+        ended = plan("c3") | {"expires": "2020-01-01T00:00:00Z"}
+        other_rule = {"kind": "limits", "rule": "calls", "match": {"worker": "w1"}, "at_once": 3}
+        for entries, flag, left in (
+            ([ended], "--prune", ["c1", "c2"]),  # an entry that has ended is no entry
+            ([ended], "--sync", []),  # here it names the rule, so that a last override can be deleted
+            ([ended, plan("c1")], "--prune", ["c1"]),
+            ([other_rule], "--prune", ["c1", "c2"]),
+            ([other_rule], "--sync", ["c1", "c2"]),
+        ):
+            self.load([plan("c1"), plan("c2")], "--as billing")
+            self.load(entries, f"{flag} --force --as billing")
+            customers = sorted(each["match"]["customer"] for each in self.listed("--rule plan"))
+            self.assertEqual(customers, left, (entries, flag))
+
     def test_a_nightly_load_keeps_temporary_overrides_and_prunes_only_its_rules(self):
         self.load([plan("c1"), plan("c2"), plan("c3")])
         self.assertIn("would delete 2 overrides of rule plan", self.load([plan("c1")], "--prune", 1))

@@ -180,6 +180,13 @@ class Lists(Case):
             self.assertIn("1 entry below the header", self.load_list(text))
             self.assertEqual(list(self.blocks()), [right], text)
 
+    def test_the_two_ends_of_a_range_are_found_under_each_spelling_of_their_names(self):
+        for first, last in (("start", "end"), ("first", "last"), ("from", "to"), ("begin", "stop")):
+            for spelling in ("{}", "{}ip", "ip{}", "{}_ip", "IP {}", "{}IP"):
+                header = f"{spelling.format(first)},name,{spelling.format(last)}"
+                self.load_list(f"{header}\n192.0.2.0,a,192.0.2.7")
+                self.assertEqual(list(self.blocks()), ["192.0.2.0/29"], header)
+
     def test_a_first_row_without_a_prefix_shrinks_no_later_network(self):
         for header, first, later in (
             ("address,prefix", "203.0.113.7,-", "192.0.2.0,24"),

@@ -1,6 +1,7 @@
 unit_sources = files(
   'client/override_body_test.cpp',
   'commands/simulate_test.cpp',
+  'lists/address_set_test.cpp',
   'offline/config_diff_test.cpp',
   'syntax/command_line_test.cpp',
   'terminal/characters_test.cpp',

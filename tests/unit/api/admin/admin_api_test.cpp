@@ -549,6 +549,32 @@ TEST_SUITE("admin.admin_api") {
     }
   }
 
+  TEST_CASE("a change names each peer that it cannot reach, and none that has gone") {
+    struct Situation {
+      PeerView peer;
+      bool is_unreached = false;
+    };
+    const std::vector<Situation> situations{
+        {.peer = {.state = "alive"}},
+        {.peer = {.state = "alive", .unanswered_count = 1}},
+        {.peer = {.state = "alive", .unanswered_count = 20}, .is_unreached = true},  // a blocked sync port
+        {.peer = {.state = "alive", .heard = true}, .is_unreached = true},
+        {.peer = {.state = "suspect"}, .is_unreached = true},
+        {.peer = {.state = "candidate"}, .is_unreached = true},
+        {.peer = {.state = "candidate", .expected = false}},
+        {.peer = {.state = "candidate", .refuses = true}},
+        {.peer = {.state = "dead", .replaced = true}},
+        {.peer = {.state = "left"}},
+    };
+    for (std::size_t i = 0; i < situations.size(); ++i) {
+      CAPTURE(i);
+      ApiFixture f;
+      f.node.now.peers = {situations[i].peer};
+      REQUIRE(f.write("PUT", R"({"kind":"ignoring","principal":"a"})") == 200);
+      CHECK(f.document().contains("unreached") == situations[i].is_unreached);
+    }
+  }
+
   TEST_CASE("a change on an isolated node without peers names the neighborhood as unreached") {
     ApiFixture f;
     f.node.now.counts.isolated = true;

@@ -2,6 +2,7 @@
 
 #include <doctest/doctest.h>
 
+#include "base/random.hpp"
 #include "rules/limit_window.hpp"
 
 namespace starling {
@@ -59,6 +60,25 @@ TEST_SUITE("callers.roster") {
     CHECK_FALSE(day.roster.find(CounterKey{~7ULL}));
     day.add(7, "again");
     CHECK(day.roster.find(CounterKey{~7ULL}).value().principal == "again");
+  }
+
+  TEST_CASE("the roster takes no more slots than its largest period, however many periods end") {
+    DayRoster day;
+    Random random(1);
+    std::size_t size_max = 0;
+    for (int period = 0; period < 20; ++period) {
+      for (auto count = random.below(2000); count > 0; --count) {
+        day.add(random.below(3000), random.chance(0.5) ? std::optional("a") : std::nullopt);
+        size_max = std::max(size_max, day.roster.size());
+      }
+      CHECK(day.roster.slots_count() == size_max);
+
+      day.wall += std::chrono::days(30);
+      for (auto* seconds : {&day.term.begins_s, &day.term.ends_s, &day.term.next_ends_s})
+        *seconds += 30 * 86'400;
+      while (day.roster.size() > 0) day.roster.expire(day.wall);
+    }
+    CHECK(size_max > 1000);
   }
 
   TEST_CASE("held rows are hidden from peers until they are many or overdue, or another row cannot wait") {

@@ -2,6 +2,9 @@
 
 #include <doctest/doctest.h>
 
+#include <algorithm>
+#include <vector>
+
 namespace starling {
 
 TEST_SUITE("gossip.catch_up") {
@@ -25,6 +28,35 @@ TEST_SUITE("gossip.catch_up") {
 
     catch_up.on_ready({});
     CHECK_FALSE(catch_up.has_missed_holdings(first_slice.sender));
+  }
+
+  TEST_CASE("a target that no peer lists any more falls to the highest version that one still lists") {
+    constexpr OriginId dead{99};
+    for (std::uint64_t seed = 1; seed <= 100; ++seed) {
+      CAPTURE(seed);
+      Random random(seed);
+      const Membership membership({.self = OriginId{1}}, random);
+      OriginTable origins(OriginId{1});
+      REQUIRE(origins.intern(dead).has_value());
+      CatchUp catch_up(membership, origins);
+
+      std::vector<Version> listed(1 + random.below(4), Version{100});
+      for (int change = 0; change < 6; ++change) {
+        for (int round = 0; round < 20; ++round)
+          for (std::size_t peer = 0; peer < listed.size(); ++peer) {
+            wire::Heartbeat heartbeat;
+            heartbeat.sender = OriginId{2 + peer};
+            heartbeat.lists_holdings = true;
+            heartbeat.holdings = {{.origin = dead, .watermark = listed[peer]}};
+            heartbeat.holdings_count = 1;
+            catch_up.on_heartbeat(heartbeat, false, {});
+          }
+        CHECK(catch_up.target_of(dead) == std::ranges::max(listed));
+
+        Version& lowered = listed[random.below(listed.size())];
+        lowered = Version{random.below(lowered.value + 1)};
+      }
+    }
   }
 }
 

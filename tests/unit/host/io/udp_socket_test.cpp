@@ -2,6 +2,7 @@
 
 #include <doctest/doctest.h>
 
+#include <algorithm>
 #include <string>
 
 namespace starling {
@@ -44,6 +45,32 @@ TEST_SUITE("io.udp_socket") {
     for (int i = 0; i < 100; ++i) {
       CHECK(inbox.got[static_cast<std::size_t>(i)].second == "datagram " + std::to_string(i));
       CHECK(inbox.got[static_cast<std::size_t>(i)].first == sender.local_endpoint());
+    }
+  }
+
+  TEST_CASE("datagrams that arrive while a batch of any size is handled are not lost") {
+    /// Sends two more datagrams to its socket when it gets the last of the batch.
+    struct Echo final : UdpSocket::Receiver {
+      Loop& loop;
+      std::size_t batch_size = 0;
+      std::size_t got_count = 0;
+      Echo(Loop& on, std::size_t size) : loop(on), batch_size(size) {}
+      void on_datagram(UdpSocket& socket, const Endpoint&, std::span<const std::byte> bytes) override {
+        if (++got_count == batch_size)
+          for (const std::string_view text : {"next", "end"})
+            socket.send(socket.local_endpoint(), bytes_of(text));
+        if (std::ranges::equal(bytes, bytes_of("end"))) loop.stop();
+      }
+    };
+    for (std::size_t size = 1; size <= 45; ++size) {
+      CAPTURE(size);
+      Loop loop;
+      Echo echo(loop, size);
+      UdpSocket socket(loop, echo);
+      REQUIRE(socket.open(loopback()).has_value());
+      for (std::size_t i = 0; i < size; ++i) socket.send(socket.local_endpoint(), bytes_of("first"));
+      loop.run();
+      CHECK(echo.got_count == size + 2);
     }
   }
 
