@@ -11,6 +11,7 @@ import io
 import json
 import os
 import pathlib
+import re
 import subprocess
 import sys
 import tempfile
@@ -23,8 +24,7 @@ from bench.nodes import Nodes
 from bench.processes import BenchError
 
 tree = pathlib.Path(__file__).resolve().parents[2]
-known = {"machine": "a machine, 2 cores", "commit": "0123456789", "committed": "2026-01-02", "changed": False, "flags": "-O2",
-         "measured": "2026-01-03 04:05 UTC", "idle_pct": 99, "noisy": False}
+known = {"version": "0.10.0", "flags": "-O2", "machine": "a machine, 2 cores", "measured": "2026-01-03 04:05 UTC", "idle_pct": 99}
 
 
 def bench(*arguments, environment=None):
@@ -262,59 +262,160 @@ class Asking(unittest.TestCase):
         self.assertEqual(self.counted(self.answers[at:at + 1] for at in range(size)), (3, 1))
 
 
+def cluster_results(rate):
+    """The nodes take 70 us for a check, and the rival 100."""
+    cases, sizes = (cluster.low_rate_cases, cluster.low_rate_sizes) if rate == 400 else ((*cluster.cases, "idle"), cluster.cluster_sizes)
+
+    def rounds(cpu):
+        return [{case: {"cpu": cpu, "packets": 1, "bytes": 2, "rate": rate, "memory": 3} for case in (*cases, "end")}]
+    return {"seconds": 4, "rate": rate, "sizes": {size: {"nodes": rounds(70), cluster.strict.rival: rounds(100)} for size in sizes}}
+
+
+def published_results():
+    """Raw results for each run that docs/benchmarks.md shows, by the name under which a run keeps them."""
+    shapes = {"50 x 1": 1000, "10 x 10": 2000}
+    sample = {"lost": 0, "samples": [{"most_us": 7000, "least_us": 1, "peek_us": 1, "answer_us": 1}]}
+    served = [{"rate": 1000, "cpu_us": 8.0, "busy": 1}]
+    asking = {"cpu_us": [30], "node_us": [3], "passed": [5]}
+    waits = {name: {"p99": 7, "cores": 1, "seconds": 1} for name in ("start", *steps.modules["looking"].situations)}
+    return {
+        "rivals": {name: [shapes | {"p99": 7}] for name in ("node", "with headers", "bucket", "ratelimit + Redis", "throttlecrab")},
+        "frontends": {"settings": front_step.defaults, "machine": "", "rounds": dict.fromkeys(("http", "grpc", "redis"), served)},
+        "tls": {f"{name} {scheme} {streams}": served for name in ("node", "nghttpd") for scheme in ("http", "https") for streams in (1, 10)},
+        "latency": {"rate": 1, "idle": [sample], "loaded": [sample]},
+        "memory": {"counters": 10, "nodes": {"empty_bytes": [1, 2**20, 2**21], "steps": [{"counters": 10, "bytes": [70]}]},
+                   "redis": {"version": "7", "steps": [{"counters": 10, "bytes": 80, "rss_bytes": 90}]}},
+        "idle": {"peers": 100, "seconds": 10, "rounds": [{"alone": 0.25, "shares": [0.5], "alive": 101, "packets": [5.0], "resident_bytes": [1]}]},
+        "cluster": cluster_results(1000),
+        "cluster-rate-400": cluster_results(400),
+        "strict": {case: {"strict": [1], "optimistic": [2], cluster.strict.rival: [3]} for case in cluster.strict.limits},
+        "parallel": [{"nodes": 3, "limit": 5, "requests": 60, "passed": {"optimistic": [6], "strict": [5]}}],
+        "gateways": {"nginx 1.22": {"no limit": {"cpu_us": [20]}, "module": asking, "module, Unix socket": asking, "files of 0.2.0": asking}},
+        "looking": {"released": None, "cases": {"100,000 plain": {"ours": [waits]}}},
+    }
+
+
+class Page(unittest.TestCase):
+    """`--write`, on a copy of the page and with a build folder that has the results of only one run."""
+
+    def setUp(self):
+        self.top = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.page = self.top / book.page_path
+        self.page.parent.mkdir()
+        self.old = (tree / book.page_path).read_text(encoding="utf-8")
+        self.module = script()
+        self.module.tree = self.top
+        self.enterContext(mock.patch.object(self.module, "idle_share", return_value=0.4))
+
+    def main(self, *arguments):
+        """Returns the exit code, the complaint and the page."""
+        self.page.write_text(self.old, encoding="utf-8")
+        complaint = io.StringIO()
+        with contextlib.redirect_stdout(io.StringIO()), contextlib.redirect_stderr(complaint):
+            code = self.module.main([*arguments, "--build-dir", str(self.top)])
+        return code, complaint.getvalue(), self.page.read_text(encoding="utf-8")
+
+    def keep(self, name, about):
+        (self.top / "bench").mkdir(exist_ok=True)
+        (self.top / f"bench/{name}.json").write_text(json.dumps({"about": about, "raw": published_results()[name]}), encoding="utf-8")
+
+    def write(self, name, *more, about=known):
+        self.keep(name, about)
+        return self.main(*name.replace("-rate-", " --rate ").split(), "--again", "--write", *more)
+
+    def conditions(self, text):
+        items = re.findall(r"(?m)^- The figures of (.*?) are from (.*)", text)
+        return {step: stated for names, stated in items for step in re.findall(r"`(.*?)`", names)}
+
+    def test_the_page_names_version_and_machine_of_each_step_and_no_commit(self):
+        stated = self.conditions(self.old)
+        self.assertEqual(set(stated), {*steps.published, "cluster --rate 400"})
+        for text in stated.values():
+            self.assertRegex(text, r"Starling \d+\.\d+\.\d+.* The machine was ")
+        self.assertNotRegex(self.old, r"\b[0-9a-f]{10}\b")
+
+    def test_a_step_changes_its_own_figures_and_conditions_and_no_others(self):
+        def parts(text, step):
+            """Those of the step, and those of the others."""
+            found = dict(re.findall(r"(?s)<!-- begin: scripts/bench (.*?) -->\n(.*?)<!-- end", text))
+            del found["conditions"]
+            named = [(row.split("`")[-2], row) for row in found.pop("node").splitlines()[2:]]
+            named += [(name.partition(",")[0], lines) for name, lines in found.items()]
+            return [lines for name, lines in named if name == step], [each for each in named if each[0] != step]
+
+        for name in published_results():
+            with self.subTest(name):
+                step = name.replace("-rate-", " --rate ")
+                if name == "frontends":  # it has no --again
+                    self.page.write_text(self.old, encoding="utf-8")
+                    book.write(self.top, name, known, front_step.summarize(published_results()[name]))
+                    new = self.page.read_text(encoding="utf-8")
+                else:
+                    code, complaint, new = self.write(name)
+                    self.assertEqual(code, 0, complaint)
+                (own, others), (old_own, old_others) = parts(new, step), parts(self.old, step)
+                self.assertEqual(others, old_others)
+                for lines, old_lines in zip(own, old_own, strict=True):
+                    self.assertNotEqual(lines, old_lines)
+                    self.assertEqual(lines.split("|")[1], old_lines.split("|")[1])
+                stated = "Starling 0.10.0, built with `-O2`. The machine was a machine, 2 cores."
+                self.assertEqual(self.conditions(new), self.conditions(self.old) | {step: stated})
+
+    def test_the_figures_reach_their_cells(self):
+        for name, row in (("idle", "100 peers uses | 50 % | alone: 25 % | `idle` |"),
+                          ("rivals", "50 connections | 1,000 /s | ratelimit + Redis: 1,000 /s<br>throttlecrab: 1,000 /s | `rivals` |"),
+                          ("cluster", "| CPU without checks, % of a core | 0.007; 0.010 |"),
+                          ("cluster-rate-400", "| Zipf, 60/1m | 0.700 | 0.700 | 0.700 |\n| Zipf, logins | 0.700 | 0.700 | 0.700 |\n"),
+                          ("gateways", "| nginx 1.22 | module | 30 | 1.50 | 3 | 5 |\n<!-- end")):
+            self.assertIn(row, self.write(name)[2])
+
+    def test_a_busy_machine_is_refused_before_anything_is_measured(self):
+        with mock.patch.object(self.module.steps, "check"):
+            for arguments in (("idle", "--write"), ("all",)):
+                code, complaint, page = self.main(*arguments)
+                self.assertEqual((code, page), (1, self.old))
+                self.assertIn("found that others use 60% of it", complaint)
+
+    def test_an_earlier_run_on_a_busy_machine_is_written_only_on_demand(self):
+        busy = known | {"idle_pct": 10}
+        self.assertEqual(self.write("idle", about=busy)[::2], (1, self.old))
+        code, complaint, page = self.write("idle", "--anyway", about=busy)
+        self.assertEqual((code, page), self.write("idle")[::2])
+        self.assertIn("others use 90% of this machine", complaint)
+
+    def test_a_run_without_a_version_is_refused(self):
+        code, complaint, page = self.write("idle", about=known | {"version": None})
+        self.assertEqual((code, page), (1, self.old))
+        self.assertIn("expected the measured version", complaint)
+
+
 class Book(unittest.TestCase):
     def test_a_part_is_put_between_its_marks_and_nothing_else_changes(self):
-        with tempfile.TemporaryDirectory() as folder:
-            page = pathlib.Path(folder) / "page.md"
-            page.write_text("a\n<!-- begin: scripts/bench idle -->\nold\n<!-- end: scripts/bench idle -->\nz\n", encoding="ascii")
-            for _ in range(2):
-                book.replace(page, "idle", "new\n")
-                self.assertEqual(page.read_text(encoding="ascii"),
-                                 "a\n<!-- begin: scripts/bench idle -->\nnew\n<!-- end: scripts/bench idle -->\nz\n")
-            with self.assertRaisesRegex(BenchError, "add the two lines"):
-                book.replace(page, "core", "new\n")
+        page = "a\n<!-- begin: scripts/bench idle -->\n{}\n<!-- end: scripts/bench idle -->\nz\n"
+        self.assertEqual(book.with_part(page.format("old"), "idle", "new\n"), page.format("new"))
+        with self.assertRaisesRegex(BenchError, "add the two lines"):
+            book.with_part(page, "core", "new\n")
 
     def test_a_page_that_cannot_be_written_whole_stays_as_it_was(self):
         with tempfile.TemporaryDirectory() as folder:
             page = pathlib.Path(folder) / "page.md"
-            old = "a\n<!-- begin: scripts/bench idle -->\nold\n<!-- end: scripts/bench idle -->\nz\n"
-            page.write_text(old, encoding="ascii")
+            page.write_text("old", encoding="ascii")
             page.chmod(0o640)
             with self.assertRaises(UnicodeEncodeError):
-                book.replace(page, "idle", "\ud800")
-            self.assertEqual(page.read_text(encoding="ascii"), old)
-            book.replace(page, "idle", "new")
+                book.replace(page, "\ud800")
+            self.assertEqual(page.read_text(encoding="ascii"), "old")
+            book.replace(page, "new")
             self.assertEqual((os.listdir(folder), page.stat().st_mode & 0o777), (["page.md"], 0o640))
 
-    def test_every_step_has_its_place(self):
-        page = (tree / "tests/bench/README.md").read_text(encoding="utf-8")
-        for name in steps.modules:
-            for edge in ("begin", "end"):
-                self.assertEqual(page.count(book.mark.format(edge, name)), 1, name)
-
-    def test_the_manual_is_the_extract_of_the_record(self):
-        manual = (tree / "docs/benchmarks.md").read_text(encoding="utf-8")
-        for name, text in book.extract((tree / "tests/bench/README.md").read_text(encoding="utf-8")).items():
-            self.assertEqual(manual.count(f"{book.mark.format('begin', name)}\n{text}\n{book.mark.format('end', name)}"), 1, name)
-        with self.assertRaisesRegex(BenchError, "run scripts/bench rivals --write"):
-            book.extract("")
-
-    def test_a_new_measurement_changes_its_row_and_its_conditions_in_the_manual(self):
-        copy = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
-        for page in ("tests/bench/README.md", "docs/benchmarks.md"):
-            (copy / page).parent.mkdir(parents=True)
-            (copy / page).write_bytes((tree / page).read_bytes())
-        rounds = [{"alone": 0.25, "shares": [0.5], "alive": 101, "packets": [5.0], "resident_bytes": [2**20]}]
-        steps.write(copy, "idle", {"about": known, "summary": idle.summarize({"peers": 100, "seconds": 10, "rounds": rounds})})
-        old, new = ((top / "docs/benchmarks.md").read_text(encoding="utf-8").splitlines() for top in (tree, copy))
-        row, conditions = (line for line, before in zip(new, old, strict=True) if line != before)
-        self.assertIn("| 50 % | alone: 25 % |", row)
-        self.assertIn("For `idle`: a machine, 2 cores; commit 0123456789, built with -O2.", conditions)
-
     def test_equal_conditions_are_stated_once(self):
-        self.assertEqual(book.stated_once({"a": "X.", "b": "X."}), "For all steps: X.")
-        self.assertEqual(book.stated_once({"a": "Y.", "b": "X.", "c": "X.", "d": "Y.", "e": "X."}),
-                         "For `a`, `d`: Y. For all other steps: X.")
+        old = "- The figures of `a` are from Y.\n- The figures of `b` and `c` are from X."
+        self.assertEqual(book.with_conditions(old, "a", "X."), "- The figures of `b`, `c` and `a` are from X.")
+        with self.assertRaisesRegex(BenchError, "found 'a remark'"):
+            book.with_conditions("a remark", "a", "X.")
+
+    def test_the_version_is_that_of_the_measured_program(self):
+        said = subprocess.run([binary(), "version", "-o", "json"], capture_output=True, text=True, check=True)
+        self.assertEqual(book.about(build_dir(), 1)["version"], json.loads(said.stdout)["version"])
 
     def test_the_flags_are_those_that_the_compiler_got_for_the_program(self):
         folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
@@ -323,25 +424,15 @@ class Book(unittest.TestCase):
         (folder / "compile_commands.json").write_text(json.dumps([{"command": each} for each in commands], indent=2), encoding="ascii")
         self.assertEqual(book.build_flags(folder), "-O2 -D_GLIBCXX_ASSERTIONS -fsanitize=address")
 
-    def test_a_part_says_what_it_is_about_and_whether_others_were_there(self):
-        quiet = book.part("idle", known, "text")
-        self.assertIn("commit 0123456789 of 2026-01-02, built with -O2; measured 2026-01-03 04:05 UTC.", quiet)
-        self.assertNotIn("Others", quiet)
-        noisy = book.part("idle", known | {"noisy": True, "idle_pct": 40, "changed": True}, "text")
-        self.assertIn("Others used 60 % of the machine", noisy)
-        self.assertIn("not committed", noisy)
+    def test_a_report_says_what_it_is_about(self):
+        self.assertIn("2026-01-03 04:05 UTC: Starling 0.10.0, built with `-O2`.", book.part("idle", known, "text"))
 
     def test_the_headline_has_what_has_a_goal(self):
         made = [figures.figure("x", "ns", [1], at_most=2), figures.figure("y", "ns", [3], at_most=2), figures.figure("z", "ns", [1])]
-        text = book.headline([known, known | {"idle_pct": 10, "noisy": True}], made)
+        text = book.headline([known, known, known | {"version": "0.9.0"}], made)
         self.assertIn("1 of 2 goals met.", text)
-        self.assertIn("used 90 %", text)
+        self.assertEqual(re.findall(r"0\.\d+\.0", text), ["0.10.0", "0.9.0"])
         self.assertNotIn("| z |", text)
-        self.assertNotIn("not committed", text)
-        busiest = known | {"idle_pct": 10, "noisy": True}
-        self.assertIn("not committed", book.headline([known | {"changed": True}, busiest], made))
-        with self.assertRaisesRegex(BenchError, "of one commit, found those of 0123456789, abcdef0123"):
-            book.headline([known, known | {"commit": "abcdef0123"}], made)
 
     def test_prose_is_broken_anew_and_tables_are_not(self):
         wide = "| " + "x" * 200 + " |\n|---|"
@@ -358,11 +449,17 @@ class Refuses(unittest.TestCase):
         self.assertIn("expected redis-server, found none; apt-get install redis-server", result.stderr)
 
     def test_quick_figures_are_for_no_page(self):
-        for arguments in (("idle", "--quick", "--write"), ("core", "--write", "--again", "--quick")):
+        for arguments in (("idle", "--quick", "--write"), ("tls", "--write", "--again", "--quick")):
             with self.subTest(arguments=arguments):
                 result = bench(*arguments, "--build-dir", "/nowhere")
                 self.assertEqual((result.returncode, result.stdout, len(result.stderr.splitlines())), (2, "", 1), result.stderr)
                 self.assertIn("expected --quick or --write, found both", result.stderr)
+
+    def test_only_what_the_page_shows_can_be_written(self):
+        for arguments, words in ((("cluster", "--rate", 500), "expected --rate 1000 or 400"), (("core",), "--write")):
+            result = bench(*arguments, "--write", "--build-dir", "/nowhere")
+            self.assertEqual((result.returncode, result.stdout), (2, ""), result.stderr)
+            self.assertIn(words, result.stderr)
 
     def test_a_build_folder_without_programs_and_a_run_that_never_was_are_told(self):
         for arguments, words in ((("latency",), "run scripts/build"), (("latency", "--again"), "without --again")):
@@ -382,12 +479,14 @@ class Refuses(unittest.TestCase):
             return made
         said, complaint = io.StringIO(), io.StringIO()
         with mock.patch.object(module.steps, "run", run), mock.patch.object(module.steps, "check"), \
-                mock.patch.object(module.steps, "plot_python"), contextlib.redirect_stdout(said), contextlib.redirect_stderr(complaint):
+                mock.patch.object(module, "idle_share", return_value=1), contextlib.redirect_stdout(said), contextlib.redirect_stderr(complaint):
             self.assertEqual(module.main(["all", "--quick", "--baseline", "old", "--released", "old"]), 1)
         self.assertRegex(complaint.getvalue(), r"bench: memory: KeyError: 'starling_counters' \(test_bench\.py:\d+\)\n")
         self.assertIn("bench: idle: expected nodes, found none\n", complaint.getvalue())
-        self.assertIn(f"bench: 2 of {len(steps.modules)} steps failed", complaint.getvalue())
-        self.assertIn(f"{len(steps.modules) - 2} of {len(steps.modules) - 2} goals met", said.getvalue())
+        runs_count = len(steps.modules) + 1  # `cluster` runs at two rates
+        self.assertIn("bench: cluster --rate 400\n", complaint.getvalue())
+        self.assertIn(f"bench: 2 of {runs_count} steps failed", complaint.getvalue())
+        self.assertIn(f"{runs_count - 2} of {runs_count - 2} goals met", said.getvalue())
 
     def test_every_step_explains_itself(self):
         for name in (*steps.modules, "all"):

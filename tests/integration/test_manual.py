@@ -175,9 +175,12 @@ class Shape(ClusterCase):
         for guide in linked(re.search(r"(?s)## Guides\n.*?\n## ", pages["index"])[0]) - {"recipes"}:
             self.assertLessEqual(words(guide), 1_100, guide)
 
-    def test_only_the_page_on_upgrades_names_versions(self):
+    def test_only_the_pages_on_upgrades_and_benchmarks_name_versions(self):
+        version = re.compile(r"(?<![\w.:])0\.\d+\.\d+\b")
+        self.assertEqual(version.findall("0.9.0, 0.10.0, 10.0.0.1, starling:0.10.0"), ["0.9.0", "0.10.0"])
         texts = {name: re.sub(r"(?s)```console.*?```", "", text) for name, text in pages.items()}
-        self.assertEqual({name for name, text in texts.items() if re.search(r"(?<![\w.:])0\.\d\.\d\b", text)}, {"upgrading", "upgrading-older"})
+        naming = {name for name, text in texts.items() if version.search(text)}
+        self.assertEqual(naming, {"upgrading", "upgrading-older", "benchmarks"})
 
 
 if __name__ == "__main__":

@@ -1,6 +1,7 @@
 """`scripts/bench cluster`: what a whole cluster spends on a request, beside as many envoyproxy/ratelimit with one Redis.
 
-The rival must be in PATH, as for `scripts/bench rivals`.
+With --rate 400, only the cheapest and the dearest case are measured, without the three plain nodes. That load leaves the
+machine idle in part. The rival must be in PATH, as for `scripts/bench rivals`.
 """
 
 import argparse
@@ -16,7 +17,7 @@ from statistics import median
 from typing import Any, NamedTuple
 
 from bench import logins, rivals, strict
-from bench.figures import amount, between, figure, table, verdict
+from bench.figures import amount, between, figure, grid, table, verdict
 from bench.frontends import rate_limit_request
 from bench.million import baseline
 from bench.nodes import Node, network
@@ -26,7 +27,7 @@ from launch.process import Process
 
 programs = (*strict.programs, ("ss", "iproute2"))
 check = strict.check
-rate_default, callers_count = 1000, 1_000_000
+rate_default, rate_low, callers_count = 1000, 400, 1_000_000
 seconds_default = 4.0
 udp_header_bytes, tcp_header_bytes = 28, 52  # with IPv4, and with TCP's timestamps
 Totals = dict[str, float]
@@ -62,10 +63,19 @@ cases = {zipf: Callers("zipf", _per_minute(60)),
          f"{new}, strict": Callers("strict", _per_minute(5, admission="strict"), are_new=True),
          login: Callers("login", _per_minute(5, count_statuses=[401, 403], ban=["5m", "1h", "1d"]))}
 rival_cases = (zipf, new)  # it has only fixed windows, and asks Redis once whatever the limit
+low_rate_cases, low_rate_sizes = (zipf, login), ("10", "30", "3 shared")
 goals: dict[tuple[str, str, str], dict[str, float]] = {
     ("3", zipf, "cpu"): {"ratio_at_most": 0.5}, ("10", zipf, "cpu"): {"ratio_at_most": 0.5}, ("30", zipf, "cpu"): {"ratio_at_most": 0.6},
     ("30", zipf_strict, "cpu"): {"ratio_at_most": 1}, ("30", bucket, "cpu"): {"ratio_at_most": 1.1}, ("30", new, "packets"): {"at_most": 4},
     ("30", daily, "cpu"): {"ratio_at_most": 1}}
+
+
+def label(rate: int) -> str:
+    return "cluster" if rate == rate_default else f"cluster --rate {rate}"
+
+
+def _cases_at(rate: int) -> Sequence[str]:
+    return low_rate_cases if rate == rate_low else list(cases)
 
 
 def _write_rules(folder: pathlib.Path) -> None:
@@ -147,8 +157,9 @@ def _round(who: str, size: Size, build: pathlib.Path, folder: pathlib.Path, seco
                    else _start_nodes(hosts, build, folder, running))
         _load(cases[zipf], "warm", asked, build, folder, seconds / 4, rate=rate)
         _rest(min(seconds, 1))
-        found = {"idle": _spent(cluster, lambda: _rest(seconds / 2))}
-        for name, callers in cases.items():
+        found = {} if rate == rate_low else {"idle": _spent(cluster, lambda: _rest(seconds / 2))}
+        for name in _cases_at(rate):
+            callers = cases[name]
             if who == strict.rival and name not in rival_cases:
                 found[name] = found[new if callers.are_new else zipf]
                 continue
@@ -158,7 +169,8 @@ def _round(who: str, size: Size, build: pathlib.Path, folder: pathlib.Path, seco
 
 
 def measure(options: argparse.Namespace, folder: pathlib.Path, progress: Callable[[str], None]) -> dict[str, Any]:
-    rounds, seconds, names = (1, 0.4, ["3"]) if options.quick else (3, options.seconds, list(cluster_sizes))
+    all_names = low_rate_sizes if options.rate == rate_low else tuple(cluster_sizes)
+    rounds, seconds, names = (1, 0.4, ("3",)) if options.quick else (3, options.seconds, all_names)
     _write_rules(folder)
     sizes: dict[str, Any] = {name: {} for name in names}
     for number in range(rounds):
@@ -173,8 +185,7 @@ def measure(options: argparse.Namespace, folder: pathlib.Path, progress: Callabl
 
 
 def _grid(title: str, counts: Sequence[str], rows: list[list[str]]) -> str:
-    head = [[title, *(f"{count} nodes" for count in counts)], ["---"] * (len(counts) + 1)]
-    return "".join(f"| {' | '.join(cells)} |\n" for cells in head + rows)
+    return grid([title, *(f"{count} nodes" for count in counts)], rows)
 
 
 def _baseline_table(figures: dict[str, dict[str, Any]]) -> str:
@@ -193,8 +204,33 @@ def _traffic_table(sizes: dict[str, Any]) -> str:
     return _grid("packets; bytes", list(sizes), rows)
 
 
+def _compared(results: dict[str, Any], case: str, key: str) -> Any:
+    ours, theirs = ([each[case][key] for each in results[who]] for who in ("nodes", strict.rival))
+    return figure(case, "", ours, other=strict.rival, other_values=theirs)
+
+
+def _cpu_table(sizes: dict[str, Any], shown: Sequence[str]) -> str:
+    """A row of ratios for each case. The rival's time in the first case gives the scale."""
+    rows = [[case, *(between(_compared(results, case, "cpu")["ratio"]) for results in sizes.values())] for case in shown]
+    scale = [between(_compared(results, zipf, "cpu")["of_other"], "us") for results in sizes.values()]
+    return _grid("callers and rule", list(sizes), [*rows, [f"{strict.rival}, Zipf", *scale]])
+
+
+def _upkeep_table(sizes: dict[str, Any]) -> str:
+    def row(title: str, case: str, key: str, scale: float) -> list[str]:
+        return [title, *("; ".join(amount(scale * median(each[case][key] for each in results[who])) for who in ("nodes", strict.rival))
+                         for results in sizes.values())]
+
+    rows = [row("CPU without checks, % of a core", "idle", "cpu", 1e-4), row("memory, MiB", "end", "memory", 1)]
+    return _grid(f"Starling; {strict.rival}", list(sizes), rows)
+
+
 def summarize(raw: dict[str, Any]) -> dict[str, Any]:
-    sizes = raw["sizes"]
+    sizes, rate = raw["sizes"], raw.get("rate", rate_default)
+    tables = {label(rate): _cpu_table(sizes, _cases_at(rate))}
+    if rate == rate_low:
+        return {"figures": [], "tables": tables, "text": f"{tables[label(rate)]}\nCPU time, as a multiple of the rival's.\n"}
+    tables |= {"cluster, traffic": _traffic_table(sizes), "cluster, upkeep": _upkeep_table(sizes)}
     rows = [(case, key, f"{case}: {title}", unit) for case in cases
             for key, title, unit in (("cpu", "CPU", "us"), ("packets", "packets", ""), ("bytes", "bytes", "B"))]
     rows += [("idle", "cpu", "idle: CPU", "us/s"), ("end", "memory", "memory", "MiB")]
@@ -209,13 +245,13 @@ def summarize(raw: dict[str, Any]) -> dict[str, Any]:
     traffic = tuple(f"{case}: {key}" for case in cases for key in ("packets", "bytes"))
     shown = [each for each in figures if each["met"] is not None or not each["what"].endswith(traffic)]
     figures += [made for each in beside.values() for made in each.values()]
-    return {"figures": figures, "text": table(shown) + f"""
+    return {"figures": figures, "tables": tables, "text": table(shown) + f"""
 {_baseline_table(beside)}{_traffic_table(sizes)}
-Sums of all processes, for one request. They share the machine, and get {raw.get("rate", rate_default):,} gRPC requests a second in all; the slowest run answered
+Sums of all processes, for one request. They share the machine, and get {rate:,} gRPC requests a second in all; the slowest run answered
 {least:,.0f}. Zipf is over a million callers. CPU and bytes include heartbeats, and packets do not. Bytes include the headers of IP and UDP or
 TCP. The client's own traffic is left out. Memory is what the processes hold after all cases, without their code.
 
 A case lasts {raw["seconds"]:g} s. The rival has only fixed windows, so its 60/1m stands beside all Zipf cases, also beside two limits.
 Each node has one gateway with 4 connections. The 3 shared nodes have 30 such gateways in all, and so have the rival's 3 instances.
-Logins have [the rule with bans](../../docs/bans.md) and come by HTTP. Each is reported after {logins.login_s:g} s, and {100 * logins.failing_share:g} % fail.
+Logins have the rule of docs/bans.md and come by HTTP. Each is reported after {logins.login_s:g} s, and {100 * logins.failing_share:g} % fail.
 """}

@@ -1,7 +1,7 @@
 """`scripts/bench core`: the cost of the engine alone, measured by google-benchmark, and how it grows.
 
 tests/bench/core_bench and gossip_bench measure the CPU time of their thread, each figure next to its reference. This step
-builds them, runs them several times, and turns their JSON into figures with goals, growth tables, and the data of the plot.
+builds them, runs them several times, and turns their JSON into figures with goals and growth tables.
 """
 
 import collections
@@ -158,8 +158,6 @@ CPU time of the thread that does the work, `core_bench` and `gossip_bench` (goog
 the least and the most. What a figure is compared with is measured beside it, in the same process.
 
 What it grows with; the last column is the largest size against the smallest:
-
-![what things cost, against how many there are](growth.png)
 
 """ + "\n".join(map(growth_table, grown))}
 

@@ -5,7 +5,7 @@ sides equally.
 """
 
 from statistics import median
-
+from typing import Any
 
 
 def spread(values):
@@ -76,6 +76,17 @@ def table(figures):
         ratio = between(made["ratio"]) if "ratio" in made else ""
         lines.append(f"| {made['what']} | {goal(made)} | {between(made, made['unit'])} | {other} | {ratio} | {verdict(made)} |")
     return "\n".join(lines) + "\n"
+
+
+def page_row(title: str, *compared: dict[str, Any]) -> list[str]:
+    """A row for the table of a node in docs/benchmarks.md. `compared`: the same measurement, beside each reference."""
+    others = [f"{made['other']}: {between(made['of_other'], made['unit'])}" for made in compared if "of_other" in made]
+    return [title, between(compared[0], compared[0]["unit"]), "<br>".join(others)]
+
+
+def grid(head: list[str], rows: list[list[str]]) -> str:
+    first, *others = (f"| {' | '.join(cells)} |\n" for cells in (head, *rows))
+    return first + "|---" * len(head) + "|\n" + "".join(others)
 
 
 def missed(figures):

@@ -10,7 +10,7 @@ import os
 
 from bench import frontends
 from bench.processes import BenchError, machine
-from bench.report import comparisons, markdown, summarize as compare
+from bench.report import comparisons, markdown, page_rows, summarize as compare
 
 programs = (("taskset", "util-linux"), ("redis-server", "redis-server"), ("redis-benchmark", "redis-tools"), ("h2load", "nghttp2-client"))
 defaults = {"connections": 50, "callers": 1000, "rounds": 5, "seconds": 2.0, "server_core": 0, "client_core": 1, "only": None}
@@ -32,7 +32,7 @@ def measure(options, folder, progress):
 
 def summarize(raw):
     report = compare(raw["rounds"]) | raw["settings"] | {"machine": raw["machine"], "noisy": False}
-    return {"figures": [_figure(row) for row in report["comparisons"]], "text": markdown(report)}
+    return {"figures": [_figure(row) for row in report["comparisons"]], "rows": page_rows(report), "text": markdown(report)}
 
 
 def _other(name):

@@ -2,7 +2,7 @@
 events.py adds the streams of language models.
 
 STARLING_HAPROXY names a second HAProxy, which is measured beside the installed one. Envoy is left out unless it is in PATH or
-STARLING_ENVOY, or scripts/interop has installed it.
+STARLING_ENVOY, or scripts/interop has installed it. --write needs it.
 """
 
 import argparse
@@ -15,7 +15,7 @@ from collections.abc import Callable, Iterator
 from typing import Any
 
 from bench import events
-from bench.figures import between, figure, spread, table
+from bench.figures import between, figure, grid, spread, table
 from bench.flood import allow_many_files, flood
 from bench.gateway_ways import Way, Ways, no_limit, released_files
 from bench.nodes import Node, network
@@ -91,6 +91,9 @@ def measure(options: argparse.Namespace, folder: pathlib.Path, progress: Callabl
     address = f"{network(1)}.1"
     maker = Ways(folder, address, options.build_dir.resolve())
     (folder / "rules.yaml").write_text(f"{rules}  - {events.rule}\n", encoding="utf-8")
+    envoy_ways = maker.of_envoy()
+    if not envoy_ways and (options.only or options.write):  # the page would lose its rows for Envoy
+        raise BenchError("expected envoy in PATH or STARLING_ENVOY, found none; scripts/interop --install brings one")
     raw: dict[str, Any] = {}
     if not options.only:
         ways = maker.of_nginx()
@@ -100,12 +103,10 @@ def measure(options: argparse.Namespace, folder: pathlib.Path, progress: Callabl
                    spoe_listen=f"unix:{folder}/spoe.sock", attributes="principal=X-Api-Key|@client_ip", trusted_hops=1) as node:
             raw["events"] = events.measure(maker.for_models(), node, rounds, requests_count // 4, progress)
             raw |= _measure_ways(ways, maker, node, folder, progress, rounds=rounds, requests_count=requests_count)
-    if ways := maker.of_envoy():
+    if envoy_ways:
         # Envoy adds X-RateLimit itself. It is slower than the others, so fewer requests are enough.
         with _node(options.build_dir, address, folder, headers="ietf") as node:
-            raw |= _measure_ways(ways, maker, node, folder, progress, rounds=min(rounds, 5), requests_count=requests_count // 4)
-    elif options.only:
-        raise BenchError("expected envoy in PATH or STARLING_ENVOY, found none; scripts/interop --install brings one")
+            raw |= _measure_ways(envoy_ways, maker, node, folder, progress, rounds=min(rounds, 5), requests_count=requests_count // 4)
     return raw
 
 
@@ -121,11 +122,11 @@ def summarize(raw: dict[str, Any]) -> dict[str, Any]:
         for name, found in ways.items():
             ratios = [mine / plain for mine, plain in zip(found["cpu_us"], ways[no_limit]["cpu_us"], strict=True)]
             cells = [between(spread(values)) if values else "" for values in (found["cpu_us"], ratios, found.get("node_us"), found.get("passed"))]
-            rows.append(f"| {gateway} | {name} | {' | '.join(cells)} |\n")
-    return {"figures": figures, "text": f"""{table(figures)}
-| gateway | way | CPU a request, us | times no limit | of that the node, us | passed in a flood |
-|---|---|---|---|---|---|
-{"".join(rows)}
+            rows.append([gateway, name, *cells])
+    head = ["gateway", "way", "CPU a request, us", "times no limit", "of that the node, us", "passed in a flood"]
+    shown = [row for row in rows if row[1] != released_files and "Unix socket" not in row[1]]
+    return {"figures": figures, "tables": {"gateways": grid(head, shown)}, "text": f"""{table(figures)}
+{grid(head, rows)}
 CPU of gateway plus node, for allowed requests of one key on {connections_count} connections. The gateway has one worker on one core; h2load
 and the service have the other, and the node may use both. The gateways' own limiters send no rate-limit headers. A flood is 3,000
 requests on 1,000 connections against a limit of 5.

@@ -2,7 +2,7 @@
 
 import time
 
-from bench.figures import amount, figure, quantile, table
+from bench.figures import amount, figure, page_row, quantile, table
 from bench.nodes import Node, Nodes, network
 
 counters_max = 1000   # per node; small tables, because a hundred nodes run at once
@@ -53,10 +53,13 @@ def summarize(raw):
                       other="alone", other_values=[100 * each["alone"] for each in rounds]),
                figure("the busiest of them", "%", [100 * max(each["shares"]) for each in rounds])]
     nodes = raw["peers"] + 1
-    return {"figures": figures, "text": table(figures) + f"""
+    packets = amount(quantile([value for each in rounds for value in each["packets"]], 0.5))
+    rows = [page_row(f"share of a core that an idle node with {raw['peers']} peers uses", figures[0]),
+            ["packets that such a node sends", f"{packets} /s", ""]]
+    return {"figures": figures, "rows": rows, "text": table(figures) + f"""
 {nodes} nodes, all real processes on this machine with addresses of their own on the loopback device, that nobody asks: in each round of
 {raw['seconds']:g} s the median over all nodes of their CPU time, user and system, to the nanosecond as the scheduler counts it. What the kernel does
 to deliver a datagram on this device is in its sender's time. At the end of each round the node that saw the fewest saw {min(each["alive"] for each in rounds)} alive, itself
-included. A node sends {amount(quantile([value for each in rounds for value in each["packets"]], 0.5))} packets/s and has \
+included. A node sends {packets} packets/s and has \
 {quantile([value for each in rounds for value in each["resident_bytes"]], 0.5) / 2**20:.0f} MiB (`--max-counters {counters_max}`).
 """}

@@ -7,7 +7,7 @@ without other load, and while tests/load sends requests of callers near their li
 import json
 import subprocess
 
-from bench.figures import figure, quantile, table
+from bench.figures import between, figure, quantile, table
 from bench.nodes import Nodes
 from bench.processes import BenchError
 from launch.process import die_with_parent
@@ -87,7 +87,8 @@ def summarize(raw):
                            other="A's own answer", other_values=of(rounds, "answer_us", 0.99))]
     everything = [sample for name in ("idle", "loaded") for each in raw[name] for sample in each["samples"]]
     lost = sum(each["lost"] for name in ("idle", "loaded") for each in raw[name])
-    return {"figures": figures, "text": table(figures) + f"""
+    rows = [["p99 until an idle peer has a count, on loopback", between(figures[1], "ms"), ""]]
+    return {"figures": figures, "rows": rows, "text": table(figures) + f"""
 Two nodes, and a client that asks A for a caller nobody knows and then looks at B, {peek_pause_us} us after each answer, until the hit is there:
 {len(everything):,} samples, {lost} of them not there within 2 s. The time is from before A is asked to after B's answer, so it has A's HTTP, B's
 HTTP and the wait between two looks in it: {quantile([each['peek_us'] for each in everything], 0.5):.0f} us in the median \

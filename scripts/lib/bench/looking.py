@@ -1,6 +1,6 @@
-"""`scripts/bench looking`: how long a check waits while a node reads its whole table, against the last release.
+"""`scripts/bench looking`: how long a check waits while a node reads its whole table.
 
-Name the program of that release with --released.
+With --released, the program of a release is measured too, which takes twice as long.
 """
 
 import argparse
@@ -16,6 +16,7 @@ import time
 from collections.abc import Callable, Iterable
 from typing import Any
 
+from bench.book import version_of
 from bench.figures import between, figure, quantile, spread, table
 from bench.nodes import Node, http_port, network
 from bench.processes import BenchError
@@ -186,28 +187,27 @@ class Site:
 
 
 def measure(options: argparse.Namespace, folder: pathlib.Path, progress: Callable[[str], None]) -> dict[str, Any]:
-    if not options.released:
-        raise BenchError("expected --released with the program of the last release, found none")
-    binaries = {"ours": options.build_dir / "src/app/starling", "released": options.released[-1]}
-    about = subprocess.run([binaries["released"], "version", "-o", "json"], capture_output=True, text=True, check=True)
+    binaries = {"ours": options.build_dir / "src/app/starling"}
+    if options.released:
+        binaries["released"] = options.released[-1]
     sizes, rounds = ((10_000,), 1) if options.quick else ((100_000, 1_000_000), 3)
 
     cases: dict[str, dict[str, list[Measured]]] = {}
     for size in sizes:
         for kind, window in windows.items():
             site = Site(folder, window, size)
-            site.fill(binaries["released"])
+            site.fill(binaries.get("released", binaries["ours"]))
             runs = cases[f"{size:,} {kind}"] = {name: [] for name in binaries}
             for number in range(rounds):
                 for name, binary in binaries.items():
                     progress(f"looking: {size:,} {kind} callers, round {number + 1} of {rounds}, {name}")
                     runs[name].append(site.run(binary, kind == "monthly", options.quick))
-    return {"released": json.loads(about.stdout)["version"], "cases": cases}
+    return {"released": version_of(binaries["released"]) if options.released else None, "cases": cases}
 
 
 def summarize(raw: dict[str, Any]) -> dict[str, Any]:
     def values(case: str, name: str, situation: str, key: str) -> list[float]:
-        return [run[situation][key] for run in raw["cases"][case][name] if situation in run]
+        return [run[situation][key] for run in raw["cases"][case].get(name, []) if situation in run]
 
     def compared(case: str, what: str, unit: str, situation: str, key: str, **goal: float) -> list[Any]:
         ours, theirs = (values(case, name, situation, key) for name in ("ours", "released"))
@@ -229,10 +229,11 @@ def summarize(raw: dict[str, Any]) -> dict[str, Any]:
     for situation in situations:
         cells = [values(case, "ours", situation, "p99") for case in raw["cases"]]
         rows.append(f"| {situation} | {' | '.join(between(spread(cell)) if cell else '' for cell in cells)} |")
+    waits = "\n".join(rows)
     text = """
 A wait is the CPU time of the node's event loop during one check. Checks come one at a time, about 200 a second. Each run starts
-a node from the same saved counts, and the two versions take turns. "alone" is the first three seconds, in which the node surveys
+a node from the same saved counts, and versions take turns. "alone" is the first three seconds, in which the node surveys
 its calendar counters once. The page is open for eight seconds, and its cores include the checks. A save writes all counts into a new
 file.
 """
-    return {"figures": figures, "text": "\n".join(rows) + "\n\n" + table(figures) + text}
+    return {"figures": figures, "tables": {"looking": waits}, "text": waits + "\n\n" + table(figures) + text}

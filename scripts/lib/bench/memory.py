@@ -10,7 +10,7 @@ import pathlib
 import threading
 
 from bench import crowd
-from bench.figures import amount, figure, table
+from bench.figures import amount, figure, page_row, table
 from bench.frontends import redis_limiter
 from bench.nodes import Nodes, network
 from bench.processes import BenchError, Server, redis_command, resp
@@ -132,10 +132,12 @@ def summarize(raw):
         mine = sorted(step["bytes"])[len(step["bytes"]) // 2]
         lines.append(f"| {step['counters']:,} | {mine / 2**20:.1f} | {amount(mine / step['counters'])} | {redis_step['bytes'] / 2**20:.1f} "
                      f"| {amount(redis_step['bytes'] / step['counters'])} |")
-    return {"figures": figures, "text": table(figures) + f"""
+    empty = f"{sorted(raw['nodes']['empty_bytes'])[1] / 2**20:.1f} MiB"
+    rows = [["resident memory of an empty node", empty, ""], page_row("each of a million counters, counted on three nodes", figures[0])]
+    return {"figures": figures, "rows": rows, "text": table(figures) + f"""
 {origins} nodes with `--max-counters {count}` on this machine; each is asked for each caller once, by HTTP, so that every node holds every caller's
 counter with {origins} nodes' counts (asked of {sampled} callers), all acknowledged. Counted is the resident memory of the process beyond the
-{sorted(raw['nodes']['empty_bytes'])[1] / 2**20:.1f} MiB that it had when it was ready and empty. Redis {raw['redis']['version']}, without persistence, holds one number for each of the same
+{empty} that it had when it was ready and empty. Redis {raw['redis']['version']}, without persistence, holds one number for each of the same
 names (12 bytes) and an expiry; it keeps no other node's counts.
 
 """ + "\n".join(lines) + "\n"}

@@ -75,7 +75,7 @@ def summarize(raw: list[dict[str, Any]]) -> dict[str, Any]:
         rows.append(f"| {case['nodes']} | {case['limit']} | {case['requests']} | {' | '.join(cells)} |")
     wrong = sum(passed != case["limit"] for case in raw for passed in case["passed"]["strict"])
     return {"figures": [figure("strict, parallel bursts that pass more or less than the limit", "", [wrong], at_most=0)],
-            "text": "\n".join(rows) + f"""
+            "tables": {"parallel": "\n".join(rows)}, "text": "\n".join(rows) + f"""
 
 Requests that pass in a burst: the mean of {len(raw[0]["passed"]["strict"])} callers, with the lowest and the highest. Each request has a
 connection of its own. All nodes and the client share the machine.

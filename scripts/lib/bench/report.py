@@ -6,6 +6,7 @@ time per request does not depend on the client. So both ratios are shown, and th
 """
 
 from statistics import median
+from typing import Any
 
 from bench.figures import spread
 
@@ -97,6 +98,15 @@ def markdown(report):
               "`INCR` and `EXPIRE` in Lua by `EVALSHA`, without persistence, and answers with a number only. nginx limits by `limit_req` for "
               "itself alone and answers with a constant: the least that asking nobody costs a gateway."]
     return "\n".join(lines) + "\n"
+
+
+def page_rows(report: dict[str, Any]) -> list[list[str]]:
+    """For the table of a node in docs/benchmarks.md."""
+    titles = {"HTTP check against Redis, the same client": f"HTTP checks with headers, {report['callers']:,} callers",
+              "gRPC ShouldRateLimit against Redis, the same client": "the same by gRPC"}
+    return [[titles[row["name"]], f"{thousands(row['rate']['median'])} /s",
+             f"Redis alone, with `INCR` in Lua: {thousands(row['other_rate']['median'])} /s"]
+            for row in report["comparisons"] if row["name"] in titles]
 
 
 def missed(report):

@@ -11,7 +11,7 @@ import subprocess
 from collections.abc import Callable
 from typing import Any, NamedTuple
 
-from bench.figures import figure, table
+from bench.figures import figure, page_row, table
 from bench.frontends import rate_limit_request
 from bench.nodes import network
 from bench.processes import BenchError, Load, Server, h2load
@@ -128,7 +128,13 @@ def summarize(raw: dict[str, Any]) -> dict[str, Any]:
                for key, what, unit, goal in rows for name, rounds in raw.items() if name not in ("node", "bucket") and key in rounds[0]]
     figures.append(figure("token bucket, 10 x 10", "/s", [each["10 x 10"] for each in raw["bucket"]], other="throttlecrab",
                           other_values=[each["10 x 10"] for each in raw["throttlecrab"]], ratio_at_least=2))
-    return {"figures": figures, "text": table(figures) + """
+    titles = {"gRPC, 50 x 1": "gRPC checks, 50 connections",
+              "gRPC, 10 x 10": "gRPC checks, 10 connections with 10 streams each",
+              "token bucket, 10 x 10": "the same under a token bucket",
+              f"p99 at {steady_rate:,}/s": f"p99 of a gRPC check at {steady_rate:,}/s"}
+    shown = [page_row(title, *(made for made in figures if made["what"] == what and made["other"] != "with headers"))
+             for what, title in titles.items()]
+    return {"figures": figures, "rows": shown, "text": table(figures) + """
 Connections x streams of h2load, which has one core; the server, with its Redis, has the other. One caller, always allowed. The node has
 `--headers none`, because the rivals send no headers either; "with headers" is its default. envoyproxy/ratelimit is that of January 2026 with
 a pipeline window of 150 us, Gubernator is 2.21, throttlecrab 0.4.40. The client for p99 (open loop) cannot read Gubernator's answers.

@@ -1,20 +1,17 @@
 """Runs the steps of `scripts/bench`: each measures (raw results, kept as JSON in the build folder) and then summarizes them.
 
 A step is a module with `measure(options, folder, progress)` and `summarize(raw)`. A summary has `figures` (bench/figures.py),
-`text` (Markdown) and optionally `growth` for the plot. The raw results are kept, so that a report can be made again without a
-new measurement.
+`text` (Markdown), and `rows` or `tables` if docs/benchmarks.md shows the step. The raw results are kept, so that a report can be
+made again without a new measurement.
 """
 
 import argparse
 import json
 import os
 import pathlib
-import subprocess
-import sys
 import tempfile
 
 from bench import (
-    book,
     cluster,
     core,
     front_step,
@@ -44,7 +41,7 @@ node, load = "src/app/starling", "tests/load/starling-load"
 built = {"core": (), "frontends": (node, load, "tests/bench/bare_http", "tests/bench/bare_grpc"), "memory": (node,), "latency": (node, load, "tests/bench/count_delay"), "idle": (node,), "swarm": (node,), "stalls": (node, load), "tls": (node,),
          "gateways": (node,), "rivals": (node, load), "strict": (node, load), "cluster": (node, load), "parallel": (node,), "million": (),
          "overrides": (node,), "lists": (node,), "looking": (node,), "saturated": (node, load)}
-plotter = pathlib.Path(__file__).resolve().parent / "plot.py"
+published = ("rivals", "frontends", "tls", "latency", "memory", "idle", "cluster", "strict", "parallel", "gateways", "looking")
 
 
 def check(names, build_dir):
@@ -62,7 +59,7 @@ def absent(options: argparse.Namespace) -> dict[str, str]:
     """The steps that `all` leaves out, and why. Rivals come from outside the distribution."""
     reasons = {} if options.baseline else {"million": "it needs --baseline"}
     if not options.released:
-        reasons["looking"] = reasons["saturated"] = "it needs --released"
+        reasons["saturated"] = "it needs --released"
     for name in ("rivals", "strict", "cluster"):
         try:
             check([name], options.build_dir)
@@ -71,15 +68,21 @@ def absent(options: argparse.Namespace) -> dict[str, str]:
     return reasons
 
 
+def label(name: str, options: argparse.Namespace) -> str:
+    """The arguments that name a run, in reports and on the page."""
+    return cluster.label(options.rate) if name == "cluster" else name
+
+
 def run(name, options, known, progress):
     """Returns {"about", "summary"} of a new measurement, or of the last run if `options.again`."""
     part = f"-{options.only}" if options.only else ""
-    kept = options.build_dir / "bench" / f"{name}{part}{'-quick' if options.quick else ''}.json"
+    stem = "-".join(word.lstrip("-") for word in label(name, options).split())
+    kept = options.build_dir / "bench" / f"{stem}{part}{'-quick' if options.quick else ''}.json"
     if options.again:
         try:
             found = json.loads(kept.read_text(encoding="utf-8"))
         except (OSError, ValueError):
-            raise BenchError(f"expected what an earlier `scripts/bench {name}` has kept in {kept}, found nothing of the kind; "
+            raise BenchError(f"expected what an earlier `scripts/bench {label(name, options)}` has kept in {kept}, found nothing of the kind; "
                              "run it without --again") from None
     else:
         with tempfile.TemporaryDirectory(prefix="starling-bench-") as folder:
@@ -87,24 +90,3 @@ def run(name, options, known, progress):
         kept.parent.mkdir(exist_ok=True)
         kept.write_text(json.dumps(found), encoding="utf-8")
     return {"about": found["about"], "summary": modules[name].summarize(found["raw"])}
-
-
-def write(tree, name, found):
-    """Writes the step's part of both pages, and the plot."""
-    book.write(tree, name, book.part(name, found["about"], found["summary"]["text"]))
-    if found["summary"].get("growth"):
-        plot(found["summary"]["growth"], tree / "tests/bench/growth.png")
-
-
-def plot(growth, path):
-    result = subprocess.run([plot_python(), plotter, path], input=json.dumps(growth), text=True, stderr=subprocess.PIPE, check=False)
-    if result.returncode != 0:
-        raise BenchError(f"expected a plot in {path}, found: {result.stderr.strip()[-300:]}")
-
-
-def plot_python():
-    """The path of a Python that has matplotlib: this one, or Debian's."""
-    for python in dict.fromkeys((sys.executable, "/usr/bin/python3")):
-        if os.access(python, os.X_OK) and subprocess.run([python, "-c", "import matplotlib"], capture_output=True, check=False).returncode == 0:
-            return python
-    raise BenchError("expected Python's matplotlib for the plot, found none; apt-get install python3-matplotlib")

@@ -10,7 +10,7 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 from bench import rivals
-from bench.figures import figure, table
+from bench.figures import between, figure, grid, spread, table
 from bench.frontends import rate_limit_request
 from bench.nodes import Node, network
 from bench.processes import BenchError, Server, run_client
@@ -85,7 +85,9 @@ def summarize(raw: dict[str, Any]) -> dict[str, Any]:
     goals = {(far, "optimistic"): 0.9, (new, rival): 2}
     figures = [figure(f"strict, {case}", "/s", rates["strict"], other=who, other_values=rates[who], ratio_at_least=goals.get((case, who)))
                for case, rates in raw.items() for who in ("optimistic", rival)]
-    return {"figures": figures, "text": table(figures) + """
+    rows = [[case, *(between(spread(rates[who])) for who in ("strict", "optimistic", rival))] for case, rates in raw.items()]
+    shown = grid(["checks a second", "`strict`", "`optimistic`", rival], rows)
+    return {"figures": figures, "tables": {"strict": shown}, "text": table(figures) + """
 Three instances, each with a client of 20 gRPC connections; the sum of their rates. All share the machine. Far from the limit there is one
 caller. Under a limit of 5 each request of a new caller waits for both peers.
 """}

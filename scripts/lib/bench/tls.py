@@ -7,7 +7,7 @@ import subprocess
 from collections.abc import Callable
 from typing import Any
 
-from bench.figures import figure, table
+from bench.figures import figure, page_row, table
 from bench.frontends import rate_limit_request
 from bench.nodes import network
 from bench.processes import Server, h2load
@@ -61,7 +61,10 @@ def summarize(raw: dict[str, Any]) -> dict[str, Any]:
                       other="nghttpd", other_values=[each[key] for each in raw[f"nghttpd {scheme} {streams}"]])
                for key, what, unit in (("rate", "requests", "/s"), ("cpu_us", "CPU a request", "us"))
                for connections, streams in shapes for scheme, words in schemes.items()]
-    return {"figures": figures, "text": table(figures) + """
+    named = {made["what"]: made for made in figures}
+    rows = [page_row("CPU for a gRPC check", named["gRPC without TLS, 50 x 1: CPU a request"]),
+            page_row("the same with TLS", named["gRPC with TLS, 50 x 1: CPU a request"])]
+    return {"figures": figures, "rows": rows, "text": table(figures) + """
 Connections x streams of h2load, which has one core; the server has the other. TLS 1.3 with an RSA key of 2,048 bits, handshakes included.
 The node decides each request and has `--headers none`, as under Envoy Gateway. nghttpd sends a file of the same size and a trailer.
 """}
