@@ -110,7 +110,7 @@ class Traefik(shipped.Traefik, Case):
             assert_verified(self, guide, headers=go_headers)
 
     def test_one_route_has_a_limit_for_each_client(self):
-        rules, _, route, rule = re.findall(r"(?s)```yaml\n(.*?)```", text_of("docs/traefik.md"))
+        rules, route, rule = re.findall(r"(?s)```yaml\n(.*?)```", text_of("docs/traefik.md"))
         self.edits = {part[1]: part[0] for part in re.finditer(r"(\n  \w+:)(?:\n    .*)+", route)}
         node = self.start_node(
             (rules + rule).replace("60, per", "5, per").replace("1m", "year"), **node_flags("docs/traefik.md")
