@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Gateways that cannot be had here: the requests that they send, byte by byte as their documentation and sources have it, and
+"""Gateways that no test runs. These tests send their requests, byte by byte as their documentation and sources have it, and check
 what they need of the answers. This is no test of those gateways, and scripts/gateways says so in each of their files."""
 
 import http.client
