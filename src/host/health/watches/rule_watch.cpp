@@ -75,6 +75,8 @@ void RuleWatch::on_rules(const RuleSet& rules, Instant now) {
     }
     Watched& watched = *watched_[i];
     watched.is_shared = !tells_callers_apart(rule);
+    watched.counts_senders = false;
+    for_each_caller_key(rule, [&](std::string_view key) { watched.counts_senders |= !names_target(key); });
     if (std::exchange(watched.by, rule.by) == rule.by) continue;
     watched.absent_keys = rule.by.value_or(std::vector<std::string>());
     watched.keyless_checks = 0;
@@ -121,14 +123,15 @@ std::uint64_t RuleWatch::caller_of(const Request& request, const CountedDecision
 
   for (std::size_t i = 0; i < decision.limits.size(); ++i) {
     const LimitStatus& limit = decision.limits[i];
-    if (limit.rule_index < watched_.size() && !limit.unlimited && !watched_[limit.rule_index]->is_shared)
+    if (limit.rule_index < watched_.size() && !limit.unlimited && watched_[limit.rule_index]->counts_senders)
       return decision.counters[i].key.value;
   }
 
-  // No rule tells callers apart, so the values of the check must.
+  // No rule tells callers apart, so the values of the check must. One scanner asks for many paths.
   std::uint64_t hash = 0;
   for (const Descriptor& descriptor : request.descriptors)
-    for (const Entry& entry : descriptor.entries) hash = absl::HashOf(hash, entry.value);
+    for (const Entry& entry : descriptor.entries)
+      if (!names_target(entry.key)) hash = absl::HashOf(hash, entry.value);
   return hash;
 }
 

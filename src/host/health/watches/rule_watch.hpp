@@ -32,6 +32,7 @@ class RuleWatch {
   struct Watched {
     std::vector<std::string> absent_keys;
     bool is_shared = false;
+    bool counts_senders = false;  // and not only hosts, paths and the like
     bool is_edited = false;
     bool is_new = false;  // and not edited since
     CallerSample sample;

@@ -353,9 +353,7 @@ TEST_SUITE("health.situations") {
       }
       return faulty_s;
     };
-    const std::string cap = "{name: cap, match: {}, limits: [{requests: 9999, per: 1m}]}";
-    deploy(cap);
-    CHECK(faulty_s_of(10, 6) == 0);
+    std::string cap = "{name: cap, match: {}, limits: [{requests: 9999, per: 1m}]}";
     std::string callers;
     SUBCASE("the rule counts by a key of all checks") {
       callers = "id: '*', ";
@@ -364,11 +362,46 @@ TEST_SUITE("health.situations") {
     SUBCASE("the rule also counts by a key that all callers share") {
       callers = "host: '*', id: '*', ";
     }
+    SUBCASE("the rule is shared, and the cap is one for each host") {
+      cap = "{name: cap, match: {host: '*'}, limits: [{requests: 9999, per: 1m}]}";
+    }
+    deploy(cap);
+    CHECK(faulty_s_of(10, 6) == 0);
     deploy(cap + ", {name: x, match: {" + callers + "path: /login}, limits: [{requests: 5, per: 1h}]}");
     CHECK(faulty_s_of(3, 6) == 0);
     CHECK(faulty_s_of(3, 1) == 0);
     CHECK(node.status.service.value_or(Service{}).has_fallen);
     CHECK(node.status.effects.at(0).harm == RuleEffect::Harm::new_rule_denies);
+  }
+
+  TEST_CASE("one scanner of many paths does not outnumber the users whom a new rule denies") {
+    for (const std::string_view match : {"{}", "{path: '*'}"}) {
+      CAPTURE(match);
+      SituatedNode node;
+      const std::string cap =
+          fmt::format("{{name: cap, match: {}, limits: [{{requests: 9999, per: 1m}}]}}", match);
+      int paths_count = 0;
+      const auto level_after = [&](int minutes, const std::string& rules) {
+        node.engine.replace_rules(parse_config(fmt::format("rules: [{}]", rules), "f").value().rules);
+        node.watch.on_rules(node.engine.rules(), node.now);
+        std::vector<Advice> advice;
+        for (int second = 0; second < minutes * 60; ++second) {
+          const std::string path = fmt::format("/{}", ++paths_count);
+          const Entry entry{"path", path};
+          const Descriptor scanner{.entries = std::span(&entry, 1)};
+          const Request request{.descriptors = std::span(&scanner, 1)};
+          node.watch.on_decision(request, node.engine.decide(request, node.now, node.wall()));
+
+          // Users back off from their first denial on.
+          const bool are_denied = rules != cap && second >= 20;
+          advice = node.live_a_second({{"user", 20, are_denied ? 1.0 : 20.0}});
+        }
+        return std::string(worst_level(advice));
+      };
+      CHECK(level_after(10, cap) == "well");
+      CHECK(level_after(8, cap + ", {name: x, match: {id: '*'}, limits: [{requests: 5, per: 1h}]}") ==
+            "harm");
+    }
   }
 
   TEST_CASE("the headline says which times its two figures cover") {
