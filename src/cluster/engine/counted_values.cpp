@@ -8,6 +8,10 @@
 namespace starling {
 namespace {
 
+/// A load has thousands of overrides, and every node logs each. So the work for one must not grow with the
+/// rules.
+constexpr std::size_t searched_rules_max = 16;
+
 /// The entries by which `rule` would tell the subject's caller from others. A pattern names no single caller.
 std::vector<Entry> caller_entries_in(const RuntimeOverride& subject, const Rule& rule) {
   std::vector<Entry> entries;
@@ -58,9 +62,11 @@ std::vector<std::string> find_counted_values(const RuntimeOverride& subject, Lim
   };
 
   std::vector<std::string> values;
+  std::size_t searched_count = 0;
   const auto look_under = [&](std::uint32_t rule) {
     const std::vector<Entry> entries = caller_entries_in(subject, limiter.rules().rules[rule]);
     if (entries.empty()) return;
+    ++searched_count;
     if (std::ranges::none_of(possible_counters(rule, {entries}, subject.limits, limiter, wall), is_charged))
       return;
     for (const Entry& entry : entries)
@@ -68,7 +74,10 @@ std::vector<std::string> find_counted_values(const RuntimeOverride& subject, Lim
   };
 
   if (const auto rule = limiter.find_rule(subject.rule)) look_under(*rule);
-  for (std::uint32_t rule = 0; subject.rule.empty() && rule < limiter.rules().rules.size(); ++rule)
+  if (!subject.rule.empty()) return values;
+
+  for (std::uint32_t rule = 0; rule < limiter.rules().rules.size() && searched_count < searched_rules_max;
+       ++rule)
     look_under(rule);
   return values;
 }

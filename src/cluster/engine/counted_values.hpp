@@ -14,8 +14,9 @@
 
 namespace starling {
 
-/// The values of `subject` that identify a caller with a counter, under its rule or, without one, under any.
-/// Secrets are left out. It changes nothing, so it may be called during a decision.
+/// The values of `subject` that identify a caller with a counter, under its rule or, without one, under any
+/// of the first 16 that count by its keys. Secrets are left out. It changes nothing, so it may be called
+/// during a decision.
 std::vector<std::string> find_counted_values(const RuntimeOverride& subject, Limiter& limiter,
                                              const CounterTable& counters, const SecretCallers& secrets,
                                              WallTime wall);
