@@ -72,6 +72,11 @@ bool names_address(std::string_view header) {
   return std::ranges::any_of(endings, [&](std::string_view ending) { return header.ends_with(ending); });
 }
 
+/// True for x-key, x-api-key-id, x-client-id and the like.
+bool names_api_key(std::string_view header) {
+  return header.find("key") != std::string_view::npos || header.ends_with("-id");
+}
+
 AttributeSource source_of(RequestFact fact) {
   const bool is_bearer = fact == RequestFact::bearer;
   return {.fact = fact, .header = {}, .is_secret = is_bearer, .is_credential = is_bearer};
@@ -182,7 +187,7 @@ void AttributeMap::share_secrets(SecretKeys& keys, std::span<const std::string> 
 
       // A key is hidden because it holds API keys, or for the privacy of addresses, as in X-Real-IP.
       const std::string header = lowered(source.header);
-      const bool is_address = names_address(header) || (has_addresses && !header.ends_with("key"));
+      const bool is_address = names_address(header) || (has_addresses && !names_api_key(header));
       if (!source.fact && !is_address) source.is_credential = true;
     }
   }

@@ -90,7 +90,7 @@ class HiddenKeys(ClusterCase):
         return self.node(1, config=config, attributes=attributes, trusted_hops="1", **settings).wait_ready()
 
     def passed(self, node, count, address, key=""):
-        headers = {"X-Forwarded-For": address, "X-Api-Key": key, "X-Key": key}
+        headers = {"X-Forwarded-For": address} | dict.fromkeys(("X-Api-Key", "X-Key", "X-Key-Id", "X-Client-Id"), key)
         return [decision(node, headers=headers)[0] for _ in range(count)].count(200)
 
     def test_drawn_setups_decide_the_same_with_hidden_keys(self):
@@ -120,7 +120,8 @@ class HiddenKeys(ClusterCase):
                 node.kill()
 
     def test_a_hidden_key_that_spells_an_address_does_not_spend_the_limit_of_that_address(self):
-        for header, more in (("X-Api-Key", {}), ("X-Key", {}), ("X-Key", {"address_keys": "principal"})):
+        declared = [(header, {"address_keys": "principal"}) for header in ("X-Key", "X-Key-Id", "X-Client-Id")]
+        for header, more in (("X-Api-Key", {}), ("X-Key", {}), *declared):
             node = self.start(f"principal={header}|@client_ip", secret_keys="principal", **more)
             self.assertEqual(self.passed(node, 5, "192.0.2.1", key="192.0.2.2"), 3)
             self.assertEqual(self.passed(node, 5, "192.0.2.2"), 3)
