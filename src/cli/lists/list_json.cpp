@@ -112,7 +112,8 @@ ListOutcome read_list_json(std::string_view value, const TakeJsonEntry& take) {
     const ListObject object = read_list_object(value);
     if (object.data.empty() || object.is_unclear) return read_json_item(value, take);
     if (const std::string_view second = second_list_in(value, object); !second.empty())
-      return tl::unexpected(ListFault{"no second list of addresses", second, json_remedy});
+      return tl::unexpected(
+          ListFault{"no second list of addresses", second.substr(1, second.size() - 2), json_remedy});
     // No crawler is without addresses. As an exception, such a file would let a list block a search engine.
     if (object.is_of_crawler && admin::JsonValues::inside(object.data).next().empty())
       return tl::unexpected(
