@@ -33,6 +33,26 @@ std::size_t count_about(EngineDriver& node, std::string_view domain, std::span<c
   return static_cast<std::size_t>(count(about));
 }
 
+/// Some addresses of a network. Its first may be exempt, or outside the networks that a rule matches.
+std::vector<std::string> addresses_in(const Network& network, std::string_view key, const RuleSet& rules) {
+  Address last = network.address();
+  for (std::size_t bit = network.bits(); bit < Network::bits_max; ++bit)
+    last.bytes.at(bit / 8) |= static_cast<std::uint8_t>(0x80U >> bit % 8);
+  std::vector<std::string> addresses{network.address().to_string(), last.to_string()};
+
+  for (const Rule& rule : rules.rules) {
+    const auto matcher = std::ranges::find(rule.match, key, &Matcher::key);
+    if (!rule.by_network || matcher == rule.match.end()) continue;
+    for (const Matcher& choice : matcher->alternatives()) {
+      const auto part = choice.network ? choice.network : Network::parse_value(choice.text);
+      if (!part || !network.contains(*part)) continue;
+      addresses.push_back(part->address().to_string());
+      break;
+    }
+  }
+  return addresses;
+}
+
 }  // namespace
 
 std::string NodeService::metrics() {
@@ -66,13 +86,22 @@ tl::expected<std::span<const Entry>, std::string> NodeService::resolve(std::stri
 
 void NodeService::give_addresses_to_networks(std::string_view domain, std::span<Entry> caller,
                                              std::string_view only_rule) {
+  addresses_.clear();
   for (Entry& entry : caller) {
-    if (!Network::parse(entry.value)) continue;
+    const auto network = Network::parse(entry.value);
+    if (!network) continue;
+
     const Entry given = entry;
-    const std::size_t as_text = network_limits_of(domain, caller, only_rule);
-    entry.counted_as = given.value;
-    entry.value = given.value.substr(0, given.value.find('/'));
-    if (network_limits_of(domain, caller, only_rule) <= as_text) entry = given;
+    Entry best = given;
+    std::size_t limits_most = network_limits_of(domain, caller, only_rule);
+    for (std::string& address : addresses_in(*network, entry.key, *node_.rules())) {
+      entry.counted_as = given.value;
+      entry.value = addresses_.emplace_back(std::move(address));
+      const std::size_t limits_count = network_limits_of(domain, caller, only_rule);
+      if (limits_count > limits_most) best = entry;
+      limits_most = std::max(limits_most, limits_count);
+    }
+    entry = best;
   }
 }
 

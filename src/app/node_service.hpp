@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <memory>
 #include <set>
@@ -177,7 +178,7 @@ class NodeService final : public CheckService, public admin::AdminService {
   /// How many counters and bans this caller has.
   std::size_t traces_of(std::string_view domain, std::span<const Entry> caller, std::string_view only_rule);
   /// `match` and overrides need an address. So a network that names a caller of a rule with `by_network` gets
-  /// its first address as the value, if more limits apply then.
+  /// one of its addresses as the value, if more limits apply then.
   void give_addresses_to_networks(std::string_view domain, std::span<Entry> caller,
                                   std::string_view only_rule);
   std::size_t network_limits_of(std::string_view domain, std::span<const Entry> caller,
@@ -186,6 +187,7 @@ class NodeService final : public CheckService, public admin::AdminService {
   EngineDriver& node_;
   check::CallerSpelling spelling_;
   check::GivenAddresses networks_;  // the texts for `resolve`
+  std::deque<std::string> addresses_;  // likewise
   SecondTries second_tries_;
   SliceRunner slices_;
   const LoopMeter& loop_meter_;

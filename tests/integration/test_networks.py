@@ -168,6 +168,23 @@ class Commands(Case):
         self.assertIn(f"{limit} of {limit}", self.do("counters show client_ip=2001:db8:1::/48"))
         self.assertIn("each ipv4 /24, each ipv6 /48", self.do("status"))
 
+    def test_the_name_of_a_network_serves_if_its_first_address_is_exempt_or_not_matched(self):
+        rule = {"name": "network", "by": ["client_ip"], "by_network": {"ipv4": 24, "ipv6": 56}, "ban": "2h"}
+        rule["match"] = {"client_ip": ["198.51.100.64/26", "192.0.2.70", "203.0.113.0/24", "2001:db8::/32"]}
+        rule["overrides"] = [{"match": {"client_ip": ["203.0.113.0/28", "2001:db8:5::/64"]}, "unlimited": True}]
+        self.start(json.dumps({"rules": [rule | {"limits": [{"requests": 2, "per": window}]}]}), 1)
+        for network, address in (
+            ("198.51.100.0/24", "198.51.100.70"),
+            ("192.0.2.0/24", "192.0.2.70"),
+            ("203.0.113.0/24", "203.0.113.70"),
+            ("2001:db8:5::/56", "2001:db8:5:7::1"),
+        ):
+            self.assertEqual(self.passing(address, count=4), 2)
+            self.assertIn("2 of 2", self.do(f"counters show client_ip={network}"))
+            self.do(f"ban lift --rule network client_ip={network}")
+            self.do(f"counters reset --rule network client_ip={network}")
+            self.assertEqual(self.passing(address, count=1), 1, network)
+
     def test_usage_knows_the_limit_of_a_network_beside_exempt_addresses(self):
         rules = strict_rules.replace(f"{limit}, per: {window}", f"{limit}, per: year")
         self.start(rules, 2)
@@ -186,6 +203,7 @@ class Commands(Case):
             {"name": name, "match": {"client_ip": value}, "limits": [{"requests": 9999, "per": window}]}
             for name, value in (("all", "*"), ("ipv6", "::/0"), ("office", "2001:db8::/32"))
         ]
+        rules[1]["by_network"] = {"ipv6": 56}
         self.start(json.dumps({"rules": rules}), 1)
         self.nodes[0].hit(1000, client_ip="203.0.113.1")
         wait_until("the note", lambda: "while others have had many: office. " in self.do("doctor"))

@@ -208,7 +208,7 @@ NodeStatus Monitor::status(const SavedCounts& saved) const {
   // Many sites have no IPv6 visitors, and the website's rules have a rule for them.
   std::erase_if(status.never_matched, [&](const std::string& name) {
     const Rule* rule = engine_->rule_named(name);
-    return rule != nullptr && std::ranges::count(rule->match, "::/0", &Matcher::text) > 0;
+    return rule != nullptr && rule->by_network && std::ranges::count(rule->match, "::/0", &Matcher::text) > 0;
   });
   status.untold_keys_requests = missing_keys_.requests();
   status.receive_buffer_bytes =
