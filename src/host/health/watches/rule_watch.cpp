@@ -127,11 +127,12 @@ std::uint64_t RuleWatch::caller_of(const Request& request, const CountedDecision
       return decision.counters[i].key.value;
   }
 
-  // No rule tells callers apart, so the values of the check must. One scanner asks for many paths.
+  // No rule tells callers apart, so the values of the check must. A host can be a tenant, but one scanner
+  // asks for many paths.
   std::uint64_t hash = 0;
   for (const Descriptor& descriptor : request.descriptors)
     for (const Entry& entry : descriptor.entries)
-      if (!names_target(entry.key)) hash = absl::HashOf(hash, entry.value);
+      if (entry.key != "path") hash = absl::HashOf(hash, entry.value);
   return hash;
 }
 

@@ -374,6 +374,37 @@ TEST_SUITE("health.situations") {
     CHECK(node.status.effects.at(0).harm == RuleEffect::Harm::new_rule_denies);
   }
 
+  TEST_CASE(
+      "hosts are the callers where checks name no other, so a fall is not blamed on a rule for logins") {
+    SituatedNode node;
+    const auto ask = [&](std::uint64_t tenant, std::string_view path) {
+      const std::string host = fmt::format("shop{}", tenant);
+      const std::array entries{Entry{"host", host}, Entry{"path", path}};
+      const Descriptor caller{.entries = entries};
+      const Request request{.descriptors = std::span(&caller, 1)};
+      const CountedDecision decision = node.engine.decide(request, node.now, node.wall());
+      node.watch.on_decision(request, decision);
+      ++(decision.allowed ? node.totals.allowed : node.totals.denied);
+    };
+    const auto live = [&](int minutes, int visits_per_s, const std::string& rules) {
+      node.engine.replace_rules(parse_config(fmt::format("rules: [{}]", rules), "f").value().rules);
+      node.watch.on_rules(node.engine.rules(), node.now);
+      for (int second = 0; second < minutes * 60; ++second) {
+        for (int visit = 0; visit < visits_per_s; ++visit) ask(10 + node.random.below(300), "/");
+        ask(node.random.below(4), "/login");
+        CHECK(worst_level(node.live_a_second({})) != "harm");
+      }
+    };
+    const std::string site = "{name: site, match: {host: '*'}, limits: [{requests: 9999, per: 1m}]}";
+    const std::string both =
+        site + ", {name: x, match: {host: '*', path: /login}, limits: [{requests: 5, per: 1h}]}";
+    live(10, 15, site);
+    live(3, 15, both);
+    live(3, 3, both);
+    CHECK(node.status.service.value_or(Service{}).has_fallen);
+    CHECK(node.status.effects.at(0).harm == RuleEffect::Harm::new_rule_denies);
+  }
+
   TEST_CASE("one scanner of many paths does not outnumber the users whom a new rule denies") {
     for (const std::string_view match : {"{}", "{path: '*'}"}) {
       CAPTURE(match);
