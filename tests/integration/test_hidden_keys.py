@@ -140,10 +140,17 @@ class HiddenKeys(ClusterCase):
                 statuses = [decision(node, headers={header: address})[0] for _ in range(4)]
                 self.assertEqual(statuses, [200, 200, 200, 429], header)
 
+            # In an unusual header, a node takes only the client's own address for an address.
             self.starling("block", "add", "principal=192.0.2.9", "--server", node.address)
-            if header in usual:
-                self.assertEqual(decision(node, headers={header: "192.0.2.9"})[2], "blocked")
+            self.assertEqual(decision(node, headers={header: "192.0.2.9"})[2] == "blocked", header in usual)
+            self.assertEqual(decision(node, headers={header: "192.0.2.9", "X-Forwarded-For": "192.0.2.9"})[2], "blocked")
             node.kill()
+
+    def test_the_case_of_a_header_in_the_settings_changes_no_count(self):
+        for header, status in (("X-Origin", 200), ("x-origin", 429)):
+            node = self.start(f"principal={header}|@client_ip", secret_keys="principal", state_dir=str(self.directory))
+            self.assertEqual([decision(node, headers={header: "192.0.2.1"})[0] for _ in range(3)], [status] * 3)
+            node.terminate()
 
     def test_a_block_of_a_hidden_address_applies_to_each_of_its_spellings(self):
         node = self.start("none", secret_keys="principal")

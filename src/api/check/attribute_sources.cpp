@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "base/endpoint.hpp"
+#include "base/letter_case.hpp"
 #include "base/shown_text.hpp"
 #include "check/header_list.hpp"
 
@@ -43,7 +44,7 @@ bool is_always_secret(const AttributeSource& source) {
 /// ignore an address would merge the limits of all clients behind a proxy. So it becomes a caller of its own,
 /// whom no other header can name, because no header has a line break.
 std::string_view kept_apart(const AttributeSource& source, std::string_view address, std::string& text) {
-  return text.assign(source.header).append("\n").append(address);
+  return text.assign(lower_case(source.header)).append("\n").append(address);
 }
 
 }  // namespace
@@ -85,7 +86,8 @@ tl::expected<void, std::string> AttributeSources::find(const Attribute& attribut
     if (value->empty() || (poses && is_always_secret(source))) continue;
 
     states[first].has_come = true;
-    entry.value = poses ? kept_apart(source, *value, states[first].text) : *value;
+    const bool is_of_other_client = poses && *value != client_of(question.request).address;
+    entry.value = is_of_other_client ? kept_apart(source, *value, states[first].text) : *value;
     entry.is_secret = source.is_secret;
     if (source.fact == RequestFact::client_ip) entry.counted_as = client_of(question.request).counted_as;
     break;
