@@ -159,6 +159,16 @@ class Hidden(Shown):
         self.assertIn("also give the other keys", self.do(f"counters show {name}", 1))
         self.assertIn(f"1 of {limit}", self.do(f"counters show {name} path=/login"))
 
+        # No node knows yet whether the new block covers the hidden network.
+        self.do("block add client_ip=192.0.2.0/24")
+        self.assertIn("after the caller's next request", self.do(f"counters show {name} path=/login", 1))
+        self.nodes[0].check(client_ip="198.51.100.7", path="/login")
+        self.assertIn(f"2 of {limit}", self.do(f"counters show {name} path=/login"))
+
+        # Each further block is news again.
+        self.do("block add client_ip=198.51.100.0/24")
+        self.assertIn("after the caller's next request", self.do(f"counters show {name} path=/login", 1))
+
 
 class Commands(Case):
     def test_the_name_of_a_network_fits_a_rule_that_matches_only_addresses(self):

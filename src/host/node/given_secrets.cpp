@@ -18,11 +18,12 @@ tl::expected<std::span<const Entry>, std::string> resolve_given(Engine& engine, 
       return tl::unexpected(fmt::format("{}: {}", shown(entry.key), fault));
   const auto resolved = engine.admin().resolve(domain, given, only_rule, Loop::wall());
   if (resolved.unknown == nullptr) return resolved.entries;
-  if (engine.secrets().names_network(resolved.unknown->value))
+  if (!resolved.rule.empty() && engine.secrets().names_network(resolved.unknown->value))
     return tl::unexpected(fmt::format(
-        "{}: expected a caller of {}, found the fingerprint of a network; also give the other keys that its "
-        "rule with `by_network` matches, or give the network itself",
-        shown(resolved.unknown->key), resolved.rule.empty() ? "a rule" : "rule " + in_quotes(resolved.rule)));
+        "{}: expected a caller that the cluster has counted under rule {}, found the fingerprint of a "
+        "network; "
+        "also give the other keys that its rule with `by_network` matches, or give the network itself",
+        shown(resolved.unknown->key), in_quotes(resolved.rule)));
   return tl::unexpected(fmt::format(
       "{}: expected the fingerprint of a caller that the cluster has counted under {}, found {}; give the "
       "key itself, or try again after the caller's next request",
