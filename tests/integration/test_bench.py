@@ -376,12 +376,10 @@ class Page(unittest.TestCase):
                 self.assertEqual((code, page), (1, self.old))
                 self.assertIn("found that others use 60% of it", complaint)
 
-    def test_an_earlier_run_on_a_busy_machine_is_written_only_on_demand(self):
-        busy = known | {"idle_pct": 10}
-        self.assertEqual(self.write("idle", about=busy)[::2], (1, self.old))
-        code, complaint, page = self.write("idle", "--anyway", about=busy)
-        self.assertEqual((code, page), self.write("idle")[::2])
-        self.assertIn("others use 90% of this machine", complaint)
+    def test_an_earlier_run_on_a_busy_machine_is_not_written(self):
+        code, complaint, page = self.write("idle", about=known | {"idle_pct": 10})
+        self.assertEqual((code, page), (1, self.old))
+        self.assertIn("others use 90% of it", complaint)
 
     def test_a_run_without_a_version_is_refused(self):
         code, complaint, page = self.write("idle", about=known | {"version": None})
