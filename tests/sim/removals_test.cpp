@@ -95,6 +95,67 @@ TEST_SUITE("sim.removals") {
       CHECK(young.is(EngineState::ready));
     });
   }
+
+  TEST_CASE("a goodbye ends the wait for a holder that the starting node has never met, however late it is") {
+    for (const Duration delay : {0s, 1s, 4s, 11s}) {
+      CAPTURE(delay / 1s);
+      Rack rack;
+      Machine& holder = rack.machines[0];
+      Machine& young = rack.machines[1];
+      rack.start_cluster(1);
+      rack.set_plan(holder, 5);
+
+      // DNS also lists a dead machine, so the join ends only by its timeout, unless a holder prevents that.
+      rack.start(rack.machines[2]);
+      rack.start(young);
+      rack.resolve();
+      rack.machines[2].engine.reset();
+      rack.machines[2].is_silent = holder.is_silent = young.drops_counts = true;
+
+      // Only the holder's first heartbeat arrives. It tells of the plan, but proves nothing.
+      int sent_count = 0;
+      std::vector<Machine::Packet> goodbyes;
+      rack.is_lost = [&](const Machine::Packet& packet) {
+        if (packet.to != young.address) return false;
+        if (holder.is(EngineState::left)) goodbyes.push_back(packet);
+        return ++sent_count > 1;
+      };
+      rack.run(600ms);
+      holder.engine->begin_leave(rack.now, holder);
+      holder.engine->finish_leave(rack.now);
+      rack.run(40ms);
+      REQUIRE_FALSE(goodbyes.empty());
+      const Machine::Packet goodbye = goodbyes.front();
+
+      rack.run(delay);
+      CHECK(young.is(EngineState::joining));
+      rack.is_lost = nullptr;
+      rack.carry(holder, goodbye);
+      rack.run(6s);
+      CHECK(young.is(EngineState::ready));
+    }
+  }
+
+  TEST_CASE("a running call counts once, however often the lease of its rule changes and changes back") {
+    Rack rack;
+    Machine& node = rack.machines[0];
+    rack.start_cluster(1);
+    const auto set_lease = [&](std::string_view lease) {
+      const std::string text =
+          fmt::format("rules: [{{name: calls, match: {{}}, at_once: 2, lease: {}}}]", lease);
+      node.engine->replace_rules(parse_config(text, "f").value().rules);
+    };
+    const auto begins_call = [&] {
+      const Entry entry{"customer", "a"};
+      const Descriptor caller{.entries = std::span(&entry, 1)};
+      return node.engine->decide({.descriptors = std::span(&caller, 1)}, rack.now, rack.wall(node)).allowed;
+    };
+    set_lease("10m");
+    CHECK(begins_call());
+    for (const std::string_view lease : {"1h", "10m", "1h"}) set_lease(lease);
+    CHECK(begins_call());
+    CHECK_FALSE(begins_call());
+  }
 }
 
 }  // namespace starling::rack

@@ -32,6 +32,11 @@ std::string recount_table(const CounterTable& table) {
   });
   if (components_count != table.components_count())
     return fmt::format("it counts {} components, but has {}", table.components_count(), components_count);
+
+  const TableUse use = table.use();
+  if (use.counters + use.marks != counters_count)
+    return fmt::format("its rules hold room for {} counters, but it has {}", use.counters + use.marks,
+                       counters_count);
   return {};
 }
 

@@ -31,6 +31,14 @@ TEST_SUITE("limiter.clue_book") {
     }
   }
 
+  TEST_CASE("a clue that is renewed takes from the reserve of its rule only once") {
+    ClueBook book(800);
+    for (std::uint32_t until_s = 10; until_s <= 50; until_s += 10)
+      for (std::uint64_t i = 1; i <= 100; ++i) book.add({i, i, until_s, RuleTag{8}}, ClueBook::Source::here);
+    for (std::uint64_t i = 1000; i < 3000; ++i) book.add({i, 1, 9000, RuleTag{7}}, ClueBook::Source::here);
+    for (std::uint64_t i = 1; i <= 100; ++i) REQUIRE(book.find(i) != nullptr);
+  }
+
   TEST_CASE("a clue is news only if it lasts longer, and the order does not change the digest") {
     ClueBook book(8);
     ClueBook other(8);

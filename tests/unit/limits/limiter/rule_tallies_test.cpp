@@ -58,6 +58,16 @@ std::vector<std::string> numbered(const std::string& stem, std::size_t count) {
 }  // namespace
 
 TEST_SUITE("limiter.rule_tallies") {
+  TEST_CASE("a rule that comes back after its row was given away does not count in the row of another") {
+    World world;
+    for (const std::string stem : {"a", "b", "c", "a"}) {
+      world.load(rules(numbered(stem, 900)));
+      for (std::uint32_t rule = 0; rule < 900; ++rule) world.decide({said(rule, allowed)});
+    }
+    for (const std::string& name : numbered("a", 900)) REQUIRE(world.of(name).has_value());
+    CHECK(world.sum() == 4 * 900);
+  }
+
   TEST_CASE("a rule counts a request once, with the worst that any of its limits says") {
     World world;
     world.load(rules({"a", "b"}));
