@@ -4,7 +4,7 @@
 /// scan.
 ///
 /// Status pages and `top --watch` ask again and again, so their scans would never end. They share one budget:
-/// after a scan, their next one waits 14 times as long as that one took. So on a large table they get older
+/// after a scan, their next one waits 16 times as long as that one took. So on a large table they get older
 /// results. With the answers, the node spends at most a tenth of its time on them. Other scans never wait.
 #pragma once
 
@@ -30,7 +30,7 @@ class TopScans {
   /// find their last one.
   static constexpr Duration scan_kept_for = std::chrono::minutes(2);
   /// Scans for watchers take one part in this many of the time.
-  static constexpr std::int64_t watching_parts = 14;
+  static constexpr std::int64_t watching_parts = 16;
 
   /// `counters` and `reader` must outlive this.
   TopScans(const CounterTable& counters, const CounterReader& reader, SliceClock clock, CpuClock cpu_clock)

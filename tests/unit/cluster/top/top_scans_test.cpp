@@ -65,7 +65,8 @@ struct WatchedNode : Net {
 }  // namespace
 
 TEST_SUITE("top.top_scans") {
-  TEST_CASE("any number of watchers take at most a twelfth of the time together, and all get new results") {
+  TEST_CASE(
+      "any number of watchers take at most a fourteenth of the time together, and all get new results") {
     for (const std::uint32_t callers : {8000U, 60'000U}) {
       CAPTURE(callers);
       WatchedNode net(callers);
@@ -81,7 +82,7 @@ TEST_SUITE("top.top_scans") {
         net.run_for(std::chrono::milliseconds(50));
       }
 
-      CHECK(scanning_time() - before < (net.now - began) / 12);
+      CHECK(scanning_time() - before < (net.now - began) / 14);
       for (const TopQuery& query : queries) {
         const TopView view = net.top(query);
         CHECK(view.scanned == callers);
@@ -164,8 +165,8 @@ TEST_SUITE("top.top_scans") {
           if (turn % 10 == 0) net.top({.rule = rule, .by = by, .is_refresh = true});
       scanned += net.busy_turn(std::chrono::milliseconds(10));
     }
-    CHECK(scanned > (net.now - began) / 16);
-    CHECK(scanned < (net.now - began) / 12);
+    CHECK(scanned > (net.now - began) / 18);
+    CHECK(scanned < (net.now - began) / 14);
   }
 
   TEST_CASE("a watcher with a long interval finds its last scan, and waits for the budget like any other") {
