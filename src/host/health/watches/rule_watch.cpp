@@ -127,12 +127,15 @@ std::uint64_t RuleWatch::caller_of(const Request& request, const CountedDecision
       return decision.counters[i].key.value;
   }
 
-  // No rule tells callers apart, so the values of the check must. A host can be a tenant, but one scanner
-  // asks for many paths.
+  // No rule tells callers apart, so the values of the check must. One scanner asks for many paths and hosts.
+  // But if no new rule counts senders either, hosts can be the tenants.
+  const auto names_caller = [&](std::string_view key) {
+    return new_rules_key_.empty() ? key != "path" : !names_target(key);
+  };
   std::uint64_t hash = 0;
   for (const Descriptor& descriptor : request.descriptors)
     for (const Entry& entry : descriptor.entries)
-      if (entry.key != "path") hash = absl::HashOf(hash, entry.value);
+      if (names_caller(entry.key)) hash = absl::HashOf(hash, entry.value);
   return hash;
 }
 

@@ -405,7 +405,7 @@ TEST_SUITE("health.situations") {
     CHECK(node.status.effects.at(0).harm == RuleEffect::Harm::new_rule_denies);
   }
 
-  TEST_CASE("one scanner of many paths does not outnumber the users whom a new rule denies") {
+  TEST_CASE("one scanner of many paths and hosts does not outnumber the users whom a new rule denies") {
     for (const std::string_view match : {"{}", "{path: '*'}"}) {
       CAPTURE(match);
       SituatedNode node;
@@ -418,8 +418,8 @@ TEST_SUITE("health.situations") {
         std::vector<Advice> advice;
         for (int second = 0; second < minutes * 60; ++second) {
           const std::string path = fmt::format("/{}", ++paths_count);
-          const Entry entry{"path", path};
-          const Descriptor scanner{.entries = std::span(&entry, 1)};
+          const std::array entries{Entry{"path", path}, Entry{"host", std::string_view(path).substr(1)}};
+          const Descriptor scanner{.entries = entries};
           const Request request{.descriptors = std::span(&scanner, 1)};
           node.watch.on_decision(request, node.engine.decide(request, node.now, node.wall()));
 
