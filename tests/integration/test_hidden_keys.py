@@ -144,6 +144,8 @@ class HiddenKeys(ClusterCase):
             self.starling("block", "add", "principal=192.0.2.9", "--server", node.address)
             self.assertEqual(decision(node, headers={header: "192.0.2.9"})[2] == "blocked", header in usual)
             self.assertEqual(decision(node, headers={header: "192.0.2.9", "X-Forwarded-For": "192.0.2.9"})[2], "blocked")
+            mapped = dict.fromkeys((header, "X-Forwarded-For"), "::ffff:192.0.2.9")
+            self.assertEqual(decision(node, headers=mapped)[2], "blocked")
             node.kill()
 
     def test_the_case_of_a_header_in_the_settings_changes_no_count(self):

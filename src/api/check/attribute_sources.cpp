@@ -86,7 +86,8 @@ tl::expected<void, std::string> AttributeSources::find(const Attribute& attribut
     if (value->empty() || (poses && is_always_secret(source))) continue;
 
     states[first].has_come = true;
-    const bool is_of_other_client = poses && *value != client_of(question.request).address;
+    const bool is_of_other_client =
+        poses && Address::parse(*value) != Address::parse(client_of(question.request).address);
     entry.value = is_of_other_client ? kept_apart(source, *value, states[first].text) : *value;
     entry.is_secret = source.is_secret;
     if (source.fact == RequestFact::client_ip) entry.counted_as = client_of(question.request).counted_as;
