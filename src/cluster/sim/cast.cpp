@@ -55,7 +55,8 @@ Cast::Cast(std::uint64_t seed, Random& random) : scene(scene_of(seed)) {
 
   // Derived from the seed instead of drawn, so that the other seeds do not change.
   constexpr std::uint64_t own_installation = 0x1111'1111'0000'0001;
-  if (seed % 6 >= 4) arena.installation = options.engine.installation.id = own_installation;
+  if (seed % 11 == 3 || seed % 11 == 4 || seed % 11 == 8)
+    arena.installation = options.engine.installation.id = own_installation;
 }
 
 void Cast::draw_rules(Random& random) {

@@ -16,7 +16,7 @@
 /// In the other scenes packets are plain or sealed, or become sealed during the run; forgers then hold the
 /// key. In half of the runs of each scene some callers check first and report their cost afterwards
 /// (`metered_callers.hpp`). In a third of those of `few` and `sealed`, invented callers flood one more rule
-/// (`flood.hpp`). In a third of all runs, pods of other installations take over addresses, and nodes leave
+/// (`flood.hpp`). In 3 of 11 runs, pods of other installations take over addresses, and nodes leave
 /// during a start. In all scenes every check of `simulation.hpp` runs after every step. The seed reproduces a
 /// failure.
 #pragma once
