@@ -10,7 +10,8 @@ import os
 
 from bench import frontends
 from bench.processes import BenchError, machine
-from bench.report import comparisons, markdown, page_rows, summarize as compare
+from bench.report import comparisons, markdown, page_rows
+from bench.report import summarize as compare
 
 programs = (("taskset", "util-linux"), ("redis-server", "redis-server"), ("redis-benchmark", "redis-tools"), ("h2load", "nghttp2-client"))
 defaults = {"connections": 50, "callers": 1000, "rounds": 5, "seconds": 2.0, "server_core": 0, "client_core": 1, "only": None}

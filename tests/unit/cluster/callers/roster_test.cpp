@@ -75,7 +75,7 @@ TEST_SUITE("callers.roster") {
 
       day.wall += std::chrono::days(30);
       for (auto* seconds : {&day.term.begins_s, &day.term.ends_s, &day.term.next_ends_s})
-        *seconds += 30 * 86'400;
+        *seconds += std::uint64_t{30} * 86'400;
       while (day.roster.size() > 0) day.roster.expire(day.wall);
     }
     CHECK(size_max > 1000);
