@@ -44,7 +44,9 @@ class Addresses:
         return re.split(r"(?m)^## Limit .* too$", manual(self.page))
 
     def start_step(self, step):
-        rules = re.search(r"(?s)```yaml\n([^`]*?rules:.*?)```", step)[1]
+        links_to_rules = "(gateways.md#limit-api-keys-too)" in step
+        printed = manual("gateways").split("## Limit API keys too")[1] if links_to_rules else step
+        rules = re.search(r"(?s)```yaml\n([^`]*?rules:.*?)```", printed)[1]
 
         def with_small_limit(rule):
             return f"{rule[1]}{{requests: {address_limit if self.address_key in rule[1] else key_limit}, per: year}}"
