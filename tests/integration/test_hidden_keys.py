@@ -143,7 +143,9 @@ class HiddenKeys(ClusterCase):
             # In an unusual header, a node takes only the client's own address for an address.
             self.starling("block", "add", "principal=192.0.2.9", "--server", node.address)
             self.assertEqual(decision(node, headers={header: "192.0.2.9"})[2] == "blocked", header in usual)
-            self.assertEqual(decision(node, headers={header: "192.0.2.9", "X-Forwarded-For": "192.0.2.9"})[2], "blocked")
+            self.assertEqual(
+                decision(node, headers={header: "192.0.2.9", "X-Forwarded-For": "192.0.2.9"})[2], "blocked"
+            )
             mapped = dict.fromkeys((header, "X-Forwarded-For"), "::ffff:192.0.2.9")
             self.assertEqual(decision(node, headers=mapped)[2], "blocked")
             node.kill()
