@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 
+#include "base/address_keys.hpp"
 #include "rules/network.hpp"
 
 namespace starling::admin {
@@ -24,13 +25,11 @@ bool has_several_addresses(std::string_view value) {
 
 /// Under other keys, such as `host`, an address with a port or a name is an ordinary value.
 bool is_spoilt_address(const Matcher& matcher) {
-  constexpr std::array<std::string_view, 3> address_keys{"client_ip", "remote_address", "ip"};
   const std::string_view text = matcher.text;
   if (matcher.kind != Matcher::Kind::equal || Address::parse(text)) return false;
   const bool has_comment = std::min(text.find(" ;"), text.find(" #")) != std::string_view::npos;
   if (has_comment && Network::parse_value(text.substr(0, text.find(' ')))) return true;
-  return std::ranges::count(address_keys, matcher.key) > 0 &&
-         text.find_first_of(".:") != std::string_view::npos;
+  return is_usual_address_key(matcher.key) && text.find_first_of(".:") != std::string_view::npos;
 }
 
 std::string_view doubt_about_value(std::string_view value) {
