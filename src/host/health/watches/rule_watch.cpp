@@ -8,6 +8,7 @@
 #include <chrono>
 #include <utility>
 
+#include "base/address_keys.hpp"
 #include "health/verify_block.hpp"
 #include "health/watches/missing_keys.hpp"
 #include "health/watches/unmatched_requests.hpp"
@@ -127,15 +128,19 @@ std::uint64_t RuleWatch::caller_of(const Request& request, const CountedDecision
       return decision.counters[i].key.value;
   }
 
-  // No rule tells callers apart, so the values of the check must. One scanner asks for many paths and hosts.
-  // But if no new rule counts senders either, hosts can be the tenants.
-  const auto names_caller = [&](std::string_view key) {
-    return new_rules_key_.empty() ? key != "path" : !names_target(key);
-  };
+  // No rule tells callers apart, so the values of the check must.
+  for (const Descriptor& descriptor : request.descriptors)
+    for (const Entry& entry : descriptor.entries)
+      if (is_usual_address_key(entry.key)) return absl::HashOf(counted_value(&entry));
+
+  // Other values may be those that one scanner varies. They must not outnumber the senders whom a new rule
+  // denies.
+  if (!new_rules_key_.empty()) return absl::HashOf(std::string_view());
+
   std::uint64_t hash = 0;
   for (const Descriptor& descriptor : request.descriptors)
     for (const Entry& entry : descriptor.entries)
-      if (names_caller(entry.key)) hash = absl::HashOf(hash, entry.value);
+      if (entry.key != "path") hash = absl::HashOf(hash, entry.value);
   return hash;
 }
 

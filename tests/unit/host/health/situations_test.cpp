@@ -405,9 +405,41 @@ TEST_SUITE("health.situations") {
     CHECK(node.status.effects.at(0).harm == RuleEffect::Harm::new_rule_denies);
   }
 
+  TEST_CASE("visitors without the key of a new rule are told apart by their addresses") {
+    SituatedNode node;
+    const auto ask = [&](std::span<const Entry> entries) {
+      const Descriptor caller{.entries = entries};
+      const Request request{.descriptors = std::span(&caller, 1)};
+      const CountedDecision decision = node.engine.decide(request, node.now, node.wall());
+      node.watch.on_decision(request, decision);
+      ++(decision.allowed ? node.totals.allowed : node.totals.denied);
+    };
+    const auto live = [&](int minutes, int visits_per_s, const std::string& rules) {
+      node.engine.replace_rules(parse_config(fmt::format("rules: [{}]", rules), "f").value().rules);
+      node.watch.on_rules(node.engine.rules(), node.now);
+      for (int second = 0; second < minutes * 60; ++second) {
+        for (int visit = 0; visit < visits_per_s; ++visit)
+          ask(std::array{Entry{"client_ip", fmt::format("192.0.2.{}", node.random.below(250))}});
+        ask(std::array{Entry{"user", fmt::format("guesser{}", node.random.below(4))}});
+        CHECK(worst_level(node.live_a_second({})) != "harm");
+      }
+    };
+    const std::string cap = "{name: cap, match: {}, limits: [{requests: 9999, per: 1m}]}";
+    const std::string both = cap + ", {name: x, match: {user: '*'}, limits: [{requests: 5, per: 1h}]}";
+    live(10, 15, cap);
+    live(3, 15, both);
+    live(3, 3, both);
+    CHECK(node.status.service.value_or(Service{}).has_fallen);
+    CHECK(node.status.effects.at(0).harm == RuleEffect::Harm::new_rule_denies);
+  }
+
   TEST_CASE("one scanner of many paths and hosts does not outnumber the users whom a new rule denies") {
-    for (const std::string_view match : {"{}", "{path: '*'}"}) {
+    using Setup = std::pair<std::string_view, std::string_view>;
+    for (const Setup& setup : {Setup{"{}", "host"}, Setup{"{path: '*'}", "host"}, Setup{"{}", "url"}}) {
+      const std::string_view match = setup.first;
+      const std::string_view varied = setup.second;
       CAPTURE(match);
+      CAPTURE(varied);
       SituatedNode node;
       const std::string cap =
           fmt::format("{{name: cap, match: {}, limits: [{{requests: 9999, per: 1m}}]}}", match);
@@ -418,7 +450,7 @@ TEST_SUITE("health.situations") {
         std::vector<Advice> advice;
         for (int second = 0; second < minutes * 60; ++second) {
           const std::string path = fmt::format("/{}", ++paths_count);
-          const std::array entries{Entry{"path", path}, Entry{"host", std::string_view(path).substr(1)}};
+          const std::array entries{Entry{"path", path}, Entry{varied, std::string_view(path).substr(1)}};
           const Descriptor scanner{.entries = entries};
           const Request request{.descriptors = std::span(&scanner, 1)};
           node.watch.on_decision(request, node.engine.decide(request, node.now, node.wall()));
