@@ -304,16 +304,14 @@ class Audit(ClusterCase):
                      "--unlimited")
         wait_equal("the line", lambda: self.audited(second)[before:], [f"principal={self.CUSTOMER},token={self.fingerprint(KEY)}"])
 
-    def test_a_change_without_a_rule_is_looked_up_under_a_bounded_number_of_rules(self):
+    def test_a_change_without_a_rule_is_looked_up_under_all_rules(self):
         limits = [{"requests": 9, "per": "year"}]
         rules = [{"name": f"other-{n}", "match": {"ip": "*", "route": f"r{n}"}, "limits": limits} for n in range(50)]
-        rules += [{"name": f"r{n}", "match": {"user": "*", "route": f"r{n}"}, "limits": limits} for n in range(17)]
+        rules += [{"name": f"r{n}", "match": {"user": "*", "route": f"r{n}"}, "limits": limits} for n in range(1000)]
         (node,) = self.cluster(1, config=self.rules(json.dumps({"rules": rules})), log_format="json", log_denials="on")
-        first, second = f"{self.CUSTOMER}15", f"{self.CUSTOMER}16"
-        for customer in (first, second):
-            node.check(user=customer, route=f"r{customer[-2:]}")
-            self.command(node, "block", "add", f"user={customer}")
-        wait_equal("the lines", lambda: self.audited(node), [f"user={first}", f"user={self.fingerprint(second)}"])
+        node.check(user=self.CUSTOMER, route="r999")
+        self.command(node, "block", "add", f"user={self.CUSTOMER}")
+        wait_equal("the line", lambda: self.audited(node), [f"user={self.CUSTOMER}"])
 
     def test_a_lifted_ban_names_the_customer(self):
         (node,) = self.start(log_denials="on")

@@ -1,6 +1,7 @@
 #include "engine/counted_values.hpp"
 
 #include <algorithm>
+#include <utility>
 
 #include "rules/matching.hpp"
 #include "usage/lease.hpp"
@@ -8,9 +9,10 @@
 namespace starling {
 namespace {
 
-/// A load has thousands of overrides, and every node logs each. So the work for one must not grow with the
-/// rules.
-constexpr std::size_t searched_rules_max = 16;
+/// A load has thousands of overrides, and every node logs each. So after this many searches under a rule in
+/// one second, the work for one override must not grow with the rules.
+constexpr std::size_t searches_per_second_max = 10'000;
+constexpr std::size_t rules_always_searched = 16;
 
 /// The entries by which `rule` would tell the subject's caller from others. A pattern names no single caller.
 std::vector<Entry> caller_entries_in(const RuntimeOverride& subject, const Rule& rule) {
@@ -52,32 +54,32 @@ std::vector<CounterId> possible_counters(std::uint32_t rule, const Descriptor& c
 
 }  // namespace
 
-std::vector<std::string> find_counted_values(const RuntimeOverride& subject, Limiter& limiter,
-                                             const CounterTable& counters, const SecretCallers& secrets,
-                                             WallTime wall) {
+std::vector<std::string> CountedValues::find(const RuntimeOverride& subject, WallTime wall) {
+  if (const std::uint64_t second = ms_since_epoch(wall) / 1000; std::exchange(second_, second) != second)
+    searches_in_second_ = 0;
+
   // What an operator has set is no charge, and proves no check.
   const auto is_charged = [&](const CounterId& id) {
-    return limiter.usage().booked(id, counters).charged > 0 ||
-           limiter.usage().booked(id.previous(), counters).charged > 0;
+    return limiter_.usage().booked(id, counters_).charged > 0 ||
+           limiter_.usage().booked(id.previous(), counters_).charged > 0;
   };
 
   std::vector<std::string> values;
-  std::size_t searched_count = 0;
   const auto look_under = [&](std::uint32_t rule) {
-    const std::vector<Entry> entries = caller_entries_in(subject, limiter.rules().rules[rule]);
+    const std::vector<Entry> entries = caller_entries_in(subject, limiter_.rules().rules[rule]);
     if (entries.empty()) return;
-    ++searched_count;
-    if (std::ranges::none_of(possible_counters(rule, {entries}, subject.limits, limiter, wall), is_charged))
+    ++searches_in_second_;
+    if (std::ranges::none_of(possible_counters(rule, {entries}, subject.limits, limiter_, wall), is_charged))
       return;
     for (const Entry& entry : entries)
-      if (!secrets.is_secret(entry.key, entry.value)) values.emplace_back(entry.value);
+      if (!secrets_.is_secret(entry.key, entry.value)) values.emplace_back(entry.value);
   };
 
-  if (const auto rule = limiter.find_rule(subject.rule)) look_under(*rule);
+  if (const auto rule = limiter_.find_rule(subject.rule)) look_under(*rule);
   if (!subject.rule.empty()) return values;
 
-  for (std::uint32_t rule = 0; rule < limiter.rules().rules.size() && searched_count < searched_rules_max;
-       ++rule)
+  const std::size_t last = std::max(searches_per_second_max, searches_in_second_ + rules_always_searched);
+  for (std::uint32_t rule = 0; rule < limiter_.rules().rules.size() && searches_in_second_ < last; ++rule)
     look_under(rule);
   return values;
 }

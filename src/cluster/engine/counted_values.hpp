@@ -4,6 +4,7 @@
 /// gateway has marked yet.
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <vector>
 
@@ -14,11 +15,23 @@
 
 namespace starling {
 
-/// The values of `subject` that identify a caller with a counter, under its rule or, without one, under any
-/// of the first 16 that count by its keys. Secrets are left out. It changes nothing, so it may be called
-/// during a decision.
-std::vector<std::string> find_counted_values(const RuntimeOverride& subject, Limiter& limiter,
-                                             const CounterTable& counters, const SecretCallers& secrets,
-                                             WallTime wall);
+class CountedValues {
+ public:
+  /// All three must outlive this.
+  CountedValues(Limiter& limiter, const CounterTable& counters, const SecretCallers& secrets)
+      : limiter_(limiter), counters_(counters), secrets_(secrets) {}
+
+  /// The values of `subject` that identify a caller with a counter, under its rule or, without one, under any
+  /// that counts by its keys. Secrets are left out. It changes no count, so it may be called during a
+  /// decision.
+  std::vector<std::string> find(const RuntimeOverride& subject, WallTime wall);
+
+ private:
+  Limiter& limiter_;
+  const CounterTable& counters_;
+  const SecretCallers& secrets_;
+  std::uint64_t second_ = 0;
+  std::size_t searches_in_second_ = 0;
+};
 
 }  // namespace starling

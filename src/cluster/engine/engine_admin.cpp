@@ -4,7 +4,6 @@
 #include <set>
 #include <utility>
 
-#include "engine/counted_values.hpp"
 #include "engine/counter_views.hpp"
 #include "engine/secret_overrides.hpp"
 #include "usage/outcomes.hpp"
@@ -135,9 +134,9 @@ Result<LiftedBans> EngineAdmin::lift_bans(std::uint32_t rule, Instant now, WallT
   return lifted;
 }
 
-std::vector<std::string> EngineAdmin::counted_values(const RuntimeOverride& subject, WallTime wall) const {
+std::vector<std::string> EngineAdmin::counted_values(const RuntimeOverride& subject, WallTime wall) {
   if (parts_.lifecycle.state() == EngineState::joining) return {};
-  return find_counted_values(subject, parts_.limiter, parts_.counters, parts_.secrets, wall);
+  return counted_values_.find(subject, wall);
 }
 
 std::vector<CounterView> EngineAdmin::counters(const Request& request, WallTime wall) {

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "engine/counted_values.hpp"
 #include "engine/live_origins.hpp"
 #include "engine/override_list.hpp"
 #include "engine/rule_sums.hpp"
@@ -95,8 +96,8 @@ class EngineAdmin {
     return parts_.secrets.resolve(domain, given, only_rule);
   }
 
-  /// As `find_counted_values`. None while the node joins, because it may not know yet which keys are marked.
-  std::vector<std::string> counted_values(const RuntimeOverride& subject, WallTime wall) const;
+  /// As `CountedValues::find`. None while the node joins, because it may not know yet which keys are marked.
+  std::vector<std::string> counted_values(const RuntimeOverride& subject, WallTime wall);
 
   /// Verdicts per rule. Views are valid until rules are replaced.
   std::vector<RuleTally> rule_tallies() const { return parts_.limiter.tallies().list(); }
@@ -142,6 +143,7 @@ class EngineAdmin {
   Parts parts_;
   UsageList usage_list_;
   RunningBans bans_{parts_.limiter, parts_.counters};
+  CountedValues counted_values_{parts_.limiter, parts_.counters, parts_.secrets};
 };
 
 }  // namespace starling

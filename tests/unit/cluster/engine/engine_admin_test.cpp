@@ -47,6 +47,33 @@ TEST_SUITE("engine.admin") {
     CHECK(sums.next == 0);
   }
 
+  TEST_CASE("a counted caller is looked for under all rules, and in a large load under the first ones") {
+    RuleSet rules;
+    for (int number = 0; number < 1000; ++number) {
+      Rule& rule = rules.rules.emplace_back(one_limit(9, 3600).rules[0]);
+      rule.name = std::to_string(number);
+      rule.match.push_back({.key = "route", .kind = Matcher::Kind::equal, .text = rule.name});
+    }
+    Administered net(rules);
+    net.settle();
+    for (const std::string_view name : {"15", "16", "999"}) {
+      const std::array entries{Entry{"principal", name}, Entry{"route", name}};
+      const Descriptor caller{.entries = entries};
+      REQUIRE(net.node.engine->decide({.descriptors = std::span(&caller, 1)}, net.now, net.wall()).allowed);
+    }
+    const auto is_found = [&](const std::string& name) {
+      return !net.admin.counted_values({.principal = name}, net.wall()).empty();
+    };
+    CHECK(is_found("999"));
+
+    for (int other = 0; other < 10; ++other) CHECK_FALSE(is_found("nobody"));
+    CHECK(is_found("15"));
+    CHECK_FALSE(is_found("16"));
+
+    net.now += 1s;
+    CHECK(is_found("999"));
+  }
+
   TEST_CASE("pages of sums are short, have each hit once, and repeat few groups") {
     constexpr std::size_t groups_count = 64;
     for (const auto& [rules_count, callers_count] : {std::pair(50U, 1000U), std::pair(2U, 45'000U)}) {
