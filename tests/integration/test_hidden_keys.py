@@ -150,6 +150,15 @@ class HiddenKeys(ClusterCase):
             self.assertEqual(decision(node, headers=mapped)[2], "blocked")
             node.kill()
 
+    def test_a_hidden_header_with_addresses_brings_no_advice_about_proxies(self):
+        rules = [{"name": "api", "match": {"principal": "*"}, "limits": [{"requests": 3, "per": "366d"}]}]
+        settings = {"attributes": "principal=X-Origin|@client_ip", "secret_keys": "principal"}
+        node = self.node(1, config=self.rules(json.dumps({"rules": rules})), **settings).wait_ready()
+        decision(node, headers=dict.fromkeys(("X-Origin", "X-Forwarded-For"), "192.0.2.1"))
+        self.assertIn(b"starling_forwarded_ignored_total 0\n", node.get("/metrics").body)
+        decision(node, headers={"X-Forwarded-For": "192.0.2.1"})
+        self.assertIn(b"starling_forwarded_ignored_total 1\n", node.get("/metrics").body)
+
     def test_the_case_of_a_header_in_the_settings_changes_no_count(self):
         for header, status in (("X-Origin", 200), ("x-origin", 429)):
             node = self.start(f"principal={header}|@client_ip", secret_keys="principal", state_dir=str(self.directory))

@@ -50,7 +50,7 @@ std::string_view kept_apart(const AttributeSource& source, std::string_view addr
 }  // namespace
 
 AttributeSources::AttributeSources(AttributeMap map, std::uint8_t trusted_hops)
-    : map_(std::move(map)), client_(trusted_hops, map_.client_prefixes()) {
+    : map_(std::move(map)), client_(trusted_hops, map_.client_prefixes()), compared_client_(trusted_hops) {
   for (std::size_t i = 0; i < map_.attributes().size(); ++i)
     for (std::size_t j = 0; j < map_.attributes()[i].sources.size(); ++j)
       states_[i][j].is_api_key = carries_api_key(map_.attributes()[i].sources[j]);
@@ -87,7 +87,7 @@ tl::expected<void, std::string> AttributeSources::find(const Attribute& attribut
 
     states[first].has_come = true;
     const bool is_of_other_client =
-        poses && Address::parse(*value) != Address::parse(client_of(question.request).address);
+        poses && Address::parse(*value) != Address::parse(compared_client_.of(question.request).address);
     entry.value = is_of_other_client ? kept_apart(source, *value, states[first].text) : *value;
     entry.is_secret = source.is_secret;
     if (source.fact == RequestFact::client_ip) entry.counted_as = client_of(question.request).counted_as;

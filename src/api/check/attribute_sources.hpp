@@ -77,6 +77,8 @@ class AttributeSources {
 
   AttributeMap map_;
   ClientAddress client_{0};
+  /// To compare a hidden value with. Hiding a key must not change what `client_` tells about the headers.
+  ClientAddress compared_client_{0};
   std::optional<ClientAddress::Client> found_client_;  // of the current request
   OriginalRequest original_;
   std::array<Entry, check_entries_max> entries_;
