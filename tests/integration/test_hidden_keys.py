@@ -159,6 +159,26 @@ class HiddenKeys(ClusterCase):
         decision(node, headers={"X-Forwarded-For": "192.0.2.1"})
         self.assertIn(b"starling_forwarded_ignored_total 1\n", node.get("/metrics").body)
 
+    def test_a_block_of_the_fingerprint_of_an_ipv6_client_warns_that_it_matches_nobody(self):
+        rules = [{"name": "site", "match": {"client_ip": "*"}, "limits": [{"requests": 3, "per": "366d"}]}]
+        settings = {"attributes": "client_ip", "secret_keys": "client_ip", "trusted_hops": "1"}
+        node = self.node(1, config=self.rules(json.dumps({"rules": rules})), **settings).wait_ready()
+        for address, blocked, applies in (
+            ("2001:db8::1", "2001:db8::/64", False),
+            ("2001:db8:0:1::1", "2001:db8:0:1::1", True),
+            ("192.0.2.1", "192.0.2.1", True),
+        ):
+            headers = {"X-Forwarded-For": address}
+            decision(node, headers=headers)
+            fingerprint = self.starling("fingerprint", blocked).stdout.strip()
+            done = self.starling("block", "add", f"client_ip={fingerprint}", "--server", node.address)
+            self.assertEqual("matches nobody" not in done.stdout + done.stderr, applies)
+            self.assertEqual(decision(node, headers=headers)[2] == "blocked", applies)
+
+        never_seen = self.starling("fingerprint", "192.0.2.2").stdout.strip()
+        done = self.starling("block", "add", f"client_ip={never_seen}", "--server", node.address)
+        self.assertNotIn("matches nobody", done.stdout + done.stderr)
+
     def test_the_case_of_a_header_in_the_settings_changes_no_count(self):
         for header, status in (("X-Origin", 200), ("x-origin", 429)):
             node = self.start(f"principal={header}|@client_ip", secret_keys="principal", state_dir=str(self.directory))

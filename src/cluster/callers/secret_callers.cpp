@@ -250,6 +250,19 @@ bool SecretCallers::names_network(std::string_view text) const {
          limiter_.callers().clues().find(question(Topic::network, fingerprint->value)) != nullptr;
 }
 
+bool SecretCallers::names_several_values(std::string_view key, std::string_view text) const {
+  const auto fingerprint = Fingerprint::parse(text);
+  const ClueBook& clues = limiter_.callers().clues();
+  if (!fingerprint || clues.find(question(Topic::value, fingerprint->value)) != nullptr) return false;
+
+  Entry entry{.key = key, .value = text};
+  entry.counted_as = text;
+  entry.is_stand_in = true;
+  for (std::uint32_t rule = 0; rule < limiter_.rules().rules.size(); ++rule)
+    if (clues.find(limiter_.callers().question_of(rule, {std::span(&entry, 1)})) != nullptr) return true;
+  return false;
+}
+
 const Rule* SecretCallers::rule_named(std::string_view name) const {
   const auto index = limiter_.find_rule(name);
   return index ? &limiter_.rules().rules[*index] : nullptr;

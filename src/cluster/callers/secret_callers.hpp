@@ -84,6 +84,9 @@ class SecretCallers {
   bool is_secret_principal(std::string_view rule, std::string_view value) const;
   /// True if `text` is the fingerprint of a network that a rule with `by_network` has counted.
   bool names_network(std::string_view text) const;
+  /// True if a rule has counted a caller with the fingerprint `text` under `key` alone, and no single value
+  /// is known to have it. Under a key for addresses, that is the network of a client, such as its /64.
+  bool names_several_values(std::string_view key, std::string_view text) const;
   /// The rule with this present or first name; null if there is none.
   const Rule* rule_named(std::string_view name) const;
 

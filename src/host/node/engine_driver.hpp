@@ -169,7 +169,7 @@ class EngineDriver final : private Effects,
     return resolve_given(*engine_, domain, given, only_rule);
   }
   std::string warning_about(const RuntimeOverride& what) const {
-    return admit_secrets(*engine_, what).value_or("");
+    return warning_about_secrets(*engine_, what);
   }
   /// True if a fingerprint is shown instead of the value.
   bool hides(const Entry& entry) const { return engine_->secrets().keys().hides(entry); }

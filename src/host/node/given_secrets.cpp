@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "base/address_keys.hpp"
 #include "base/shown_text.hpp"
 #include "engine/secret_overrides.hpp"
 #include "io/loop.hpp"
@@ -21,8 +22,8 @@ tl::expected<std::span<const Entry>, std::string> resolve_given(Engine& engine, 
   if (!resolved.rule.empty() && engine.secrets().names_network(resolved.unknown->value))
     return tl::unexpected(fmt::format(
         "{}: expected a caller that the cluster has counted under rule {}, found the fingerprint of a "
-        "network; "
-        "also give the other keys that its rule with `by_network` matches, or give the network itself",
+        "network; also give the other keys that its rule with `by_network` matches, or give the network "
+        "itself",
         shown(resolved.unknown->key), in_quotes(resolved.rule)));
   return tl::unexpected(fmt::format(
       "{}: expected the fingerprint of a caller that the cluster has counted under {}, found {}; give the "
@@ -63,6 +64,15 @@ tl::expected<std::string, std::string> admit_secrets(const Engine& engine, const
         "fingerprints; that node shows and saves the secret",
         shown(older->name));
   return {};
+}
+
+std::string warning_about_secrets(const Engine& engine, const RuntimeOverride& what) {
+  // This is no refusal, because a flood can displace the clue of a single address.
+  for (const Matcher& matcher : what.match)
+    if (is_usual_address_key(matcher.key) && engine.secrets().names_several_values(matcher.key, matcher.text))
+      return "this seems to be the fingerprint of a client's network, such as its IPv6 /64, which matches "
+             "nobody; give the network itself";
+  return admit_secrets(engine, what).value_or("");
 }
 
 }  // namespace starling

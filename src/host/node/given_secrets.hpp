@@ -19,4 +19,8 @@ tl::expected<std::span<const Entry>, std::string> resolve_given(Engine& engine, 
 /// in full or an older node would not get the override, else empty.
 tl::expected<std::string, std::string> admit_secrets(const Engine& engine, const RuntimeOverride& what);
 
+/// The warning of `admit_secrets`, or one about a fingerprint that matches nobody. It reads all rules, so it
+/// is for single changes.
+std::string warning_about_secrets(const Engine& engine, const RuntimeOverride& what);
+
 }  // namespace starling
