@@ -54,6 +54,13 @@ bool names_target(std::string_view key) {
          key == "model";
 }
 
+/// The first entry with this key in any descriptor, or null.
+const Entry* find_in(const Request& request, std::string_view key) {
+  for (const Descriptor& descriptor : request.descriptors)
+    if (const Entry* entry = find_entry(descriptor, key)) return entry;
+  return nullptr;
+}
+
 bool has_own_trial(const Rule& rule, const OverrideTable& table) {
   const OverrideEntry* own =
       table.in_force(table.place({.kind = RuntimeOverride::Kind::learning, .rule = rule.counted_name()}));
@@ -76,8 +83,10 @@ void RuleWatch::on_rules(const RuleSet& rules, Instant now) {
     }
     Watched& watched = *watched_[i];
     watched.is_shared = !tells_callers_apart(rule);
-    watched.counts_senders = false;
-    for_each_caller_key(rule, [&](std::string_view key) { watched.counts_senders |= !names_target(key); });
+    watched.sender_keys.clear();
+    for_each_caller_key(rule, [&](std::string_view key) {
+      if (!names_target(key)) watched.sender_keys.emplace_back(key);
+    });
     if (std::exchange(watched.by, rule.by) == rule.by) continue;
     watched.absent_keys = rule.by.value_or(std::vector<std::string>());
     watched.keyless_checks = 0;
@@ -115,33 +124,28 @@ void RuleWatch::on_decision(const Request& request, const CountedDecision& decis
   }
 }
 
-std::uint64_t RuleWatch::caller_of(const Request& request, const CountedDecision& decision) const {
-  // The key of the new rule names a caller in the same way on all routes, also where that rule does not
-  // apply.
-  for (const Descriptor& descriptor : request.descriptors)
-    if (const Entry* entry = find_entry(descriptor, new_rules_key_))
-      return absl::HashOf(counted_value(entry));
+std::uint64_t RuleWatch::other_name_of(const Request& request, const CountedDecision& decision) const {
+  for (const LimitStatus& limit : decision.limits) {
+    if (limit.rule_index >= watched_.size() || limit.unlimited) continue;
+    const std::vector<std::string>& keys = watched_[limit.rule_index]->sender_keys;
+    if (keys.empty() || std::ranges::count(keys, new_rules_key_) > 0) continue;
 
-  for (std::size_t i = 0; i < decision.limits.size(); ++i) {
-    const LimitStatus& limit = decision.limits[i];
-    if (limit.rule_index < watched_.size() && !limit.unlimited && watched_[limit.rule_index]->counts_senders)
-      return decision.counters[i].key.value;
+    // By the values and not by the counter, so that a caller has one name on all routes.
+    std::uint64_t name = 0;
+    for (const std::string& key : keys) name = absl::HashOf(name, counted_value(find_in(request, key)));
+    return name;
   }
 
-  // No rule tells callers apart, so the values of the check must.
+  // No rule tells callers apart, so the values of the check must. But one scanner can vary all except its
+  // address, and must not outnumber the senders whom a new rule denies.
+  const auto names_caller = [&](std::string_view key) {
+    return new_rules_key_.empty() ? key != "path" : is_usual_address_key(key);
+  };
+  std::uint64_t name = 0;
   for (const Descriptor& descriptor : request.descriptors)
     for (const Entry& entry : descriptor.entries)
-      if (is_usual_address_key(entry.key)) return absl::HashOf(counted_value(&entry));
-
-  // Other values may be those that one scanner varies. They must not outnumber the senders whom a new rule
-  // denies.
-  if (!new_rules_key_.empty()) return absl::HashOf(std::string_view());
-
-  std::uint64_t hash = 0;
-  for (const Descriptor& descriptor : request.descriptors)
-    for (const Entry& entry : descriptor.entries)
-      if (entry.key != "path") hash = absl::HashOf(hash, entry.value);
-  return hash;
+      if (names_caller(entry.key)) name = absl::HashOf(name, counted_value(&entry));
+  return name;
 }
 
 void RuleWatch::sample_any_caller(const Request& request, const CountedDecision& decision) {
@@ -149,8 +153,15 @@ void RuleWatch::sample_any_caller(const Request& request, const CountedDecision&
     return !limit.allowed && limit.enforced && limit.rule_index < watched_.size() &&
            watched_[limit.rule_index]->is_new;
   });
-  all_callers_.add(caller_of(request, decision),
-                   is_denied ? CallerSample::Outcome::denied : CallerSample::Outcome::allowed);
+  const auto outcome = is_denied ? CallerSample::Outcome::denied : CallerSample::Outcome::allowed;
+
+  // The key of the new rule names a caller in the same way on all routes, also where that rule does not
+  // apply.
+  const Entry* sender = find_in(request, new_rules_key_);
+  all_callers_.add(sender != nullptr ? absl::HashOf(counted_value(sender)) : other_name_of(request, decision),
+                   outcome);
+  // A denied user also fetches images without that key. Those checks are not of a caller who is served.
+  if (sender != nullptr && is_denied) all_callers_.worsen(other_name_of(request, decision), outcome);
 }
 
 void RuleWatch::find_new_rules(const RuleSet& rules, Instant now) {
@@ -161,9 +172,7 @@ void RuleWatch::find_new_rules(const RuleSet& rules, Instant now) {
     watched.is_new = now < watched.suspect_until && !watched.is_edited;
     if (!watched.is_new) continue;
     hash += absl::HashOf(watched.name);
-    for_each_caller_key(rules.rules[i], [&](std::string_view key) {
-      if (new_rules_key_.empty() && !names_target(key)) new_rules_key_ = key;
-    });
+    if (new_rules_key_.empty() && !watched.sender_keys.empty()) new_rules_key_ = watched.sender_keys.front();
   }
   if (std::exchange(new_rules_hash_, hash) != hash) all_callers_ = {};
 }

@@ -31,8 +31,8 @@ class RuleWatch {
  private:
   struct Watched {
     std::vector<std::string> absent_keys;
+    std::vector<std::string> sender_keys;  // of its callers, without hosts, paths and the like
     bool is_shared = false;
-    bool counts_senders = false;  // and not only hosts, paths and the like
     bool is_edited = false;
     bool is_new = false;  // and not edited since
     CallerSample sample;
@@ -50,8 +50,8 @@ class RuleWatch {
     bool is_enforced_twice = false;  // by the file, and by an override that is still there
   };
 
-  /// A hash of the caller, for `all_callers_`.
-  std::uint64_t caller_of(const Request& request, const CountedDecision& decision) const;
+  /// A hash of the caller for `all_callers_` that does not depend on the key of the new rules.
+  std::uint64_t other_name_of(const Request& request, const CountedDecision& decision) const;
   void sample_any_caller(const Request& request, const CountedDecision& decision);
   /// Begins `all_callers_` anew if the set of new rules has changed.
   void find_new_rules(const RuleSet& rules, Instant now);

@@ -312,6 +312,33 @@ struct SituatedNode : Net {
   }
 };
 
+/// A node whose checks have other keys than those of `Visitors`.
+struct AskedNode : SituatedNode {
+  void ask(const std::vector<std::pair<std::string, std::string>>& values) {
+    std::vector<Entry> entries;
+    entries.reserve(values.size());
+    for (const auto& [key, value] : values) entries.push_back({.key = key, .value = value});
+    const Descriptor caller{.entries = entries};
+    const Request request{.descriptors = std::span(&caller, 1)};
+    const CountedDecision decision = engine.decide(request, now, wall());
+    watch.on_decision(request, decision);
+    ++(decision.allowed ? totals.allowed : totals.denied);
+  }
+
+  /// Loads the rules, and calls `send_checks` once a second.
+  template <class SendChecks>
+  int faulty_s_of(int minutes, const std::string& rules, const SendChecks& send_checks) {
+    engine.replace_rules(parse_config(fmt::format("rules: [{}]", rules), "f").value().rules);
+    watch.on_rules(engine.rules(), now);
+    int faulty_s = 0;
+    for (int second = 0; second < minutes * 60; ++second) {
+      send_checks();
+      faulty_s += worst_level(live_a_second({})) == "harm" ? 1 : 0;
+    }
+    return faulty_s;
+  }
+};
+
 TEST_SUITE("health.situations") {
   TEST_CASE("a block of everybody stays a fault beyond the history, until callers pass again") {
     SituatedNode node;
@@ -376,61 +403,80 @@ TEST_SUITE("health.situations") {
 
   TEST_CASE(
       "hosts are the callers where checks name no other, so a fall is not blamed on a rule for logins") {
-    SituatedNode node;
-    const auto ask = [&](std::uint64_t tenant, std::string_view path) {
-      const std::string host = fmt::format("shop{}", tenant);
-      const std::array entries{Entry{"host", host}, Entry{"path", path}};
-      const Descriptor caller{.entries = entries};
-      const Request request{.descriptors = std::span(&caller, 1)};
-      const CountedDecision decision = node.engine.decide(request, node.now, node.wall());
-      node.watch.on_decision(request, decision);
-      ++(decision.allowed ? node.totals.allowed : node.totals.denied);
-    };
-    const auto live = [&](int minutes, int visits_per_s, const std::string& rules) {
-      node.engine.replace_rules(parse_config(fmt::format("rules: [{}]", rules), "f").value().rules);
-      node.watch.on_rules(node.engine.rules(), node.now);
-      for (int second = 0; second < minutes * 60; ++second) {
-        for (int visit = 0; visit < visits_per_s; ++visit) ask(10 + node.random.below(300), "/");
-        ask(node.random.below(4), "/login");
-        CHECK(worst_level(node.live_a_second({})) != "harm");
-      }
+    AskedNode node;
+    const auto visits = [&](int count) {
+      return [&node, count] {
+        for (int visit = 0; visit < count; ++visit)
+          node.ask({{"host", fmt::format("shop{}", 10 + node.random.below(300))}, {"path", "/"}});
+        node.ask({{"host", fmt::format("shop{}", node.random.below(4))}, {"path", "/login"}});
+      };
     };
     const std::string site = "{name: site, match: {host: '*'}, limits: [{requests: 9999, per: 1m}]}";
     const std::string both =
         site + ", {name: x, match: {host: '*', path: /login}, limits: [{requests: 5, per: 1h}]}";
-    live(10, 15, site);
-    live(3, 15, both);
-    live(3, 3, both);
+    CHECK(node.faulty_s_of(10, site, visits(15)) == 0);
+    CHECK(node.faulty_s_of(3, both, visits(15)) == 0);
+    CHECK(node.faulty_s_of(3, both, visits(3)) == 0);
     CHECK(node.status.service.value_or(Service{}).has_fallen);
     CHECK(node.status.effects.at(0).harm == RuleEffect::Harm::new_rule_denies);
   }
 
   TEST_CASE("visitors without the key of a new rule are told apart by their addresses") {
-    SituatedNode node;
-    const auto ask = [&](std::span<const Entry> entries) {
-      const Descriptor caller{.entries = entries};
-      const Request request{.descriptors = std::span(&caller, 1)};
-      const CountedDecision decision = node.engine.decide(request, node.now, node.wall());
-      node.watch.on_decision(request, decision);
-      ++(decision.allowed ? node.totals.allowed : node.totals.denied);
-    };
-    const auto live = [&](int minutes, int visits_per_s, const std::string& rules) {
-      node.engine.replace_rules(parse_config(fmt::format("rules: [{}]", rules), "f").value().rules);
-      node.watch.on_rules(node.engine.rules(), node.now);
-      for (int second = 0; second < minutes * 60; ++second) {
-        for (int visit = 0; visit < visits_per_s; ++visit)
-          ask(std::array{Entry{"client_ip", fmt::format("192.0.2.{}", node.random.below(250))}});
-        ask(std::array{Entry{"user", fmt::format("guesser{}", node.random.below(4))}});
-        CHECK(worst_level(node.live_a_second({})) != "harm");
-      }
+    AskedNode node;
+    const auto visits = [&](int count) {
+      return [&node, count] {
+        for (int visit = 0; visit < count; ++visit)
+          node.ask({{"client_ip", fmt::format("192.0.2.{}", node.random.below(250))}});
+        // A few accounts are guessed from many addresses.
+        for (int guess = 0; guess < 2; ++guess)
+          node.ask(
+              {{"user", fmt::format("guessed{}", node.random.below(4))},
+               {"client_ip", fmt::format("10.0.{}.{}", node.random.below(250), node.random.below(250))}});
+      };
     };
     const std::string cap = "{name: cap, match: {}, limits: [{requests: 9999, per: 1m}]}";
     const std::string both = cap + ", {name: x, match: {user: '*'}, limits: [{requests: 5, per: 1h}]}";
-    live(10, 15, cap);
-    live(3, 15, both);
-    live(3, 3, both);
+    CHECK(node.faulty_s_of(10, cap, visits(15)) == 0);
+    CHECK(node.faulty_s_of(3, both, visits(15)) == 0);
+    CHECK(node.faulty_s_of(3, both, visits(3)) == 0);
     CHECK(node.status.service.value_or(Service{}).has_fallen);
     CHECK(node.status.effects.at(0).harm == RuleEffect::Harm::new_rule_denies);
+  }
+
+  TEST_CASE(
+      "a wrong new rule is blamed although its users share an address, or also send checks without its key") {
+    std::string old_rules = "{name: cap, match: {}, limits: [{requests: 9999, per: 1m}]}";
+    std::string match = "{user: '*'}";
+    bool is_address_shared = false;
+    SUBCASE("no rule counts addresses") {}
+    SUBCASE("each route has a rule for addresses") {
+      old_rules =
+          "{name: images, match: {client_ip: '*', path: /logo}, limits: [{requests: 9999, per: 1m}]}, "
+          "{name: users, match: {user: '*'}, limits: [{requests: 9999, per: 1m}]}, "
+          "{name: api, match: {client_ip: '*', path: /api}, limits: [{requests: 9999, per: 1m}]}";
+    }
+    SUBCASE("the rule is shared, and so is the address") {
+      match = "{path: /api}";
+      is_address_shared = true;
+    }
+
+    AskedNode node;
+    const auto visits = [&](int count) {
+      return [&, count] {
+        node.ask({{"client_ip", "198.51.100.1"}, {"path", "/logo"}});  // a monitor
+        for (int visit = 0; visit < count; ++visit) {
+          const auto user = node.random.below(10);
+          const std::string address = fmt::format("192.0.2.{}", is_address_shared ? 0 : user);
+          if (!is_address_shared) node.ask({{"client_ip", address}, {"path", "/logo"}});
+          node.ask({{"user", fmt::format("user{}", user)}, {"client_ip", address}, {"path", "/api"}});
+        }
+      };
+    };
+    CHECK(node.faulty_s_of(10, old_rules, visits(20)) == 0);
+    const std::string both =
+        old_rules + ", {name: x, match: " + match + ", limits: [{requests: 5, per: 1h}]}";
+    CHECK(node.faulty_s_of(4, both, visits(2)) > 120);
+    CHECK(node.status.effects.back().harm == RuleEffect::Harm::new_rule_denies_most);
   }
 
   TEST_CASE("one scanner of many paths and hosts does not outnumber the users whom a new rule denies") {
