@@ -12,6 +12,7 @@
 #include "base/endpoint.hpp"
 #include "health/logs/override_texts.hpp"
 #include "metrics/page.hpp"
+#include "rules/caller_networks.hpp"
 #include "rules/matching.hpp"
 
 namespace starling {
@@ -33,12 +34,18 @@ std::size_t count_about(EngineDriver& node, std::string_view domain, std::span<c
   return static_cast<std::size_t>(count(about));
 }
 
+/// True if a rule counts the parts of this network apart. One of its addresses then cannot stand for it.
+bool has_several_callers(std::string_view network, const RuleSet& rules, std::string_view rule_name) {
+  const auto rule = std::ranges::find(rules.rules, rule_name, &Rule::name);
+  if (rule == rules.rules.end() || !rule->by_network) return false;
+
+  const std::string_view first = network.substr(0, network.find('/'));
+  return counted_network(*rule->by_network, network) != counted_network(*rule->by_network, first);
+}
+
 /// Some addresses of a network. Its first may be exempt, or outside the networks that a rule matches.
 std::vector<std::string> addresses_in(const Network& network, std::string_view key, const RuleSet& rules) {
-  Address last = network.address();
-  for (std::size_t bit = network.bits(); bit < Network::bits_max; ++bit)
-    last.bytes.at(bit / 8) |= static_cast<std::uint8_t>(0x80U >> bit % 8);
-  std::vector<std::string> addresses{network.address().to_string(), last.to_string()};
+  std::vector<std::string> addresses{network.address().to_string(), network.last_address().to_string()};
 
   for (const Rule& rule : rules.rules) {
     const auto matcher = std::ranges::find(rule.match, key, &Matcher::key);
@@ -93,11 +100,11 @@ void NodeService::give_addresses_to_networks(std::string_view domain, std::span<
 
     const Entry given = entry;
     Entry best = given;
-    std::size_t limits_most = network_limits_of(domain, caller, only_rule);
+    std::size_t limits_most = network_limits_of(domain, caller, only_rule, given.value);
     for (std::string& address : addresses_in(*network, entry.key, *node_.rules())) {
       entry.counted_as = given.value;
       entry.value = addresses_.emplace_back(std::move(address));
-      const std::size_t limits_count = network_limits_of(domain, caller, only_rule);
+      const std::size_t limits_count = network_limits_of(domain, caller, only_rule, given.value);
       if (limits_count > limits_most) best = entry;
       limits_most = std::max(limits_most, limits_count);
     }
@@ -106,10 +113,12 @@ void NodeService::give_addresses_to_networks(std::string_view domain, std::span<
 }
 
 std::size_t NodeService::network_limits_of(std::string_view domain, std::span<const Entry> caller,
-                                           std::string_view only_rule) {
+                                           std::string_view only_rule, std::string_view network) {
+  const auto rules = node_.rules();
   return count_about(node_, domain, caller, only_rule, [&](const Request& about) {
     return std::ranges::count_if(node_.limits(about), [&](const LimitView& view) {
-      return view.is_by_network && view.kind != LimitKind::unlimited && is_meant(view.rule, only_rule);
+      return view.is_by_network && view.kind != LimitKind::unlimited && is_meant(view.rule, only_rule) &&
+             !has_several_callers(network, *rules, view.rule);
     });
   });
 }

@@ -182,7 +182,7 @@ class NodeService final : public CheckService, public admin::AdminService {
   void give_addresses_to_networks(std::string_view domain, std::span<Entry> caller,
                                   std::string_view only_rule);
   std::size_t network_limits_of(std::string_view domain, std::span<const Entry> caller,
-                                std::string_view only_rule);
+                                std::string_view only_rule, std::string_view network);
 
   EngineDriver& node_;
   check::CallerSpelling spelling_;

@@ -198,7 +198,8 @@ class Commands(Case):
     def test_usage_knows_the_limit_of_a_network_beside_exempt_addresses(self):
         rules = strict_rules.replace(f"{limit}, per: {window}", f"{limit}, per: year")
         self.start(rules, 2)
-        self.do("override set --rule network client_ip=198.51.100.7 --unlimited")
+        for part in ("198.51.100.7", "203.0.113.0/29"):
+            self.do(f"override set --rule network client_ip={part} --unlimited")
         for address in ("203.0.113.9", "198.51.100.9"):
             self.nodes[0].check(client_ip=address)
 
@@ -207,6 +208,18 @@ class Commands(Case):
             return [row["limit"] for row in json.loads(listed or "{}").get("rows", [])]
 
         wait_equal("the limits on the node that had no check", limits, [limit, limit])
+
+        self.do("override set --rule network client_ip=198.51.100.0/24 --unlimited")
+        wait_equal("no limit for a network that is exempt", lambda: set(limits()), {limit, None})
+
+    def test_a_name_that_is_wider_than_the_networks_of_a_rule_lifts_no_ban(self):
+        rule = {"name": "network", "by": ["client_ip"], "by_network": {"ipv4": 24}, "ban": "2h"}
+        rule["match"] = {"client_ip": ["198.51.0.0/24", "198.51.100.0/24"]}
+        self.start(json.dumps({"rules": [rule | {"limits": [{"requests": 2, "per": window}]}]}), 1)
+        for address in ("198.51.0.7", "198.51.100.7"):
+            self.assertEqual(self.passing(address, count=4), 2)
+            self.assertIn("has not banned", self.do("ban lift --rule network client_ip=198.51.0.0/16", 1))
+            self.assertEqual(self.passing(address, count=1), 0)
 
     def test_a_rule_for_all_of_ipv6_may_stay_unused(self):
         rules = [

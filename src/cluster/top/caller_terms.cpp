@@ -1,6 +1,8 @@
 #include "top/caller_terms.hpp"
 
 #include <algorithm>
+#include <forward_list>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -21,6 +23,15 @@ bool replace_networks(std::vector<Entry>& entries) {
     has_network = true;
   }
   return has_network;
+}
+
+/// The same entries, in which each network has its last address as the value. `texts` keeps those values.
+std::vector<Entry> with_last_addresses(std::span<const Entry> given, std::forward_list<std::string>& texts) {
+  std::vector<Entry> entries(given.begin(), given.end());
+  for (Entry& entry : entries)
+    if (const auto network = Network::parse(entry.counted_as))
+      entry.value = texts.emplace_front(network->last_address().to_string());
+  return entries;
 }
 
 }  // namespace
@@ -63,8 +74,14 @@ std::optional<CallerTerms::Found> CallerTerms::find(std::uint32_t rule,
   }
   Found found{index.terms(rule, caller)};
   if (overrides == nullptr) return found;
+
   // Exempt addresses count nothing, so the count of a network is that of its other addresses.
-  if (own.by_network && has_network && found.terms.unlimited) found.terms = index.usual_terms(rule);
+  std::forward_list<std::string> texts;
+  if (own.by_network && has_network && found.terms.unlimited) {
+    entries = with_last_addresses(caller.entries, texts);
+    caller.entries = entries;
+    found.terms = index.terms(rule, caller);
+  }
   if (found.terms.source == LimitSource::live) found.in_file = index.file_limits(rule, caller);
   found.is_certain = !is_cut_principal(*principal) && !(has_network && overrides->has_addresses()) &&
                      !overrides->has_mixed_keys() &&
