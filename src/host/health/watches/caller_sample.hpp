@@ -42,15 +42,6 @@ class CallerSample {
     slot = std::max(slot, (static_cast<std::uint32_t>(caller_hash >> 32U) & ~outcome_bits) |
                               static_cast<std::uint32_t>(outcome));
   }
-  /// For a second name of a caller that was just added. If the sample has that name, it gets this outcome
-  /// too.
-  void worsen(std::uint64_t caller_hash, Outcome outcome) {
-    const std::uint32_t name = static_cast<std::uint32_t>(caller_hash >> 32U) & ~outcome_bits;
-    for (Minute& minute : minutes_)
-      if (std::uint32_t& slot = minute.slots.at(caller_hash % slots_count);
-          slot != 0 && (slot & ~outcome_bits) == name)
-        slot = std::max(slot, name | static_cast<std::uint32_t>(outcome));
-  }
   void on_minute() {
     std::shift_right(minutes_.begin(), minutes_.end(), 1);
     minutes_.front() = {};

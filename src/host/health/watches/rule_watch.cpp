@@ -54,10 +54,11 @@ bool names_target(std::string_view key) {
          key == "model";
 }
 
-/// The first entry with this key in any descriptor, or null.
-const Entry* find_in(const Request& request, std::string_view key) {
+/// The client's address, or null.
+const Entry* address_in(const Request& request) {
   for (const Descriptor& descriptor : request.descriptors)
-    if (const Entry* entry = find_entry(descriptor, key)) return entry;
+    for (const Entry& entry : descriptor.entries)
+      if (is_usual_address_key(entry.key)) return &entry;
   return nullptr;
 }
 
@@ -83,10 +84,8 @@ void RuleWatch::on_rules(const RuleSet& rules, Instant now) {
     }
     Watched& watched = *watched_[i];
     watched.is_shared = !tells_callers_apart(rule);
-    watched.sender_keys.clear();
-    for_each_caller_key(rule, [&](std::string_view key) {
-      if (!names_target(key)) watched.sender_keys.emplace_back(key);
-    });
+    watched.counts_senders = false;
+    for_each_caller_key(rule, [&](std::string_view key) { watched.counts_senders |= !names_target(key); });
     if (std::exchange(watched.by, rule.by) == rule.by) continue;
     watched.absent_keys = rule.by.value_or(std::vector<std::string>());
     watched.keyless_checks = 0;
@@ -124,28 +123,30 @@ void RuleWatch::on_decision(const Request& request, const CountedDecision& decis
   }
 }
 
-std::uint64_t RuleWatch::other_name_of(const Request& request, const CountedDecision& decision) const {
-  for (const LimitStatus& limit : decision.limits) {
-    if (limit.rule_index >= watched_.size() || limit.unlimited) continue;
-    const std::vector<std::string>& keys = watched_[limit.rule_index]->sender_keys;
-    if (keys.empty() || std::ranges::count(keys, new_rules_key_) > 0) continue;
+std::uint64_t RuleWatch::caller_of(const Request& request, const CountedDecision& decision) const {
+  // The key of the new rule names a caller in the same way on all routes, also where that rule does not
+  // apply.
+  for (const Descriptor& descriptor : request.descriptors)
+    if (const Entry* entry = find_entry(descriptor, new_rules_key_))
+      return absl::HashOf(counted_value(entry));
 
-    // By the values and not by the counter, so that a caller has one name on all routes.
-    std::uint64_t name = 0;
-    for (const std::string& key : keys) name = absl::HashOf(name, counted_value(find_in(request, key)));
-    return name;
+  for (std::size_t i = 0; i < decision.limits.size(); ++i) {
+    const LimitStatus& limit = decision.limits[i];
+    if (limit.rule_index < watched_.size() && !limit.unlimited && watched_[limit.rule_index]->counts_senders)
+      return decision.counters[i].key.value;
   }
 
-  // No rule tells callers apart, so the values of the check must. But one scanner can vary all except its
-  // address, and must not outnumber the senders whom a new rule denies.
+  // No rule tells callers apart, so the values of the check must. One scanner can vary all except its
+  // address, and must not outnumber the senders whom a new rule denies. Under other new rules, hosts can be
+  // the tenants.
   const auto names_caller = [&](std::string_view key) {
-    return new_rules_key_.empty() ? key != "path" : is_usual_address_key(key);
+    return new_rules_key_.empty() ? key == "host" || !names_target(key) : is_usual_address_key(key);
   };
-  std::uint64_t name = 0;
+  std::uint64_t hash = 0;
   for (const Descriptor& descriptor : request.descriptors)
     for (const Entry& entry : descriptor.entries)
-      if (names_caller(entry.key)) name = absl::HashOf(name, counted_value(&entry));
-  return name;
+      if (names_caller(entry.key)) hash = absl::HashOf(hash, counted_value(&entry));
+  return hash;
 }
 
 void RuleWatch::sample_any_caller(const Request& request, const CountedDecision& decision) {
@@ -154,14 +155,17 @@ void RuleWatch::sample_any_caller(const Request& request, const CountedDecision&
            watched_[limit.rule_index]->is_new;
   });
   const auto outcome = is_denied ? CallerSample::Outcome::denied : CallerSample::Outcome::allowed;
+  all_callers_.add(caller_of(request, decision), outcome);
+  if (const Entry* address = address_in(request))
+    all_addresses_.add(absl::HashOf(counted_value(address)), outcome);
+}
 
-  // The key of the new rule names a caller in the same way on all routes, also where that rule does not
-  // apply.
-  const Entry* sender = find_in(request, new_rules_key_);
-  all_callers_.add(sender != nullptr ? absl::HashOf(counted_value(sender)) : other_name_of(request, decision),
-                   outcome);
-  // A denied user also fetches images without that key. Those checks are not of a caller who is served.
-  if (sender != nullptr && is_denied) all_callers_.worsen(other_name_of(request, decision), outcome);
+bool RuleWatch::are_most_denied() const {
+  const CallerSample::Sums callers = all_callers_.sums();
+  const CallerSample::Sums addresses = all_addresses_.sums();
+  // A few addresses may be those of proxies.
+  return callers.part(callers.denied_callers) > 0.5 ||
+         (addresses.denied_callers >= many_min && addresses.part(addresses.denied_callers) > 0.5);
 }
 
 void RuleWatch::find_new_rules(const RuleSet& rules, Instant now) {
@@ -172,9 +176,11 @@ void RuleWatch::find_new_rules(const RuleSet& rules, Instant now) {
     watched.is_new = now < watched.suspect_until && !watched.is_edited;
     if (!watched.is_new) continue;
     hash += absl::HashOf(watched.name);
-    if (new_rules_key_.empty() && !watched.sender_keys.empty()) new_rules_key_ = watched.sender_keys.front();
+    for_each_caller_key(rules.rules[i], [&](std::string_view key) {
+      if (new_rules_key_.empty() && !names_target(key)) new_rules_key_ = key;
+    });
   }
-  if (std::exchange(new_rules_hash_, hash) != hash) all_callers_ = {};
+  if (std::exchange(new_rules_hash_, hash) != hash) all_callers_ = all_addresses_ = {};
 }
 
 void RuleWatch::look_for_keys(Watched& watched, const Request& request, const LimitStatus& limit) {
@@ -243,8 +249,9 @@ std::vector<RuleEffect> RuleWatch::look(const RuleSet& rules, EngineAdmin& engin
   if (is_new_minute) next_minute_ = now + std::chrono::minutes(1);
   if (is_new_minute) blocked_.on_minute();
   if (is_new_minute) all_callers_.on_minute();
+  if (is_new_minute) all_addresses_.on_minute();
   find_new_rules(rules, now);
-  const CallerSample::Sums all = all_callers_.sums();
+  const bool denies_most = are_most_denied();
   // What was seen before a change must neither hide harm, nor keep the alarm on after a remedy.
   const std::size_t before = std::exchange(blocks_count_, engine.override_table().counts().blocks());
   if (blocks_count_ < before || (blocks_count_ > before && !blocked().denies_all())) blocked_ = {};
@@ -258,8 +265,7 @@ std::vector<RuleEffect> RuleWatch::look(const RuleSet& rules, EngineAdmin& engin
     if (is_new_minute) watched.sample.on_minute();
     RuleEffect effect = effect_of(watched, rule, terms, engine.bans().count_of(i), now);
     effect.position = i;
-    if (effect.harm == Harm::new_rule_denies && all.part(all.denied_callers) > 0.5)
-      effect.harm = Harm::new_rule_denies_most;
+    if (effect.harm == Harm::new_rule_denies && denies_most) effect.harm = Harm::new_rule_denies_most;
     const bool file_learns = rule.learning.value_or(rule.file_learning.value_or(rules.learning));
     watched.is_enforced_twice = terms.enforced_by == EnforcementSource::live && !terms.learning &&
                                 (!file_learns || watched.is_enforced_twice);

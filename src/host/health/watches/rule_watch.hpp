@@ -2,7 +2,8 @@
 /// change. Only such a jump is a fault by itself, because the callers may all be attackers.
 ///
 /// While a rule is new, this also watches all callers of the node. Allowed checks can fall for other reasons,
-/// such as a scale-up, and a rule that denies a few of all callers does not explain that.
+/// such as a scale-up, and a rule that denies a few of all callers does not explain that. A node cannot know
+/// which key names a caller, so it counts them by the keys of its rules, and again by their addresses.
 ///
 /// Like the metrics, it covers the first `RuleTallies::tallies_max` rules.
 #pragma once
@@ -31,8 +32,8 @@ class RuleWatch {
  private:
   struct Watched {
     std::vector<std::string> absent_keys;
-    std::vector<std::string> sender_keys;  // of its callers, without hosts, paths and the like
     bool is_shared = false;
+    bool counts_senders = false;  // and not only hosts, paths and the like
     bool is_edited = false;
     bool is_new = false;  // and not edited since
     CallerSample sample;
@@ -50,10 +51,12 @@ class RuleWatch {
     bool is_enforced_twice = false;  // by the file, and by an override that is still there
   };
 
-  /// A hash of the caller for `all_callers_` that does not depend on the key of the new rules.
-  std::uint64_t other_name_of(const Request& request, const CountedDecision& decision) const;
+  /// A hash of the caller, for `all_callers_`.
+  std::uint64_t caller_of(const Request& request, const CountedDecision& decision) const;
   void sample_any_caller(const Request& request, const CountedDecision& decision);
-  /// Begins `all_callers_` anew if the set of new rules has changed.
+  /// True if new rules deny most callers in either count.
+  bool are_most_denied() const;
+  /// Begins both counts anew if the set of new rules has changed.
   void find_new_rules(const RuleSet& rules, Instant now);
   static void look_for_keys(Watched& watched, const Request& request, const LimitStatus& limit);
   static RuleEffect::Harm judge(Watched& watched, const Rule& rule, const CallerSample::Sums& recent,
@@ -63,6 +66,7 @@ class RuleWatch {
 
   std::vector<std::unique_ptr<Watched>> watched_;  // by position
   CallerSample all_callers_;                       // and whether a new rule has denied them
+  CallerSample all_addresses_;                     // likewise
   std::size_t new_rules_hash_ = 0;                 // of their names; 0: there are none
   std::string new_rules_key_;                      // the first key by which they tell callers apart
   CallerSample blocked_;

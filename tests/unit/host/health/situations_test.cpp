@@ -427,11 +427,9 @@ TEST_SUITE("health.situations") {
       return [&node, count] {
         for (int visit = 0; visit < count; ++visit)
           node.ask({{"client_ip", fmt::format("192.0.2.{}", node.random.below(250))}});
-        // A few accounts are guessed from many addresses.
-        for (int guess = 0; guess < 2; ++guess)
-          node.ask(
-              {{"user", fmt::format("guessed{}", node.random.below(4))},
-               {"client_ip", fmt::format("10.0.{}.{}", node.random.below(250), node.random.below(250))}});
+        const auto guesser = node.random.below(4);
+        node.ask(
+            {{"user", fmt::format("guesser{}", guesser)}, {"client_ip", fmt::format("10.0.0.{}", guesser)}});
       };
     };
     const std::string cap = "{name: cap, match: {}, limits: [{requests: 9999, per: 1m}]}";
@@ -455,6 +453,9 @@ TEST_SUITE("health.situations") {
           "{name: users, match: {user: '*'}, limits: [{requests: 9999, per: 1m}]}, "
           "{name: api, match: {client_ip: '*', path: /api}, limits: [{requests: 9999, per: 1m}]}";
     }
+    SUBCASE("the rule is shared") {
+      match = "{path: /api}";
+    }
     SUBCASE("the rule is shared, and so is the address") {
       match = "{path: /api}";
       is_address_shared = true;
@@ -463,20 +464,39 @@ TEST_SUITE("health.situations") {
     AskedNode node;
     const auto visits = [&](int count) {
       return [&, count] {
-        node.ask({{"client_ip", "198.51.100.1"}, {"path", "/logo"}});  // a monitor
+        for (const char* monitor : {"198.51.100.1", "198.51.100.2", "198.51.100.3", "198.51.100.4"})
+          node.ask({{"client_ip", monitor}, {"path", "/logo"}});
         for (int visit = 0; visit < count; ++visit) {
-          const auto user = node.random.below(10);
+          const auto user = node.random.below(20);
           const std::string address = fmt::format("192.0.2.{}", is_address_shared ? 0 : user);
           if (!is_address_shared) node.ask({{"client_ip", address}, {"path", "/logo"}});
           node.ask({{"user", fmt::format("user{}", user)}, {"client_ip", address}, {"path", "/api"}});
         }
       };
     };
-    CHECK(node.faulty_s_of(10, old_rules, visits(20)) == 0);
+    CHECK(node.faulty_s_of(10, old_rules, visits(40)) == 0);
     const std::string both =
         old_rules + ", {name: x, match: " + match + ", limits: [{requests: 5, per: 1h}]}";
     CHECK(node.faulty_s_of(4, both, visits(2)) > 120);
     CHECK(node.status.effects.back().harm == RuleEffect::Harm::new_rule_denies_most);
+  }
+
+  TEST_CASE("a crawler that a rule counts by its network is one caller") {
+    AskedNode node;
+    const auto visits = [&](int count) {
+      return [&node, count] {
+        node.ask({{"client_ip", fmt::format("198.51.100.{}", node.random.below(250))}});
+        for (int visit = 0; visit < count; ++visit)
+          node.ask({{"user", fmt::format("user{}", node.random.below(20))}});
+      };
+    };
+    const std::string networks =
+        "{name: networks, match: {client_ip: '*'}, by_network: {ipv4: 24}, limits: [{requests: 9999, per: "
+        "1m}]}, "
+        "{name: cap, match: {}, limits: [{requests: 9999, per: 1m}]}";
+    const std::string both = networks + ", {name: x, match: {user: '*'}, limits: [{requests: 5, per: 1h}]}";
+    CHECK(node.faulty_s_of(10, networks, visits(20)) == 0);
+    CHECK(node.faulty_s_of(4, both, visits(2)) > 120);
   }
 
   TEST_CASE("one scanner of many paths and hosts does not outnumber the users whom a new rule denies") {
