@@ -163,14 +163,6 @@ class HiddenKeys(ClusterCase):
         rules = [{"name": "site", "match": {"client_ip": "*"}, "limits": [{"requests": 3, "per": "366d"}]}]
         settings = {"attributes": "client_ip", "secret_keys": "client_ip", "trusted_hops": "1"}
         node = self.node(1, config=self.rules(json.dumps({"rules": rules})), **settings).wait_ready()
-
-        # Some gateways hash addresses.
-        hashed = "9f86d081884c7d659a2feaa0c55ad015"
-        decision(node, f"client_ip={hashed}")
-        fingerprint = self.starling("fingerprint", hashed).stdout.strip()
-        done = self.starling("block", "add", f"client_ip={fingerprint}", "--server", node.address)
-        self.assertNotIn("matches nobody", done.stdout + done.stderr)
-
         for address, blocked, applies in (
             ("2001:db8::1", "2001:db8::/64", False),
             ("2001:db8:0:1::1", "2001:db8:0:1::1", True),

@@ -102,8 +102,6 @@ void SecretCallers::note(std::string_view domain, const Descriptor& descriptor, 
     note_patterns(entry, tag, ends_s);
     if (!entry.is_stand_in && !looks_like_credential(entry.value))
       leave(question(Topic::value, Fingerprint::of(entry.value).value), tag, ends_s, [] { return 0U; });
-    if (!entry.is_stand_in && Network::parse(entry.counted_as))
-      leave(question(Topic::network, 0, entry.key), tag, ends_s, [] { return 0U; });
   }
 }
 
@@ -255,8 +253,7 @@ bool SecretCallers::names_network(std::string_view text) const {
 bool SecretCallers::names_several_values(std::string_view key, std::string_view text) const {
   const auto fingerprint = Fingerprint::parse(text);
   const ClueBook& clues = limiter_.callers().clues();
-  if (!fingerprint || clues.find(question(Topic::network, 0, key)) == nullptr) return false;
-  if (clues.find(question(Topic::value, fingerprint->value)) != nullptr) return false;
+  if (!fingerprint || clues.find(question(Topic::value, fingerprint->value)) != nullptr) return false;
 
   Entry entry{.key = key, .value = text};
   entry.counted_as = text;

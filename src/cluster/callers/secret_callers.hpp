@@ -9,7 +9,6 @@
 /// | the patterns of a key, a fingerprint  | which of them fit the secret (`key_patterns.hpp`)     |
 /// | a key                                 | none: gateways mark values of this key as secret      |
 /// | a fingerprint                         | none: it is a secret, although it looks like none     |
-/// | a key                                 | none: some of its hidden values count as networks     |
 /// | a fingerprint                         | none: it is that of a network                         |
 ///
 /// The third and fourth are for values that come without a mark: from operators, rules files and older nodes.
@@ -85,8 +84,8 @@ class SecretCallers {
   bool is_secret_principal(std::string_view rule, std::string_view value) const;
   /// True if `text` is the fingerprint of a network that a rule with `by_network` has counted.
   bool names_network(std::string_view text) const;
-  /// True if `key` has clients that count as networks, such as a /64, and a rule has counted `text` under
-  /// that key alone, but no single address is known to have this fingerprint.
+  /// True if a rule has counted a caller with the fingerprint `text` under `key` alone, and no single value
+  /// is known to have it. Under a key for addresses, that is the network of a client, such as its /64.
   bool names_several_values(std::string_view key, std::string_view text) const;
   /// The rule with this present or first name; null if there is none.
   const Rule* rule_named(std::string_view name) const;

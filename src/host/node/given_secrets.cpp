@@ -67,11 +67,11 @@ tl::expected<std::string, std::string> admit_secrets(const Engine& engine, const
 }
 
 std::string warning_about_secrets(const Engine& engine, const RuntimeOverride& what) {
-  // This is no refusal, because a flood can displace the clue of a single address.
+  // This is no refusal, because a hashed address has no clue either, and a flood can displace one.
   for (const Matcher& matcher : what.match)
     if (is_usual_address_key(matcher.key) && engine.secrets().names_several_values(matcher.key, matcher.text))
-      return "this seems to be the fingerprint of a client's network, such as its IPv6 /64, which matches "
-             "nobody; give the network itself";
+      return "no single address is known to have this fingerprint; if it is that of an IPv6 client's /64, it "
+             "matches nobody, so give the network itself";
   return admit_secrets(engine, what).value_or("");
 }
 
