@@ -45,7 +45,10 @@ bool has_several_callers(std::string_view network, const RuleSet& rules, std::st
 
 /// Some addresses of a network. Its first may be exempt, or outside the networks that a rule matches.
 std::vector<std::string> addresses_in(const Network& network, std::string_view key, const RuleSet& rules) {
-  std::vector<std::string> addresses{network.address().to_string(), network.last_address().to_string()};
+  Address last = network.address();
+  for (std::size_t bit = network.bits(); bit < Network::bits_max; ++bit)
+    last.bytes.at(bit / 8) |= static_cast<std::uint8_t>(0x80U >> bit % 8);
+  std::vector<std::string> addresses{network.address().to_string(), last.to_string()};
 
   for (const Rule& rule : rules.rules) {
     const auto matcher = std::ranges::find(rule.match, key, &Matcher::key);

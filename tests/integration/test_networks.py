@@ -198,7 +198,7 @@ class Commands(Case):
     def test_usage_knows_the_limit_of_a_network_beside_exempt_addresses(self):
         rules = strict_rules.replace(f"{limit}, per: {window}", f"{limit}, per: year")
         self.start(rules, 2)
-        for part in ("198.51.100.7", "203.0.113.0/29"):
+        for part in ("198.51.100.7", "203.0.113.0/29", "203.0.113.248/29"):
             self.do(f"override set --rule network client_ip={part} --unlimited")
         for address in ("203.0.113.9", "198.51.100.9"):
             self.nodes[0].check(client_ip=address)

@@ -1,8 +1,6 @@
 #include "top/caller_terms.hpp"
 
 #include <algorithm>
-#include <forward_list>
-#include <string>
 #include <utility>
 #include <vector>
 
@@ -25,13 +23,22 @@ bool replace_networks(std::vector<Entry>& entries) {
   return has_network;
 }
 
-/// The same entries, in which each network has its last address as the value. `texts` keeps those values.
-std::vector<Entry> with_last_addresses(std::span<const Entry> given, std::forward_list<std::string>& texts) {
-  std::vector<Entry> entries(given.begin(), given.end());
-  for (Entry& entry : entries)
-    if (const auto network = Network::parse(entry.counted_as))
-      entry.value = texts.emplace_front(network->last_address().to_string());
-  return entries;
+/// The match of the override that has given these terms. Empty if none has.
+std::span<const Matcher> match_of(const Limiter& limiter, const Rule& rule, const Terms& terms) {
+  if (terms.source == LimitSource::rule) return {};
+  return terms.source == LimitSource::live ? limiter.runtime_override(terms.override_index).match
+                                           : rule.overrides[terms.override_index].match;
+}
+
+/// True if `match` fits all addresses of each network that names the caller.
+bool covers_networks(std::span<const Matcher> match, const Descriptor& caller) {
+  const auto covers = [&](const Matcher& matcher) {
+    const auto network = Network::parse(counted_value(find_entry(caller, matcher.key)));
+    return !network || std::ranges::any_of(matcher.alternatives(), [&](const Matcher& choice) {
+      return choice.kind == Matcher::Kind::any || (choice.network && choice.network->contains(*network));
+    });
+  };
+  return !match.empty() && std::ranges::all_of(match, covers);
 }
 
 }  // namespace
@@ -45,10 +52,7 @@ bool CallerTerms::has_hidden_limits() const {
 }
 
 bool CallerTerms::is_personal(const Rule& rule, const Terms& terms) const {
-  if (terms.source == LimitSource::rule) return false;
-  const std::vector<Matcher>& match = terms.source == LimitSource::live
-                                          ? limiter_.runtime_override(terms.override_index).match
-                                          : rule.overrides[terms.override_index].match;
+  const std::span<const Matcher> match = match_of(limiter_, rule, terms);
   bool has_all = !match.empty();
   for_each_caller_key(rule, [&](std::string_view key) {
     const auto matcher = std::ranges::find(match, key, &Matcher::key);
@@ -74,14 +78,10 @@ std::optional<CallerTerms::Found> CallerTerms::find(std::uint32_t rule,
   }
   Found found{index.terms(rule, caller)};
   if (overrides == nullptr) return found;
-
   // Exempt addresses count nothing, so the count of a network is that of its other addresses.
-  std::forward_list<std::string> texts;
-  if (own.by_network && has_network && found.terms.unlimited) {
-    entries = with_last_addresses(caller.entries, texts);
-    caller.entries = entries;
-    found.terms = index.terms(rule, caller);
-  }
+  if (own.by_network && has_network && found.terms.unlimited &&
+      !covers_networks(match_of(limiter_, own, found.terms), caller))
+    found.terms = index.usual_terms(rule);
   if (found.terms.source == LimitSource::live) found.in_file = index.file_limits(rule, caller);
   found.is_certain = !is_cut_principal(*principal) && !(has_network && overrides->has_addresses()) &&
                      !overrides->has_mixed_keys() &&

@@ -64,13 +64,6 @@ Address Network::address() const {
   return address;
 }
 
-Address Network::last_address() const {
-  Address last = address();
-  for (std::size_t bit = bits_; bit < bits_max; ++bit)
-    last.bytes.at(bit / 8) |= static_cast<std::uint8_t>(0x80U >> bit % 8);
-  return last;
-}
-
 std::string Network::to_string() const {
   return fmt::format("{}/{}", address().to_string(), prefix());
 }

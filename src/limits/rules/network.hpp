@@ -43,7 +43,6 @@ class Network {
   int prefix() const { return is_v4() ? bits_ - v4_mapped_bits : bits_; }
   bool is_v4() const { return bits_ >= v4_mapped_bits && high_ == 0 && low_ >> 32 == 0xFFFF; }
   Address address() const;  ///< the first address
-  Address last_address() const;
   /// The first address as a number.
   absl::uint128 number() const { return absl::MakeUint128(high_, low_); }
   std::string to_string() const;
