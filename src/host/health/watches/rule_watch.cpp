@@ -163,9 +163,9 @@ void RuleWatch::sample_any_caller(const Request& request, const CountedDecision&
 bool RuleWatch::are_most_denied() const {
   const CallerSample::Sums callers = all_callers_.sums();
   const CallerSample::Sums addresses = all_addresses_.sums();
-  // A few addresses may be those of proxies.
+  // One or two addresses may be those of proxies.
   return callers.part(callers.denied_callers) > 0.5 ||
-         (addresses.denied_callers >= many_min && addresses.part(addresses.denied_callers) > 0.5);
+         (addresses.denied_callers >= several_min && addresses.part(addresses.denied_callers) > 0.5);
 }
 
 void RuleWatch::find_new_rules(const RuleSet& rules, Instant now) {

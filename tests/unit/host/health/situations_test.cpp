@@ -446,7 +446,11 @@ TEST_SUITE("health.situations") {
     std::string old_rules = "{name: cap, match: {}, limits: [{requests: 9999, per: 1m}]}";
     std::string match = "{user: '*'}";
     bool is_address_shared = false;
+    std::uint64_t users_count = 20;
     SUBCASE("no rule counts addresses") {}
+    SUBCASE("there are only a few users") {
+      users_count = 9;
+    }
     SUBCASE("each route has a rule for addresses") {
       old_rules =
           "{name: images, match: {client_ip: '*', path: /logo}, limits: [{requests: 9999, per: 1m}]}, "
@@ -467,7 +471,7 @@ TEST_SUITE("health.situations") {
         for (const char* monitor : {"198.51.100.1", "198.51.100.2", "198.51.100.3", "198.51.100.4"})
           node.ask({{"client_ip", monitor}, {"path", "/logo"}});
         for (int visit = 0; visit < count; ++visit) {
-          const auto user = node.random.below(20);
+          const auto user = node.random.below(users_count);
           const std::string address = fmt::format("192.0.2.{}", is_address_shared ? 0 : user);
           if (!is_address_shared) node.ask({{"client_ip", address}, {"path", "/logo"}});
           node.ask({{"user", fmt::format("user{}", user)}, {"client_ip", address}, {"path", "/api"}});
