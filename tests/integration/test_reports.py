@@ -4,7 +4,7 @@
 import json
 import struct
 
-from harness import ADMIN_PORT, HTTP_PORT, ClusterCase, Page, long_window, main, request, wait_equal, wait_until
+from harness import ADMIN_PORT, HTTP_PORT, ClusterCase, long_window, main, request, wait_equal, wait_until
 from harness.grpc import GrpcClient, rate_limit_request
 
 kuadrant = "/kuadrant.service.ratelimit.v1.RateLimitService/"
@@ -48,7 +48,7 @@ rules:
         self.assertEqual((above.status, above.headers["X-RateLimit-Remaining"]), (200, "0"))
         self.assertNotIn("Retry-After", above.headers)
         self.report(node, 0)
-        page = Page(request(node.address, ADMIN_PORT, "/metrics").body.decode())
+        page = node.metrics()
         verdicts = {result: page.value("starling_verdicts_total", result=result) for result in ("allowed", "denied", "exceeded")}
         self.assertEqual(verdicts, {"allowed": 0, "denied": 0, "exceeded": 1})
         self.assertEqual({result: page.sum("starling_decisions_total", result=result) for result in verdicts}, verdicts)

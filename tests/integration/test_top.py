@@ -2,6 +2,7 @@
 """`starling top` against real nodes: callers seen only elsewhere by their names, shares, denials, and wrong questions."""
 
 import json
+import re
 import socket
 import subprocess
 
@@ -116,21 +117,25 @@ class Top(ClusterCase):
         self.assertEqual(self.used(first, "-n", "5"), hottest)
 
     def test_the_first_answer_about_a_large_table_has_the_callers(self):
-        """A scan of 360,000 monthly counters takes longer than the command waits for names."""
+        """The scans of these 360,000 monthly counters are slowed, so that they take longer than a command waits for names."""
         limits = "".join(f'  - {{name: r{i}, match: {{user: "*"}}, limits: [{{requests: 100, per: month}}]}}\n' for i in range(12))
         (node,) = self.cluster(1, config=self.rules("rules:\n" + limits), max_counters="1000000", headers="none")
         self.count_users(node, 30_000)
         node.check(user="heavy", hits=90)
 
         self.assertEqual(self.used(node, "-n", "1", "--by", "usage"), {"user=heavy": 90})
-        terminal = Terminal([binary(), "top", "--rule", "r1", *self.server(node)], free_of_settings())
-        self.addCleanup(terminal.close)
+        with node.slowed():
+            terminal = Terminal([binary(), "top", "--rule", "r1", *self.server(node)], free_of_settings())
+            self.addCleanup(terminal.close)
+            wait_until("a wait of half a second, or the list", lambda: re.search(r"counters: (?!0\.[0-4])\d\.\d|PRINCIPAL", terminal.read()))
         self.assertEqual(terminal.wait_exit(), done)
         self.assertIn("user=heavy", terminal.text.rpartition("\x1b[K")[2])
 
-        watcher = Terminal([binary(), "top", "--watch", "--interval", "2", "-n", "3", *self.server(node)], free_of_settings())
+        watcher = Terminal([binary(), "top", "--watch", "--interval", "0.2", "-n", "3", *self.server(node)], free_of_settings())
         self.addCleanup(watcher.close)
-        watcher.wait_for("these callers were chosen")
+        first_list_ends = watcher.wait_for("user=heavy")
+        with node.slowed():
+            watcher.wait_for("these callers were chosen", behind=first_list_ends)
 
     def test_a_watcher_of_a_table_that_is_read_quickly_gets_complete_lists_with_new_callers(self):
         (node,) = self.cluster(1, config=self.rules('rules: [{name: r, match: {user: "*"}, limits: [{requests: 999, per: 300d}]}]'))

@@ -1,6 +1,9 @@
 """A node of `scripts/lib/launch`, with the questions that only tests ask it."""
 
+import contextlib
 import signal
+import threading
+import time
 from urllib.parse import urlencode
 
 import launch.node
@@ -12,6 +15,43 @@ from .exposition import Page
 
 
 class Node(launch.node.Node):
+    def get(self, target, port=None):
+        """An answer from /metrics is never older than this call.
+
+        The node caches that page for a moment. The page counts the turns of the event loop, and each request takes a turn. So a
+        page that differs from the first answer was made after it.
+        """
+        ask = super().get
+        first = ask(target, port)
+        if target != "/metrics" or first.status != 200:
+            return first
+
+        def newer():
+            answer = ask(target, port)
+            return answer.body != first.body and answer
+
+        return wait_until(f"a fresh page of metrics from {self.name}", newer)
+
+    @contextlib.contextmanager
+    def slowed(self):
+        """Meanwhile the node runs for only a thirtieth of the time, so that its long jobs are long on a fast machine too."""
+        has_ended = threading.Event()
+
+        def interrupt():
+            while not has_ended.is_set():
+                self.pause()
+                has_ended.wait(0.03)
+                self.resume()
+                time.sleep(0.001)
+
+        interrupter = threading.Thread(target=interrupt)
+        interrupter.start()
+        try:
+            yield
+        finally:
+            has_ended.set()
+            interrupter.join()
+
     def terminate(self):
         """A graceful stop; returns the exit code."""
         self.signal(signal.SIGTERM)
