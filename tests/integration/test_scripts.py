@@ -15,6 +15,7 @@ import tempfile
 import unittest
 
 from harness import ClusterCase, main, patience, skip
+from harness.skopeo import copy_as_ordinary_user
 
 tree = pathlib.Path(__file__).resolve().parents[2]
 
@@ -163,6 +164,12 @@ class Release(ClusterCase):
             image, = json.load(tar.extractfile("index.json"))["manifests"]
             found = {each["platform"]["architecture"]: blob(blob(each)["config"])["architecture"] for each in blob(image)["manifests"]}
         self.assertEqual(found, {"amd64": "amd64", "arm64": "arm64"})
+
+    def test_an_ordinary_user_can_copy_each_image_with_skopeo(self):
+        self.release("openssl").check_returncode()
+        copied = {path.name: copy_as_ordinary_user(path) for path in (self.directory / "out").glob("*-oci*.tar")}
+        # Each platform has a manifest, a configuration and a layer. An index joins the two.
+        self.assertEqual(copied, {"starling-7.8.9-oci-amd64.tar": 3, "starling-7.8.9-oci-arm64.tar": 3, "starling-7.8.9-oci.tar": 7})
 
     def test_a_library_without_a_known_licence_stops_it(self):
         result = self.release("novelty")

@@ -18,6 +18,7 @@ tree = pathlib.Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(tree / "tests/integration"))
 from harness import ClusterCase, binary, main, patience, request, skip, wait_until
 from harness.container import Container, why_not
+from harness.skopeo import copy_as_ordinary_user
 
 build = pathlib.Path(binary()).resolve().parents[2]
 
@@ -165,6 +166,7 @@ class Package(ClusterCase):
         for kind in ("oci-archive", "docker-archive"):
             said = subprocess.run(["skopeo", "inspect", f"{kind}:{self.image}"], capture_output=True, text=True, check=True).stdout
             self.assertEqual(json.loads(said)["Labels"]["org.opencontainers.image.title"], "starling")
+            self.assertEqual(copy_as_ordinary_user(self.image, kind), 3)  # the manifest, the configuration and the layer
 
 
 if __name__ == "__main__":

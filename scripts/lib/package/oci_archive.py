@@ -147,6 +147,11 @@ def unpack(archive: bytes) -> dict[str, bytes]:
 
 def pack(parts: dict[str, bytes], file: pathlib.Path, when: int) -> None:
     with tarfile.open(file, "w", format=tarfile.USTAR_FORMAT) as tar:
+        # Without these entries, skopeo makes the folders for the user root, which only root can do.
+        for name in ("blobs", "blobs/sha256"):
+            folder = entry(name, 0, when, 0o755)
+            folder.type = tarfile.DIRTYPE
+            tar.addfile(folder)
         for part, content in sorted(parts.items()):
             tar.addfile(entry(part, len(content), when), io.BytesIO(content))
 
