@@ -273,20 +273,24 @@ class Reload(ClusterCase):
     def test_a_large_file_is_read_without_a_request_waiting(self):
         path = self.directory / "rules.yaml"
         node = self.node(1, config=self.one_rule(1000, self.window)).wait_ready()
-        large = self.text(2000) + "".join(
-            rule(1, "1h", f"rule-{number:05}", f"{{path: /some/longer/path/of/an/api/{number:05}}}")
-            for number in range(9500))
-        self.assertGreater(len(large), 1_000_000)
         load = Load(node, clients_count=1, principal="alice")
         wait_until("some answers", lambda: load.answered > 100)
-        (self.directory / ".new").write_text(large, encoding="utf-8")
-        load.forget_slowest()
-        answered = load.answered
-        began = time.monotonic()
-        (self.directory / ".new").rename(path)
-        node.signal(signal.SIGHUP)
-        wait_equal("the reloads", lambda: self.reloads(node), (1, 0))
-        took_s = time.monotonic() - began
+        # A fast machine gets a larger file, so that the reload takes much longer than a wait for a free core.
+        for reloads_count, rules_count in enumerate((9500, 30_000, 95_000), start=1):
+            large = self.text(2000) + "".join(
+                rule(1, "1h", f"rule-{number:05}", f"{{path: /some/longer/path/of/an/api/{number:05}}}")
+                for number in range(rules_count))
+            self.assertGreater(len(large), 1_000_000)
+            (self.directory / ".new").write_text(large, encoding="utf-8")
+            load.forget_slowest()
+            answered = load.answered
+            began = time.monotonic()
+            (self.directory / ".new").rename(path)
+            node.signal(signal.SIGHUP)
+            wait_equal("the reloads", lambda: self.reloads(node), (reloads_count, 0))
+            took_s = time.monotonic() - began
+            if took_s > 0.3:
+                break
         # A loop that parses itself answers nothing meanwhile, so that one request waits as long as all of it takes.
         self.assertGreater(load.answered, answered + 10)
         self.assertLess(load.slowest_s, took_s / 2, f"in a reload of {took_s:.2f} s")

@@ -17,6 +17,7 @@ class Restart(ClusterCase):
 
         watch = CountWatch([first, third], principal="alice")
         self.addCleanup(watch.stop)
+        wait_until("a sample of both nodes", lambda: watch.samples_count >= 2)
         second.kill()
         first.hit(5, principal="alice")  # while it is away
         second.start().wait_ready()
@@ -33,8 +34,9 @@ class Restart(ClusterCase):
         expected = {first.origin(): 15, old_origin: 20, third.origin(): 30, new_origin: 7}
         for node in nodes:
             self.assertEqual(node.components(principal="alice"), expected, node.name)
+        samples_count = watch.samples_count
+        wait_until("another sample of both nodes", lambda: watch.samples_count >= samples_count + 2)
         self.assertEqual(watch.stop(), [])
-        self.assertGreater(watch.samples_count, 0)
         self.wait_together(nodes)
         wait_equal("the origin of n2 on n1",
                    lambda: [peer["origin"] for peer in first.peers() if peer["name"] == "n2" and peer["state"] == "alive"],

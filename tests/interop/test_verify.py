@@ -254,7 +254,14 @@ class Safety(Nginx):
         self.assertEqual(self.overrides(), before)
 
     def test_the_block_ends_after_ctrl_c_and_after_a_kill(self):
-        self.start()
+        self.start_nodes()
+        # Only the flood asks to keep its connections. nginx slows it down, so that it still runs when the signal comes.
+        self.edits = {
+            "upstream backend": "map $http_connection $is_flood { keep-alive 1; }\n"
+            "limit_req_zone $is_flood zone=flood:1m rate=1000r/s;\nupstream backend",
+            "starling_limit principal=$remote_addr;": f"limit_req zone=flood burst=10000; {check}",
+        }
+        self.gateway(self.nodes[0])
         self.set_override("--limit", "70/year")
         for number in (signal.SIGINT, signal.SIGKILL):
             denied = self.nodes[0].status()["decisions"]["denied"]
