@@ -5,7 +5,7 @@
 namespace starling {
 
 Slice SliceRunner::first_slice() {
-  Slice slice(&Loop::now);
+  Slice slice(slice_clock_);
   if (!jobs_.empty()) return slice;  // the share is theirs
 
   // The last job may have ended long ago. Its wait counts only if the loop has mostly worked since.
@@ -25,7 +25,7 @@ bool SliceRunner::add(std::weak_ptr<SlicedJob> job) {
 }
 
 void SliceRunner::on_timer() {
-  Slice slice(&Loop::now);
+  Slice slice(slice_clock_);
   share_.lengthen(slice);
 
   // A job that is done leaves the rest of the slice to the next one.

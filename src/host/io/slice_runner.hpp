@@ -24,8 +24,16 @@ class SliceRunner final : private PreciseTimer::Listener {
  public:
   static constexpr std::size_t jobs_max = 64;
 
+  /// What the length of a slice is measured by. The pauses between slices always follow the loop's clock.
+  struct Clocks {
+    SliceClock slice = &Loop::now;
+    CpuClock cpu = &Loop::cpu;
+  };
+
   /// `loop` must outlive this.
-  explicit SliceRunner(Loop& loop) : loop_(loop), timer_(loop, *this) {}
+  explicit SliceRunner(Loop& loop) : SliceRunner(loop, Clocks()) {}
+  SliceRunner(Loop& loop, Clocks clocks)
+      : loop_(loop), slice_clock_(clocks.slice), share_(clocks.cpu), timer_(loop, *this) {}
 
   /// For a job that its owner begins at once, and adds only if this slice is not enough. On a saturated loop
   /// the slice is longer, so that a series of small jobs does not wait a turn for each of them.
@@ -40,7 +48,8 @@ class SliceRunner final : private PreciseTimer::Listener {
 
   Loop& loop_;
   std::deque<std::weak_ptr<SlicedJob>> jobs_;
-  LoopShare share_{&Loop::cpu};
+  SliceClock slice_clock_;
+  LoopShare share_;
   Duration idle_before_wait_{};  // `Loop::idle` at `begin_waiting`
   PreciseTimer timer_;
 };

@@ -274,7 +274,7 @@ void StateKeeper::on_timer() {
   }
 
   // Most saves fit into their first slice.
-  Slice first(&Loop::now);
+  Slice first(options_.clocks.slice);
   if (collect_slice(first)) return;
   collection_ = std::make_shared<Collection>(*this);
   slices_.add(collection_);

@@ -45,6 +45,7 @@ class StateKeeper {
     OriginId origin;
     std::chrono::milliseconds interval{5000};
     bool has_neighborhood = false;
+    SliceRunner::Clocks clocks;
   };
 
   /// `loop` and `engine` must outlive this object.
@@ -128,7 +129,7 @@ class StateKeeper {
   std::string path_;
   std::string listing_problem_;  ///< of the directory, at the start
   Handle<uv_timer_t> timer_;
-  SliceRunner slices_{loop_};
+  SliceRunner slices_{loop_, options_.clocks};
   std::shared_ptr<Collection> collection_;  ///< while `slices_` runs it
   std::shared_ptr<SavedFile> file_;  ///< null: the next pass begins a new one
   std::shared_ptr<Job> job_;         ///< that is running
@@ -144,7 +145,7 @@ class StateKeeper {
   bool is_collecting_ = false;
   Instant submitted_at_{};
   Instant pass_began_{};
-  LoopShare share_{&Loop::cpu};  ///< of the whole pass, which may need several collections
+  LoopShare share_{options_.clocks.cpu};  ///< of the whole pass, which may need several collections
   std::optional<Instant> saved_at_;
   SavedCounts counts_;
 };

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include <atomic>
+#include <ctime>
 #include <fstream>
 #include <functional>
 #include <thread>
@@ -99,6 +100,12 @@ class World final : private ConfigWatcher::Listener {
 
   Handle<uv_timer_t> waker_;
 };
+
+Duration cpu_of_all_threads() {
+  std::timespec time{};
+  REQUIRE(clock_gettime(CLOCK_PROCESS_CPUTIME_ID, &time) == 0);
+  return std::chrono::seconds(time.tv_sec) + Duration(time.tv_nsec);
+}
 
 /// Writes beside and renames over, as most editors do.
 void replace(const fs::path& path, std::string_view text) {
@@ -384,13 +391,13 @@ TEST_SUITE("config.config_watcher") {
       large +=
           fmt::format("  - {{name: r{}, match: {{p: a{}}}, limits: [{{requests: 1, per: 1s}}]}}\n", i, i);
     replace(file, large);
+
+    const Duration loop_before = Loop::cpu();
+    const Duration all_before = cpu_of_all_threads();
     world.watcher->look_now();
-    int turns = 0;
-    CHECK(world.run_until([&] {
-      ++turns;
-      return world.limit() == 2;
-    }));
-    CHECK(turns > 5);  // of the waker's timer; if the loop had parsed, one
+    CHECK(world.await_limit(2));
+    // If the loop had parsed, it would have used nearly all of the CPU time.
+    CHECK(Loop::cpu() - loop_before < (cpu_of_all_threads() - all_before) / 2);
     CHECK(world.configs.back().rules.rules.size() == 3001);
   }
 

@@ -17,6 +17,12 @@ namespace {
 
 namespace fs = std::filesystem;
 
+/// Each reading takes a tenth of a slice. So a slice holds the same work on every machine.
+Instant stepping_clock() {
+  static Instant now{};
+  return now += Slice::length / 10;
+}
+
 /// One engine and its keeper. The loop turns only when a test says so.
 struct KeptNode {
   static constexpr std::uint32_t window_s = 30 * 24 * 3600;
@@ -58,15 +64,12 @@ struct KeptNode {
   }
   SavedCounts status() const { return keeper->status(Loop::now()); }
 
-  /// Returns the number of turns.
-  int turn_until(const std::function<bool()>& is_done) {
+  void turn_until(const std::function<bool()>& is_done) {
     const Instant deadline = Loop::now() + 60s;
-    int turns = 0;
-    for (; !is_done(); ++turns) {
+    while (!is_done()) {
       REQUIRE(Loop::now() < deadline);
       uv_run(loop.get(), UV_RUN_ONCE);
     }
-    return turns;
   }
   /// Until so many passes have begun and ended.
   void save(int passes = 1) {
@@ -242,15 +245,27 @@ TEST_SUITE("node.state_keeper") {
   TEST_CASE_FIXTURE(KeptNode, "a large table is written in parts, and a stop in between loses nothing") {
     learn(50, OriginId{7});
     learn(100'000);
+    options.clocks = {.slice = stepping_clock, .cpu = nullptr};
     start();
+
+    Instant turn_began = stepping_clock();
+    Duration longest_turn{};
+    int working_turns = 0;  // the others wait for the disk
     std::uintmax_t first_bytes = 0;
-    const int turns = turn_until([&] {
+    turn_until([&] {
+      const Instant now = stepping_clock();
+      const Duration turn = now - std::exchange(turn_began, now);
+      longest_turn = std::max(longest_turn, turn);
+      if (turn >= Slice::length) ++working_turns;
+
       std::error_code missing;
       first_bytes = fs::file_size(unfinished, missing);
       return (!missing && first_bytes > 1'000'000) || fs::exists(own);
     });
-    CHECK(turns > 20);
+    CHECK(working_turns > 20);
+    CHECK(longest_turn < 3 * Slice::length);  // the first slice and the second may share a turn
     CHECK(first_bytes < 1'200'000);
+
     learn(100, OriginId{7});  // the pass is beyond this origin
     keeper->finish();
     CHECK(saved_entries_count() == 100'100);
