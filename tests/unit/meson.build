@@ -73,6 +73,10 @@ endif
 large_layers = ['rules', 'usage', 'limiter', 'overrides', 'callers', 'top', 'strict', 'engine', 'config', 'health', 'node', 'embed',
   'grpc', 'check', 'spoe', 'admin', 'metrics', 'rls', 'cli']
 
+# A slow clock imitates a fast machine. It cannot be preloaded beside a sanitizer, or into a program in an emulator.
+with_slow_clock = find_program('with-slow-clock')
+can_slow_clock = get_option('b_sanitize') == 'none' and not meson.is_cross_build()
+
 unit_programs = []
 foreach folder, layer_dep : unit_layers
   layer = fs.name(folder)
@@ -88,6 +92,11 @@ foreach folder, layer_dep : unit_layers
     test('unit_' + layer, unit_program, args: has_long ? '-tce=long:*' : [], suite: 'unit', timeout: 300)
     if has_long
       test('unit_' + layer + ' long', unit_program, args: '-tc=long:*', suite: ['unit', 'long'], timeout: 300)
+    endif
+    # The other layers get their time as an argument.
+    reads_clock = folder.startswith('host/') or folder.startswith('api/') or folder == 'cli'
+    if reads_clock and can_slow_clock
+      test('unit_' + layer + ' on a fast machine', with_slow_clock, args: unit_program, suite: ['fast-machine', 'long'], timeout: 300)
     endif
     unit_programs += unit_program
   endif
