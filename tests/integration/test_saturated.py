@@ -58,8 +58,9 @@ class Saturated(ClusterCase):
                     answers += line.recv(1 << 20) or self.fail("the node has closed the connection")
 
     def checks_count(self):
-        rows = self.asked.get("/metrics").body.decode().splitlines()
-        return sum(float(row.split()[-1]) for row in rows if row.startswith("starling_verdicts_total"))
+        """By a single request, because these tests compare numbers of turns. A fresh page of metrics takes several."""
+        decisions = self.asked.status()["decisions"]
+        return decisions["allowed"] + decisions["denied"]
 
     def begin_flood(self):
         before, has_ended = self.checks_count(), threading.Event()
