@@ -5,6 +5,7 @@ static_pie_dep = not is_static ? [] : declare_dependency(
 starling_exe = executable('starling',
   'main.cpp',
   'call_reports.cpp',
+  'caller_lookup.cpp',
   'change_log.cpp',
   'front_ends.cpp',
   'key_reloader.cpp',

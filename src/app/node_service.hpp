@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <deque>
 #include <functional>
 #include <memory>
 #include <set>
@@ -15,9 +14,9 @@
 
 #include "admin/admin_service.hpp"
 #include "app/audit_log.hpp"
+#include "app/caller_lookup.hpp"
 #include "app/second_tries.hpp"
 #include "check/caller_spelling.hpp"
-#include "check/given_addresses.hpp"
 #include "frontend/check_service.hpp"
 #include "frontend/request_count.hpp"
 #include "io/loop_meter.hpp"
@@ -39,7 +38,7 @@ class NodeService final : public CheckService, public admin::AdminService {
               Views views)
       : node_(node),
         spelling_(settings.secret_keys, settings.address_keys, settings.client_prefixes),
-        networks_(settings.client_prefixes),
+        lookup_(node, spelling_, settings.client_prefixes),
         second_tries_(loop, node),
         slices_(loop),
         loop_meter_(loop_meter),
@@ -87,7 +86,9 @@ class NodeService final : public CheckService, public admin::AdminService {
   }
   tl::expected<std::span<const Entry>, std::string> resolve(std::string_view domain,
                                                             std::span<const Entry> given,
-                                                            std::string_view only_rule) override;
+                                                            std::string_view only_rule) override {
+    return lookup_.resolve(domain, given, only_rule);
+  }
   tl::expected<const SentLimit*, std::string> take_limit(const SentTexts& texts,
                                                          std::span<const Entry> entries,
                                                          bool is_kept) override {
@@ -175,19 +176,10 @@ class NodeService final : public CheckService, public admin::AdminService {
   /// Passes the front ends' totals of errors and of what checks have lacked to the node.
   void watch();
   void watch_waits(const GatewayWaits& waits);
-  /// How many counters and bans this caller has.
-  std::size_t traces_of(std::string_view domain, std::span<const Entry> caller, std::string_view only_rule);
-  /// `match` and overrides need an address. So a network that names a caller of a rule with `by_network` gets
-  /// one of its addresses as the value, if more limits apply then.
-  void give_addresses_to_networks(std::string_view domain, std::span<Entry> caller,
-                                  std::string_view only_rule);
-  std::size_t network_limits_of(std::string_view domain, std::span<const Entry> caller,
-                                std::string_view only_rule, std::string_view network);
 
   EngineDriver& node_;
   check::CallerSpelling spelling_;
-  check::GivenAddresses networks_;  // the texts for `resolve`
-  std::deque<std::string> addresses_;  // likewise
+  CallerLookup lookup_;
   SecondTries second_tries_;
   SliceRunner slices_;
   const LoopMeter& loop_meter_;
