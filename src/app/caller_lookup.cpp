@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -16,16 +17,66 @@ bool is_meant(std::string_view rule, std::string_view only_rule) {
   return only_rule.empty() || rule == only_rule;
 }
 
-/// Calls `count` with a request of this caller. Returns 0 if one of its fingerprints is unknown.
-template <class Count>
-std::size_t count_about(EngineDriver& node, std::string_view domain, std::span<const Entry> caller,
-                        std::string_view only_rule, const Count& count) {
+/// Calls `ask` with a request of this caller. Returns an empty answer if one of its fingerprints is unknown.
+template <class Answer, class Ask>
+Answer ask_about(EngineDriver& node, std::string_view domain, std::span<const Entry> caller,
+                 std::string_view only_rule, const Ask& ask) {
   const auto resolved = node.resolve(domain, caller, only_rule);
-  if (!resolved) return 0;
+  if (!resolved) return {};
 
   const Descriptor descriptor{.entries = *resolved};
   const Request about{.domain = domain, .descriptors = std::span(&descriptor, 1), .hits = 0};
-  return static_cast<std::size_t>(count(about));
+  return static_cast<Answer>(ask(about));
+}
+
+/// What the rules, overrides and blocks say to a caller, without its counts.
+struct Treatment {
+  struct Amount {
+    std::string rule;
+    LimitKind kind = LimitKind::fixed;
+    std::uint32_t per_s = 0;
+    std::optional<Hits> limit;
+    Hits burst = 0;
+    bool is_enforced = true;
+
+    bool operator==(const Amount&) const = default;
+  };
+
+  std::vector<Amount> amounts;
+  std::size_t limits_count = 0;  // of the rules that are meant, without those that exempt the caller
+  std::size_t blocks_count = 0;
+
+  bool operator==(const Treatment&) const = default;
+};
+
+Treatment treatment_of(EngineDriver& node, std::string_view domain, std::span<const Entry> caller,
+                       std::string_view only_rule) {
+  return ask_about<Treatment>(node, domain, caller, only_rule, [&](const Request& about) {
+    Treatment treatment{.blocks_count = node.blocks(about).size()};
+    for (const LimitView& view : node.limits(about)) {
+      treatment.amounts.push_back({.rule = view.rule,
+                                   .kind = view.kind,
+                                   .per_s = view.per_s,
+                                   .limit = view.limit,
+                                   .burst = view.burst,
+                                   .is_enforced = view.enforced});
+      if (view.kind != LimitKind::unlimited && is_meant(view.rule, only_rule)) ++treatment.limits_count;
+    }
+    return treatment;
+  });
+}
+
+/// How a network's name is treated as plain text, and how the two ends of that network are.
+struct NetworkTreatments {
+  Treatment name;
+  Treatment first;
+  Treatment last;
+};
+
+/// True if something applies to both ends of a network, but not to the text of its name. An exemption does
+/// not count, so that the earlier bans of an exempt network can still be lifted.
+bool is_covered(const NetworkTreatments& of) {
+  return of.first == of.last && of.first != of.name && of.first.limits_count >= of.name.limits_count;
 }
 
 /// True if a rule counts the parts of this network apart. One of its addresses then cannot stand for it.
@@ -37,7 +88,16 @@ bool has_several_callers(std::string_view network, const RuleSet& rules, std::st
   return counted_network(*rule->by_network, network) != counted_network(*rule->by_network, first);
 }
 
-/// Some addresses of a network. Its first may be exempt, or outside the networks that a rule matches.
+/// The same for any rule that is meant.
+bool is_split(std::string_view network, const RuleSet& rules, std::string_view only_rule) {
+  return std::ranges::any_of(rules.rules, [&](const Rule& rule) {
+    return rule.by_network && is_meant(rule.name, only_rule) &&
+           has_several_callers(network, rules, rule.name);
+  });
+}
+
+/// The first and the last address of a network, and then some others. Its ends may be exempt, or outside the
+/// networks that a rule matches.
 std::vector<std::string> addresses_in(const Network& network, std::string_view key, const RuleSet& rules) {
   Address last = network.address();
   for (std::size_t bit = network.bits(); bit < Network::bits_max; ++bit)
@@ -87,24 +147,43 @@ void CallerLookup::give_addresses_to_networks(std::string_view domain, std::span
     const auto network = Network::parse(entry.value);
     if (!network) continue;
 
-    const Entry given = entry;
-    Entry best = given;
-    std::size_t limits_most = network_limits_of(domain, caller, only_rule, given.value);
-    for (std::string& address : addresses_in(*network, entry.key, *node_.rules())) {
-      entry.counted_as = given.value;
-      entry.value = addresses_.emplace_back(std::move(address));
-      const std::size_t limits_count = network_limits_of(domain, caller, only_rule, given.value);
-      if (limits_count > limits_most) best = entry;
+    // Each address keeps the network's counters.
+    const Entry name = entry;
+    std::vector<Entry> addresses;
+    for (std::string& address : addresses_in(*network, name.key, *node_.rules())) {
+      Entry& each = addresses.emplace_back(name);
+      each.counted_as = name.value;
+      each.value = addresses_.emplace_back(std::move(address));
+    }
+
+    // Rules with `by_network` come first: take the address to which most of their limits apply.
+    std::optional<Entry> best;
+    std::size_t limits_most = network_limits_of(domain, caller, only_rule, name.value);
+    for (const Entry& address : addresses) {
+      entry = address;
+      const std::size_t limits_count = network_limits_of(domain, caller, only_rule, name.value);
+      if (limits_count > limits_most) best = address;
       limits_most = std::max(limits_most, limits_count);
     }
-    entry = best;
+
+    // Otherwise an address is only needed if a wider network in a rule, override or block covers this one.
+    const auto treatment_as = [&](const Entry& reading) {
+      entry = reading;
+      return treatment_of(node_, domain, caller, only_rule);
+    };
+    if (!best && !is_split(name.value, *node_.rules(), only_rule) &&
+        is_covered({.name = treatment_as(name),
+                    .first = treatment_as(addresses.at(0)),
+                    .last = treatment_as(addresses.at(1))}))
+      best = addresses.front();
+    entry = best.value_or(name);
   }
 }
 
 std::size_t CallerLookup::network_limits_of(std::string_view domain, std::span<const Entry> caller,
                                             std::string_view only_rule, std::string_view network) {
   const auto rules = node_.rules();
-  return count_about(node_, domain, caller, only_rule, [&](const Request& about) {
+  return ask_about<std::size_t>(node_, domain, caller, only_rule, [&](const Request& about) {
     return std::ranges::count_if(node_.limits(about), [&](const LimitView& view) {
       return view.is_by_network && view.kind != LimitKind::unlimited && is_meant(view.rule, only_rule) &&
              !has_several_callers(network, *rules, view.rule);
@@ -118,7 +197,7 @@ std::size_t CallerLookup::traces_of(std::string_view domain, std::span<const Ent
   const auto is_ban = [&](const LimitView& view) {
     return is_meant(view.rule, only_rule) && view.banned_for_ms > 0;
   };
-  return count_about(node_, domain, caller, only_rule, [&](const Request& about) {
+  return ask_about<std::size_t>(node_, domain, caller, only_rule, [&](const Request& about) {
     return std::ranges::count_if(node_.counters(about), is_counter) +
            std::ranges::count_if(node_.limits(about), is_ban);
   });

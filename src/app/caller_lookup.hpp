@@ -32,8 +32,8 @@ class CallerLookup {
  private:
   /// How many counters and bans this caller has.
   std::size_t traces_of(std::string_view domain, std::span<const Entry> caller, std::string_view only_rule);
-  /// `match` and overrides need an address. So a network that names a caller of a rule with `by_network` gets
-  /// one of its addresses as the value, if more limits apply then.
+  /// `match`, overrides and blocks need an address. So a network's name gets one of its addresses as the
+  /// value if more limits with `by_network` apply then, or if a wider network covers both of its ends.
   void give_addresses_to_networks(std::string_view domain, std::span<Entry> caller,
                                   std::string_view only_rule);
   std::size_t network_limits_of(std::string_view domain, std::span<const Entry> caller,

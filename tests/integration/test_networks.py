@@ -283,5 +283,44 @@ class Commands(Case):
         self.assertEqual((node.status()["rules_digest"], self.passing("203.0.113.{}")), (digest, limit - 5))
 
 
+class WiderNetworks(Case):
+    """Commands get the name that `top` prints, while a rule, an override or a block names a wider network."""
+
+    def start_with(self, **fields):
+        rule = {"name": "site", "match": {"client_ip": "*"}, "limits": [{"requests": 5, "per": window}]}
+        self.start(json.dumps({"rules": [rule | fields]}), 1)
+
+    def test_the_amount_of_a_wider_override_is_shown(self):
+        wider = {"match": {"client_ip": ["2001:db8:5::/48", "198.51.0.0/16"]}}
+        self.start_with(by_network={"ipv4": 24}, overrides=[wider | {"limits": [{"requests": 100, "per": window}]}])
+        for address, name in (("2001:db8:5:2::7", "2001:db8:5:2::/64"), ("198.51.100.7", "198.51.100.0/24")):
+            self.assertEqual(self.passing(address, count=10), 10)
+            self.assertIn(f"client_ip={name}", self.top("site"))
+            said = self.do(f"counters show client_ip={name}")
+            self.assertIn("10 of 100", said)
+            self.assertNotIn("denies this caller", said)
+
+    def test_a_wider_block_is_shown_but_not_one_of_the_first_addresses(self):
+        self.start_with(by_network={"ipv4": 24})
+        self.do("block add client_ip=2001:db8:5::/48")
+        self.do("block add client_ip=198.51.100.0/28")
+        self.assertIn("blocked", self.do("check client_ip=2001:db8:5:2::/64", 3))
+        self.assertIn("blocked", self.do("counters show client_ip=2001:db8:5:2::/64"))
+        self.assertNotIn("blocked", self.do("check client_ip=198.51.100.0/24"))
+
+    def test_a_ban_is_lifted_under_a_rule_for_all_of_ipv6(self):
+        self.start_with(match={"client_ip": "::/0"}, ban="2h")
+        self.assertEqual(self.passing("2001:db8:5:2::7", count=7), 5)
+        self.do("ban lift --rule site client_ip=2001:db8:5:2::/64")
+        self.do("counters reset --rule site client_ip=2001:db8:5:2::/64")
+        self.assertEqual(self.passing("2001:db8:5:2::7", count=1), 1)
+
+    def test_a_ban_is_lifted_after_a_wider_exemption(self):
+        self.start_with(ban="2h")
+        self.assertEqual(self.passing("2001:db8:5:2::7", count=7), 5)
+        self.do("override set --rule site client_ip=2001:db8:5::/48 --unlimited")
+        self.do("ban lift --rule site client_ip=2001:db8:5:2::/64")
+
+
 if __name__ == "__main__":
     main()
