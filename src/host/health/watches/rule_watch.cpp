@@ -149,6 +149,16 @@ std::uint64_t RuleWatch::caller_of(const Request& request, const CountedDecision
   return hash;
 }
 
+std::uint64_t RuleWatch::known_caller_of(const CountedDecision& decision) const {
+  std::uint64_t hash = 0;
+  for (std::size_t i = 0; i < decision.limits.size(); ++i) {
+    const LimitStatus& limit = decision.limits[i];
+    if (limit.rule_index < watched_.size() && !limit.unlimited && !watched_[limit.rule_index]->is_new)
+      hash += decision.counters[i].key.value;
+  }
+  return hash;
+}
+
 void RuleWatch::sample_any_caller(const Request& request, const CountedDecision& decision) {
   const bool is_denied = std::ranges::any_of(decision.limits, [&](const LimitStatus& limit) {
     return !limit.allowed && limit.enforced && limit.rule_index < watched_.size() &&
@@ -156,16 +166,23 @@ void RuleWatch::sample_any_caller(const Request& request, const CountedDecision&
   });
   const auto outcome = is_denied ? CallerSample::Outcome::denied : CallerSample::Outcome::allowed;
   all_callers_.add(caller_of(request, decision), outcome);
+  known_callers_.add(known_caller_of(decision), outcome);
   if (const Entry* address = address_in(request))
     all_addresses_.add(absl::HashOf(counted_value(address)), outcome);
 }
 
 bool RuleWatch::are_most_denied() const {
   const CallerSample::Sums callers = all_callers_.sums();
-  const CallerSample::Sums addresses = all_addresses_.sums();
+  if (callers.part(callers.denied_callers) > 0.5) return true;
+
   // One or two addresses may be those of proxies.
-  return callers.part(callers.denied_callers) > 0.5 ||
-         (addresses.denied_callers >= several_min && addresses.part(addresses.denied_callers) > 0.5);
+  const CallerSample::Sums addresses = all_addresses_.sums();
+  if (addresses.denied_callers >= several_min && addresses.part(addresses.denied_callers) > 0.5) return true;
+
+  // The other rules may know only a few of the callers, so this count needs most of the checks too.
+  const CallerSample::Sums known = known_callers_.sums();
+  return known.denied_callers >= many_min && known.part(known.denied_callers) > 0.5 &&
+         2 * known.denials > known.checks;
 }
 
 void RuleWatch::find_new_rules(const RuleSet& rules, Instant now) {
@@ -180,7 +197,7 @@ void RuleWatch::find_new_rules(const RuleSet& rules, Instant now) {
       if (new_rules_key_.empty() && !names_target(key)) new_rules_key_ = key;
     });
   }
-  if (std::exchange(new_rules_hash_, hash) != hash) all_callers_ = all_addresses_ = {};
+  if (std::exchange(new_rules_hash_, hash) != hash) all_callers_ = all_addresses_ = known_callers_ = {};
 }
 
 void RuleWatch::look_for_keys(Watched& watched, const Request& request, const LimitStatus& limit) {
@@ -247,9 +264,9 @@ std::vector<RuleEffect> RuleWatch::look(const RuleSet& rules, EngineAdmin& engin
   using Switch = RuleEffect::Switch;
   const bool is_new_minute = now >= next_minute_;
   if (is_new_minute) next_minute_ = now + std::chrono::minutes(1);
-  if (is_new_minute) blocked_.on_minute();
-  if (is_new_minute) all_callers_.on_minute();
-  if (is_new_minute) all_addresses_.on_minute();
+  if (is_new_minute)
+    for (CallerSample* sample : {&blocked_, &all_callers_, &all_addresses_, &known_callers_})
+      sample->on_minute();
   find_new_rules(rules, now);
   const bool denies_most = are_most_denied();
   // What was seen before a change must neither hide harm, nor keep the alarm on after a remedy.

@@ -3,7 +3,8 @@
 ///
 /// While a rule is new, this also watches all callers of the node. Allowed checks can fall for other reasons,
 /// such as a scale-up, and a rule that denies a few of all callers does not explain that. A node cannot know
-/// which key names a caller, so it counts them by the keys of its rules, and again by their addresses.
+/// which key names a caller, so it counts them three times: by a key of the new rules, by their addresses,
+/// and as its other rules tell them apart.
 ///
 /// Like the metrics, it covers the first `RuleTallies::tallies_max` rules.
 #pragma once
@@ -53,10 +54,12 @@ class RuleWatch {
 
   /// A hash of the caller, for `all_callers_`.
   std::uint64_t caller_of(const Request& request, const CountedDecision& decision) const;
+  /// A hash of the caller's counters under the rules that are not new, for `known_callers_`.
+  std::uint64_t known_caller_of(const CountedDecision& decision) const;
   void sample_any_caller(const Request& request, const CountedDecision& decision);
-  /// True if new rules deny most callers in either count.
+  /// True if new rules deny most callers in one of the three counts.
   bool are_most_denied() const;
-  /// Begins both counts anew if the set of new rules has changed.
+  /// Resets these counts if the set of new rules has changed.
   void find_new_rules(const RuleSet& rules, Instant now);
   static void look_for_keys(Watched& watched, const Request& request, const LimitStatus& limit);
   static RuleEffect::Harm judge(Watched& watched, const Rule& rule, const CallerSample::Sums& recent,
@@ -67,6 +70,7 @@ class RuleWatch {
   std::vector<std::unique_ptr<Watched>> watched_;  // by position
   CallerSample all_callers_;                       // and whether a new rule has denied them
   CallerSample all_addresses_;                     // likewise
+  CallerSample known_callers_;                     // likewise, as the other rules tell them apart
   std::size_t new_rules_hash_ = 0;                 // of their names; 0: there are none
   std::string new_rules_key_;                      // the first key by which they tell callers apart
   CallerSample blocked_;

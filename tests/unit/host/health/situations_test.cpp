@@ -485,6 +485,36 @@ TEST_SUITE("health.situations") {
     CHECK(node.status.effects.back().harm == RuleEffect::Harm::new_rule_denies_most);
   }
 
+  TEST_CASE("a new rule is blamed if it denies most checks, and most callers that the other rules know") {
+    int profile_checks_per_s = 1;
+    bool is_blamed = true;
+    SUBCASE("most checks are denied") {}
+    SUBCASE("most checks still pass") {
+      profile_checks_per_s = 5;
+      is_blamed = false;
+    }
+
+    // By the new rule's first key, `endpoint`, there are only two callers, and one of them passes.
+    AskedNode node;
+    const auto visits = [&](int searches_count) {
+      return [&, searches_count] {
+        const auto any_user = [&] { return fmt::format("user{}", node.random.below(30)); };
+        for (int search = 0; search < searches_count; ++search)
+          node.ask({{"user", any_user()}, {"endpoint", "search"}});
+        for (int check = 0; check < profile_checks_per_s; ++check)
+          node.ask({{"user", any_user()}, {"endpoint", "profile"}});
+      };
+    };
+    const std::string users = "{name: users, match: {user: '*'}, limits: [{requests: 9999, per: 1m}]}";
+    const std::string both = users +
+                             ", {name: x, match: {endpoint: 's*', user: '*'}, by: [endpoint, user], "
+                             "limits: [{requests: 1, per: 1d}]}";
+    CHECK(node.faulty_s_of(10, users, visits(40)) == 0);
+    const int faulty_s = node.faulty_s_of(4, both, visits(3));
+    CHECK(node.status.service.value_or(Service{}).has_fallen);
+    CHECK((is_blamed ? faulty_s > 120 : faulty_s == 0));
+  }
+
   TEST_CASE("a crawler that a rule counts by its network is one caller") {
     AskedNode node;
     const auto visits = [&](int count) {
