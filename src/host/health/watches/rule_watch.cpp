@@ -190,7 +190,7 @@ void RuleWatch::find_new_rules(const RuleSet& rules, Instant now) {
   new_rules_key_.clear();
   for (std::size_t i = 0; i < std::min(watched_.size(), rules.rules.size()); ++i) {
     Watched& watched = *watched_[i];
-    watched.is_new = now < watched.suspect_until && !watched.is_edited;
+    watched.is_new = now < watched.suspect_until && !watched.is_edited && !watched.was_dry_run;
     if (!watched.is_new) continue;
     hash += absl::HashOf(watched.name);
     for_each_caller_key(rules.rules[i], [&](std::string_view key) {
@@ -238,7 +238,8 @@ RuleEffect RuleWatch::effect_of(Watched& watched, const Rule& rule, const Terms&
     if (judge(watched, rule, before, now) < Harm::denials_jumped && !watched.has_learned && before.checks > 0)
       watched.part_before = before.part(before.denied_callers);
     watched.suspect_until = now + change_is_suspect_for;
-    watched.is_edited = true;
+    // A dry run has denied nobody, so its end is like the arrival of the rule.
+    watched.is_edited = !watched.was_dry_run;
   }
   watched.has_learned = terms.learning;
   RuleEffect effect{.rule = rule.name, .recent = watched.sample.sums(), .bans = bans};
@@ -284,6 +285,7 @@ std::vector<RuleEffect> RuleWatch::look(const RuleSet& rules, EngineAdmin& engin
     effect.position = i;
     if (effect.harm == Harm::new_rule_denies && denies_most) effect.harm = Harm::new_rule_denies_most;
     const bool file_learns = rule.learning.value_or(rule.file_learning.value_or(rules.learning));
+    watched.was_dry_run = file_learns && terms.learning;
     watched.is_enforced_twice = terms.enforced_by == EnforcementSource::live && !terms.learning &&
                                 (!file_learns || watched.is_enforced_twice);
     if (terms.learning && !file_learns && !terms.unlimited)

@@ -36,7 +36,7 @@ class RuleWatch {
     bool is_shared = false;
     bool counts_senders = false;  // and not only hosts, paths and the like
     bool is_edited = false;
-    bool is_new = false;  // and not edited since
+    bool is_new = false;  // or its dry run has just ended, and it was not edited since
     CallerSample sample;
     std::string name;
     std::optional<std::vector<std::string>> by;
@@ -49,6 +49,7 @@ class RuleWatch {
     Instant harmful_bans_until{};
     std::uint64_t bans = 0;
     bool has_learned = false;        // at the last look
+    bool was_dry_run = false;        // likewise, and because its file said so
     bool is_enforced_twice = false;  // by the file, and by an override that is still there
   };
 
