@@ -119,6 +119,15 @@ class Arrivals(ClusterCase):
         self.assertEqual(self.doctor("forwarded_direct")[::2], ("note", 0))
         self.assertEqual([self.one.total(client_ip=f"198.51.100.{number}") for number in range(20)], [1] * 20)
 
+    def test_one_direct_scanner_is_a_note_while_visitors_come_through_the_balancer(self):
+        self.start("client_ip", attributes="client_ip", trusted_hops=2)
+        for number in range(20):
+            self.ask(X_Forwarded_For=f"203.0.113.{number}, 10.0.0.1")
+        for _ in range(200):
+            self.ask(X_Forwarded_For="198.51.100.9")
+        wait_until("all checks", lambda: any(item["text"].startswith("200 check(s)") for item in self.one.advice()))
+        self.assertEqual(self.doctor("forwarded_direct")[::2], ("note", 0))
+
     def test_a_balancer_that_has_got_an_untrusted_address_is_to_do_although_earlier_headers_were_whole(self):
         self.start("client_ip", attributes="client_ip", trusted_hops=2)
         for number in range(5):

@@ -1,6 +1,7 @@
 #include "health/advice/arrival_advice.hpp"
 
 #include <algorithm>
+#include <chrono>
 #include <numeric>
 
 #include "base/shown_text.hpp"
@@ -14,6 +15,13 @@ constexpr std::uint64_t matches_certain = 100;
 /// Fewer may be an operator's own tries.
 constexpr std::uint64_t short_checks_min = 20;
 constexpr std::uint64_t whole_per_short_max = 10;
+
+/// True while visitors go on coming through a load balancer that the gateway trusts.
+bool is_balancer_in_use(const NodeStatus& status) {
+  constexpr std::uint64_t whole_checks_min = 20;  // fewer may be those of a monitor
+  const Incidents::View& whole = status[Incident::forwarded_whole];
+  return whole.recent >= whole_checks_min && whole.quiet_for < std::chrono::minutes(1);
+}
 
 void advise_on_forwarded(const NodeStatus& status, AdviceList& out) {
   if (const std::uint64_t count = status[Incident::forwarded_ignored].recent; count != 0)
@@ -31,9 +39,10 @@ void advise_on_forwarded(const NodeStatus& status, AdviceList& out) {
   Incidents::View too_few = status[Incident::forwarded_short];
 
   // A node cannot tell a direct client from a load balancer that the gateway does not trust. But if nine in
-  // ten headers are short, hardly anybody comes the way that --trusted-hops describes.
+  // ten headers are short, hardly anybody comes the way that --trusted-hops describes. One direct scanner can
+  // send that many too, but then whole headers go on arriving.
   const bool are_nearly_all_short = direct.recent + too_few.recent > 9 * whole_count;
-  if (are_nearly_all_short && direct.recent > 0) {
+  if (are_nearly_all_short && !is_balancer_in_use(status) && direct.recent > 0) {
     too_few.recent += direct.recent;
     too_few.quiet_for = std::min(too_few.quiet_for, direct.quiet_for);
   } else if (are_many(direct.recent)) {

@@ -116,14 +116,21 @@ TEST_SUITE("health.rule_advice") {
     CHECK(has_part(only(status).text, "8 check(s) in the last 10 minutes had an X-Forwarded-For header"));
   }
 
-  TEST_CASE(
-      "short headers are a fault if nine in ten are short, whether or not they look like direct clients") {
+  TEST_CASE("short headers are a fault if nine in ten are short, unless whole ones go on arriving") {
     NodeStatus status = well_node();
     status[Incident::forwarded_whole] = {.total = 9000, .recent = 100};
     status[Incident::forwarded_direct] = {.total = 900, .recent = 900};
     CHECK(only(status).code == "forwarded_direct");
 
     status[Incident::forwarded_short] = {.total = 1, .recent = 1, .quiet_for = std::chrono::minutes(5)};
+    CHECK(only(status).code == "forwarded_direct");
+
+    SUBCASE("the last whole header is a minute old") {
+      status[Incident::forwarded_whole].quiet_for = std::chrono::minutes(1);
+    }
+    SUBCASE("the whole headers are few enough to be those of a monitor") {
+      status[Incident::forwarded_whole].recent = 19;
+    }
     CHECK(only(status).code == "forwarded_short");
     CHECK(only(status).level == Advice::Level::to_do);
     CHECK(only(status).text.starts_with("901 check(s)"));
