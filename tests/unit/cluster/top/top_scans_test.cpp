@@ -169,18 +169,22 @@ TEST_SUITE("top.top_scans") {
     CHECK(scanned < (net.now - began) / 14);
   }
 
-  TEST_CASE("a watcher with a long interval finds its last scan, and waits for the budget like any other") {
+  TEST_CASE("a watcher with a long interval gets a fresh list, although others have used up the budget") {
     WatchedNode net(60'000);
     const TopQuery rare{.is_refresh = true};
     net.top(rare);
-    net.run_for(std::chrono::seconds(60));
+    net.run_for(std::chrono::seconds(15));
+    net.ask(net.node(), "heavy", 500);
 
     // The first scans of other watchers use up the budget.
     for (int other = 0; other < 12; ++other) net.top({.rule = std::to_string(other), .is_refresh = true});
     net.run_for(std::chrono::milliseconds(200));
+    CHECK(net.top(rare).is_scanning);
+
+    net.run_for(std::chrono::milliseconds(200));
     const TopView view = net.top(rare);
-    CHECK_FALSE(view.is_scanning);
-    CHECK_FALSE(view.rows.empty());
+    CHECK(view.complete);
+    CHECK(view.rows.at(0).used == 500);
   }
 
   TEST_CASE("one scan by usage serves both lists of the status page") {
