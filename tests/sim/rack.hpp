@@ -1,4 +1,4 @@
-/// Six machines with real engines and disks. DNS, clocks and the network are simulated.
+/// Machines with real engines and disks. DNS, clocks and the network are simulated.
 #pragma once
 
 #include <doctest/doctest.h>
@@ -58,8 +58,8 @@ struct Machine final : Effects {
 };
 
 struct Rack {
-  static constexpr std::size_t size = 6;
-  std::array<Machine, size> machines;
+  static constexpr std::size_t size = 6;  // unless a test asks for another
+  std::vector<Machine> machines;
   Instant now{100s};
   std::uint64_t starts_count = 0;
   Duration unlisted_timeout{};
@@ -69,13 +69,15 @@ struct Rack {
   std::function<bool(const Machine::Packet&)> is_lost;
   RuleSet rules;
 
-  explicit Rack(std::string_view per = "month", std::string_view admission = "optimistic") {
+  explicit Rack(std::string_view per = "month", std::string_view admission = "optimistic",
+                std::size_t machines_count = size)
+      : machines(machines_count) {
     const std::string text = fmt::format(
         "rules: [{{name: plan, match: {{customer: '*'}}, limits: [{{requests: 9999, per: {}}}], "
         "admission: {}}}]",
         per, admission);
     rules = parse_config(text, "f").value().rules;
-    for (std::uint8_t i = 0; i < size; ++i) machines[i].address = {Address::v4(10, 0, 0, i), 4291};
+    for (std::uint8_t i = 0; i < machines.size(); ++i) machines[i].address = {Address::v4(10, 0, 0, i), 4291};
   }
   WallTime wall(const Machine& at) const {
     return WallTime(1'800'000'000s) + at.clock_error +

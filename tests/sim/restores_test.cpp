@@ -2,6 +2,7 @@
 #include <doctest/doctest.h>
 
 #include <map>
+#include <set>
 
 #include "rack.hpp"
 #include "wire/header.hpp"
@@ -186,6 +187,57 @@ bool is_pull(const Machine::Packet& packet) {
   return wire::kind_of(packet.bytes) == wire::Kind::pull;
 }
 
+/// A cluster whose nodes all crash under traffic, and start again at the same moment.
+struct CrashingRack : Rack {
+  int customers_count;
+  Hits hits_count = 0;
+
+  CrashingRack(std::size_t nodes_count, int customers)
+      : Rack("1d", "optimistic", nodes_count), customers_count(customers) {
+    counters_max = 20'000;
+    start_cluster(nodes_count);
+  }
+
+  /// Each node counts for all customers, and saves at another moment. Only the last file has every hit.
+  void serve_and_save() {
+    for (Machine& at : machines)
+      for (int customer = 0; customer < customers_count; ++customer) hit(at, customer);
+    run(12s);
+    for (std::size_t saver = 0; saver + 1 < machines.size(); ++saver) {
+      machines[saver].save();
+      for (Machine& at : machines) hit(at, static_cast<int>(saver));
+      run(1s);
+    }
+    run(12s);
+    machines.back().save();
+  }
+  void hit(Machine& at, int customer) {
+    call(at, std::to_string(customer));
+    ++hits_count;
+  }
+
+  /// Checks each node at the moment when it becomes ready.
+  void crash() {
+    const Instant began = now;
+    for (Machine& at : machines) {
+      at.sent.clear();
+      start(at);
+    }
+    resolve();
+
+    std::set<const Machine*> judged;
+    while (judged.size() < machines.size()) {
+      REQUIRE(now < began + 120s);
+      run(20ms);
+      for (Machine& at : machines) {
+        if (!at.is(EngineState::ready) || !judged.insert(&at).second) continue;
+        CHECK(sum(at, customers_count) == hits_count);
+        CHECK_FALSE(at.has_timed_out);
+      }
+    }
+  }
+};
+
 }  // namespace
 
 TEST_SUITE("sim.restores") {
@@ -202,6 +254,58 @@ TEST_SUITE("sim.restores") {
     CHECK(100 * all.gave_up <= all.ready);
     MESSAGE(all.ready, " nodes became ready in ", all.waited / 1ms, " ms; ", all.lacking,
             " lacked counts, and ", all.gave_up, " more had given up");
+  }
+
+  TEST_CASE("after a crash of all nodes, each fetches at most one and a half tables") {
+    CrashingRack rack(5, 2000);
+    rack.serve_and_save();
+    std::size_t saved_bytes = 0;
+    for (const Machine& at : rack.machines)
+      for (const Bytes& record : at.disk) saved_bytes += record.size();
+
+    std::size_t fetched_bytes = 0;
+    rack.is_lost = [&](const Machine::Packet& packet) {
+      if (wire::kind_of(packet.bytes) == wire::Kind::delta) fetched_bytes += packet.bytes.size();
+      return false;
+    };
+    rack.crash();
+    CHECK(2 * fetched_bytes <= 3 * saved_bytes);
+  }
+
+  TEST_CASE("after crashes of 30 nodes, each is ready with every count, also from a file with holes") {
+    CrashingRack rack(30, 200);
+    for (int crash = 0; crash < 2; ++crash) {
+      rack.serve_and_save();
+      std::vector<Bytes>& damaged = rack.machines[0].disk;
+      for (std::size_t record = 10; record < damaged.size(); record += 10)
+        damaged.erase(damaged.begin() + static_cast<std::ptrdiff_t>(record));
+      rack.crash();
+    }
+  }
+
+  TEST_CASE("a hole in a file is filled, although the wait for four listings outlasts the stall limit") {
+    Rack rack("1d");
+    Machine& old = rack.machines[0];
+    Machine& young = rack.machines[1];
+    rack.start_cluster(1);
+    rack.crash_with_counts(old, 500);
+
+    // Each crash leaves an origin. With so many, a peer lists each one only every 1.4 s.
+    constexpr int crashes_count = 160;
+    for (int crash = 0; crash < crashes_count; ++crash) rack.crash_with_counts(old, 1);
+    old.save();
+    young.disk = old.disk;
+    const auto full =
+        std::ranges::find_if(young.disk, [](const Bytes& record) { return record.size() > 1000; });
+    REQUIRE(full != young.disk.end());
+    young.disk.erase(full);
+
+    // Ordinary repair sends the first pull, and would fill the hole by itself.
+    int pulls_count = 0;
+    rack.is_lost = [&](const Machine::Packet& packet) { return is_pull(packet) && ++pulls_count == 1; };
+    CHECK(rack.join(young) > transfer_stall_max);
+    CHECK_FALSE(young.has_timed_out);
+    CHECK(rack.sum(young, 500) == 500 + crashes_count);
   }
 
   TEST_CASE("a join lasts while restored counts arrive, also beyond the stall limit") {
@@ -248,7 +352,7 @@ TEST_SUITE("sim.restores") {
     CHECK(rack.call(young, "new") == used + 1);
   }
 
-  TEST_CASE("a node that has restored more than its peers waits for one answer of each") {
+  TEST_CASE("a node that has restored more than its peers waits for a few listings and answers of each") {
     Rack rack("1h");
     rack.start_cluster(1);
     std::array<std::vector<Bytes>, 4> disks;
@@ -271,7 +375,7 @@ TEST_SUITE("sim.restores") {
              packet.to.address != rack.machines[3].address.address;
     };
     rack.machines[3].disk = disks[3];
-    CHECK(rack.join(rack.machines[3]) < 600ms);
+    CHECK(rack.join(rack.machines[3]) < 1500ms);
     CHECK_FALSE(rack.machines[3].has_timed_out);
   }
 

@@ -36,6 +36,8 @@ void CatchUp::on_heartbeat(const wire::Heartbeat& heartbeat, bool became_alive, 
   if (!heartbeat.lists_holdings) return;
   const auto [found, is_new] = sources_.try_emplace(heartbeat.sender);
   Source& source = found->second;
+  for (const wire::Holding& holding : heartbeat.holdings)
+    gaps_.on_listed_again(heartbeat.sender, holding, now);
   if (source.is_complete && targets_.empty()) return;
   on_listed(heartbeat.sender, heartbeat.version, is_new);
 

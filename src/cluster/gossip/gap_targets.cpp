@@ -30,7 +30,32 @@ void GapTargets::add(OriginId peer, const wire::Holding& holding, Instant now) {
   if (holding.beyond == 0 || index == own_origin || is_live(holding.origin)) return;
   if (has_same_versions(origins_[index], holding)) return;
 
-  if (targets_[holding.origin].try_emplace(peer, Target{.listed = holding}).second) note_step(now);
+  const Version restored = origins_[index].restored;
+  const Target target{.listed = holding,
+                      .stage = restored > Version{} ? Stage::tail : Stage::whole_pass,
+                      .reached = restored};
+  if (targets_[holding.origin].try_emplace(peer, target).second) note_step(now);
+}
+
+void GapTargets::on_listed_again(OriginId peer, const wire::Holding& holding, Instant now) {
+  const auto of_origin = targets_.find(holding.origin);
+  if (of_origin == targets_.end()) return;
+  ByPeer& targets = of_origin->second;
+  const auto found = targets.find(peer);
+  const Origin* origin = origins_.find(holding.origin);
+  if (found == targets.end() || origin == nullptr) return;
+
+  // With many origins or rare heartbeats, the wait is longer than `transfer_stall_max`. So each listing is a
+  // step, or the join would end before the whole pass.
+  if (Target& target = found->second; target.stage == Stage::waiting) {
+    if (++target.listings_count == listings_before_whole_pass) target.stage = Stage::whole_pass;
+    note_step(now);
+  }
+
+  // Equal hashes show that this node has all that the peer holds now.
+  if (origin->watermark < holding.watermark || !has_same_versions(*origin, holding)) return;
+  targets.erase(found);
+  if (targets.empty()) targets_.erase(of_origin);
 }
 
 void GapTargets::on_answer(const Origin& origin, const wire::Delta& delta, Instant now) {
@@ -47,9 +72,19 @@ void GapTargets::on_answer(const Origin& origin, const wire::Delta& delta, Insta
   target.reached = target.received.advance(before);
   if (target.reached > before) note_step(now);
 
-  // An empty range says that the peer holds no more. Peers that have listed the same need not be asked.
+  // An empty range says that the peer holds no more.
   const bool has_sent_all = delta.to == delta.from && delta.from <= target.reached;
   const wire::Holding listed = target.listed;
+
+  // The file may have holes, so the end of the tail does not reach the target.
+  if (target.stage == Stage::tail) {
+    if (!has_sent_all) return;
+    target = Target{.listed = listed, .stage = Stage::waiting};
+    note_step(now);
+    return;
+  }
+
+  // Once the target is reached, peers that have listed the same need not be asked.
   if (!has_sent_all && (target.reached <= listed.watermark || !has_same_versions(origin, listed))) return;
   std::erase_if(targets, [&](const auto& item) { return item.second.listed == listed; });
   if (targets.empty()) targets_.erase(of_origin);
@@ -78,13 +113,18 @@ std::optional<GapTargets::Question> GapTargets::question(const Origin& origin, O
   const auto found = of_origin->second.find(peer);
   if (found == of_origin->second.end()) return std::nullopt;
   const Target& target = found->second;
+  if (target.stage == Stage::waiting) return std::nullopt;
   return Question{
       .peer = peer, .after = std::max(target.reached, origin.watermark), .hash = target.listed.beyond};
 }
 
 std::optional<GapTargets::Question> GapTargets::question(const Origin& origin) const {
   const auto of_origin = targets_.find(origin.id);
-  return of_origin == targets_.end() ? std::nullopt : question(origin, of_origin->second.begin()->first);
+  if (of_origin == targets_.end()) return std::nullopt;
+  const ByPeer& targets = of_origin->second;
+  const auto tail =
+      std::ranges::find(targets, Stage::tail, [](const auto& item) { return item.second.stage; });
+  return question(origin, (tail == targets.end() ? targets.begin() : tail)->first);
 }
 
 }  // namespace starling

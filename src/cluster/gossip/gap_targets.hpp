@@ -6,6 +6,11 @@
 ///
 /// The hashes may never agree, because this node may hold more than the peer. So a target is also reached
 /// when the peer has sent all that it holds of the origin, and no packet of that is missing.
+///
+/// After a crash of all nodes, every hash differs, although each file lacks only the last seconds. So a node
+/// with a file first fetches the *tail*: the versions that are newer than its file. Its peers do the same,
+/// and then the hashes normally agree. The tail alone proves nothing, because a file can have holes. So if
+/// the hashes still differ after some further listings, the *whole pass* follows, which begins at the gap.
 #pragma once
 
 #include <cstdint>
@@ -26,6 +31,8 @@ class GapTargets {
 
   /// Call when a peer lists a holding for the first time.
   void add(OriginId peer, const wire::Holding& holding, Instant now);
+  /// Call for each holding that a peer lists, before `add`. Drops its target if the hashes now agree.
+  void on_listed_again(OriginId peer, const wire::Holding& holding, Instant now);
   /// Call after a delta that may answer a pull was merged.
   void on_answer(const Origin& origin, const wire::Delta& delta, Instant now);
   /// Drops the targets that are not worth a wait any more.
@@ -40,21 +47,27 @@ class GapTargets {
     Version after;
     std::uint64_t hash = 0;  ///< as the peer has listed it
   };
-  /// Nothing if `peer` has no target for this origin.
+  /// Nothing if `peer` has no target for this origin, or if that waits for further listings.
   std::optional<Question> question(const Origin& origin, OriginId peer) const;
-  /// The same for any peer.
+  /// The same for any peer. Tails come first, because they may make a whole pass needless.
   std::optional<Question> question(const Origin& origin) const;
 
   bool empty() const { return targets_.empty(); }
   bool has(OriginId origin) const { return targets_.contains(origin); }
-  /// Grows when a target is set, and when an answer leads further.
+  /// Grows when a target is set, and when an answer or an awaited listing leads further.
   std::uint64_t steps_count() const { return steps_count_; }
 
  private:
+  /// The peer needs this time to fetch its own tails, and to list its new hash.
+  static constexpr std::uint32_t listings_before_whole_pass = 4;
+
+  enum class Stage : std::uint8_t { tail, waiting, whole_pass };
   struct Target {
     wire::Holding listed;
-    Version reached;  // up to here this node has all that the peer holds
+    Stage stage = Stage::whole_pass;
+    Version reached;  // the peer has nothing more to send up to here in this stage
     Claims received;  // after a lost packet
+    std::uint32_t listings_count = 0;  // while it is waiting
   };
   using ByPeer = std::map<OriginId, Target>;
 

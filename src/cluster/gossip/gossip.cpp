@@ -193,6 +193,7 @@ Result<void> Gossip::restore(const wire::Delta& delta, Instant now) {
   look_for_clash(*index, delta, now);
   const Result<void> outcome = merge(*index, delta.entries, now);
   origins_.note_held(*index);
+  origins_[*index].restored = origins_[*index].log.newest();
   return outcome;
 }
 

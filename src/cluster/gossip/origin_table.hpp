@@ -140,6 +140,7 @@ struct Origin {
   Refetch refetch;
   PublishLog log;
   Version saved;                 ///< up to here its long windows were written by `DeltaSaver`
+  Version restored;              ///< the newest version that was read from a file
   bool is_held = false;          ///< live counts of it are held here; never true for row 0
   Instant behind_since = never;  ///< since when a peer is known to hold more; never: no peer does
 
