@@ -32,6 +32,10 @@ def networks(hour):
     return [f"10.{n >> 9}.{n >> 1 & 255}.{n % 2 * 128}/26" for n in range(first, first + networks_count)]
 
 
+def fail2ban_steps():
+    return (tree / "docs/blocks.md").read_text(encoding="utf-8").split("\n## fail2ban\n")[1].partition("\n## ")[0]
+
+
 class ListServer(http.server.BaseHTTPRequestHandler):
     """Answers `/FAULT/NAME` with a list of the test, or fails in that way."""
 
@@ -288,7 +292,7 @@ class Fail2ban(FeedCase):
                     found.setdefault(command[1], []).append(command[3])
             return found
 
-        steps = (tree / "docs/blocks.md").read_text(encoding="utf-8").split("\n## fail2ban\n")[1].partition("\n## ")[0]
+        steps = fail2ban_steps()
         self.assertNotIn("`action =", steps)
         action, jail = re.findall(r"(?s)```ini\n(.*?)```", steps)
         self.rules(action, "action.d/starling.conf")
@@ -301,6 +305,51 @@ class Fail2ban(FeedCase):
             self.assertRegex(before["sshd"][0], "tables")
             self.rules(jail, "jail.d/starling.local")
             self.assertEqual(actions(), before | {"nginx-http-auth": [*before["nginx-http-auth"], "starling"]})
+
+    def test_the_steps_add_the_action_to_jails_that_have_their_own_and_a_mistake_stops_no_jail(self):
+        # The logs stay empty, so fail2ban runs no command of the firewall.
+        shutil.copytree("/etc/fail2ban", self.directory, dirs_exist_ok=True)
+        files = "".join(f"{key} = {self.directory}/{key}\n" for key in ("socket", "pidfile", "logtarget", "dbfile"))
+        self.rules(f"[Definition]\n{files}", "fail2ban.local")
+        log = f"enabled = true\nbackend = polling\nlogpath = {self.rules('', 'some.log')}\n"
+        own_actions = {
+            "jail.local": f"[sshd]\n{log}[nginx-http-auth]\n{log}[nginx-botsearch]\n{log}action = %(known/action)s\n",
+            "jail.d/wordpress.local": f"[wordpress]\n{log}filter = nginx-botsearch\naction = iptables-allports\n",
+        }
+        for name, text in own_actions.items():
+            self.rules(text, name)
+        self.fail2ban("start")
+        self.addCleanup(self.fail2ban, "stop")
+
+        steps = fail2ban_steps()
+        action, other_jail = re.findall(r"(?s)```ini\n(.*?)```", steps)
+        restart, show = re.findall(r"(?s)```bash\n(.*?)```", steps)
+        here = 'sudo() { "$@"; }; fail2ban-client() { command fail2ban-client -c "$PWD" "$@"; }\n'
+        here += "systemctl() { fail2ban-client stop; fail2ban-client start; }\n"
+
+        def actions():
+            return dict(re.findall(r"The jail (\S+) has the following actions:\n(.*)", self.shell(here + show)))
+
+        before = actions()
+        self.assertEqual(set(before), {"sshd", "nginx-http-auth", "nginx-botsearch", "wordpress"})
+        self.rules(action, "action.d/starling.conf")
+
+        # fail2ban remembers only one earlier value, so a second `known/action` is an error.
+        self.rules(other_jail.replace("nginx-http-auth", "nginx-botsearch"), "jail.d/starling.local")
+        self.shell(here + restart, code=255)
+        self.assertEqual(actions(), before)
+
+        line = re.search(r"already has an `action` .*, add the indented\sline `(\w+)` there", steps)[1]
+        for name, text in own_actions.items():
+            self.rules(f"{text}  {line}\n", name)
+        self.rules(other_jail, "jail.d/starling.local")
+        self.shell(here + restart)
+        changed = {jail: f"{each}, starling" for jail, each in before.items() if jail != "sshd"}
+        self.assertEqual(actions(), before | changed)
+
+        # The page shows a stock installation of Debian 12, whose firewall is another than that of later versions.
+        shown = re.search(r"(?s)```text\n(.*?)```", steps)[1].replace("iptables-multiport", before["sshd"])
+        self.assertLessEqual(set(shown.splitlines()), set(self.shell(here + show).splitlines()))
 
     def test_bans_return_with_their_ends_with_the_date_of_busybox_too(self):
         self.use_date_of_busybox()
