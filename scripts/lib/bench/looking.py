@@ -38,7 +38,7 @@ wait_s_max = 300
 Measured = dict[str, dict[str, float]]
 
 
-def _check(line: socket.socket, queries: list[str]) -> None:
+def send_checks(line: socket.socket, queries: list[str]) -> None:
     line.sendall("".join(f"GET /v1/check?{query} HTTP/1.1\r\nHost: bench\r\n\r\n" for query in queries).encode())
     answers = b""
     while answers.count(b"\r\n\r\n") < len(queries):
@@ -51,7 +51,7 @@ def _check(line: socket.socket, queries: list[str]) -> None:
 def count_callers(node: Node, count: int, key: str = "customer") -> None:
     with socket.create_connection((node.address, http_port), wait_s_max) as line:
         for first in range(0, count, 1000):
-            _check(line, [f"{key}={key}-{number}" for number in range(first, min(first + 1000, count))])
+            send_checks(line, [f"{key}={key}-{number}" for number in range(first, min(first + 1000, count))])
 
 
 def loop_ms(node: Node) -> float:
@@ -66,13 +66,13 @@ def _waits_during(node: Node, work: Callable[[], object]) -> dict[str, float]:
         socket.create_connection((node.address, http_port), wait_s_max) as line,
         concurrent.futures.ThreadPoolExecutor(1) as pool,
     ):
-        _check(line, [probe])  # the first check of a connection costs more
+        send_checks(line, [probe])  # the first check of a connection costs more
         began, began_ms = time.monotonic(), loop_ms(node)
         running = pool.submit(work)
         while not waits or not running.done():
             time.sleep(random.uniform(0.002, 0.006))
             before_ms = loop_ms(node)
-            _check(line, [probe])
+            send_checks(line, [probe])
             waits.append(loop_ms(node) - before_ms)
         running.result()
     seconds = time.monotonic() - began

@@ -24,6 +24,7 @@ import ctypes
 import json
 import os
 import subprocess
+from collections.abc import Iterator
 
 from launch.process import find
 
@@ -223,6 +224,20 @@ def run(program, *arguments, text=None, namespace=None):
         said = " ".join((result.stderr or result.stdout).split())
         raise Unavailable(f"expected `{program}` to change a network namespace of its own, found: {said}")
     return result.stdout
+
+
+@contextlib.contextmanager
+def own_loopback() -> Iterator[None]:
+    """Moves the calling thread into a namespace that has only a loopback device. Its new threads and processes begin there."""
+    with contextlib.ExitStack() as stack:
+        outside = _this_namespace()
+        stack.callback(os.close, outside)
+        inside = _new_namespace(outside)
+        stack.callback(os.close, inside)
+        _enter(inside)
+        stack.callback(_enter, outside)
+        run("ip", "link", "set", "lo", "up")
+        yield
 
 
 def _forward_packets():
