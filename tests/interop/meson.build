@@ -33,6 +33,7 @@ foreach theme : [
   'kong_drawn',
   'kubernetes',
   'litellm',
+  'litellm_keys',
   'llama',
   'logins',
   'models',
@@ -61,7 +62,7 @@ foreach theme : [
     suite: ['interop'] + (theme.startswith('nginx') or theme.startswith('haproxy') ? [] : ['long'])
       + (theme in ['descriptions', 'feeds'] ? ['covered'] : []),
     priority: theme in ['haproxy', 'nginx_module'] ? 1 : 0,  # the plain run would end with these alone
-    timeout: theme in ['applications', 'azure', 'basic_auth', 'descriptions', 'fair_shares', 'generators', 'models', 'llama', 'litellm', 'kong', 'kong_drawn'] ? 600 : 240,
+    timeout: theme in ['applications', 'azure', 'basic_auth', 'descriptions', 'fair_shares', 'generators', 'models', 'llama', 'litellm', 'litellm_keys', 'kong', 'kong_drawn'] ? 600 : 240,
     is_parallel: true)
 endforeach
 

@@ -18,7 +18,7 @@ from model_answers import events, whole
 
 if not importlib.util.find_spec("litellm"):
     # scripts/interop installs it into a virtual environment.
-    folders = [*map(pathlib.Path, os.get_exec_path()), *tree.glob("build*/interop/venv/bin")]
+    folders = [*map(pathlib.Path, os.get_exec_path()), *tree.glob("build*/interop/litellm/bin")]
     for python in (folder / "python" for folder in folders if (folder.parent / "pyvenv.cfg").exists()):
         probe = "import importlib.util; assert importlib.util.find_spec('litellm')"
         if subprocess.run([python, "-c", probe], capture_output=True, check=False).returncode == 0:

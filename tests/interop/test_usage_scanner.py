@@ -175,9 +175,21 @@ class Scanner(unittest.TestCase):
             'authorization = {"Bearer k"}, ["x-api-key"] = {"other"}': "false", '["x-api-key"] = {"k", "other"}': "false",
             'authorization = {"Bearer other,Bearer k"}': "false",
             'authorization = {" Bearer\\tk \\t"}, ["api-key"] = {"k\\t", " "}': "k", '["api-key"] = {"k"}, ["x-api-key"] = {"other"}': "false",
+            '["x-litellm-api-key"] = {"Bearer k"}': "k", '["x-litellm-api-key"] = {"k"}, authorization = {"Bearer k"}': "k",
+            '["x-litellm-api-key"] = {"k"}, authorization = {"Bearer other"}': "false",
         }
         found = self.evaluate([f"usage.key(function(name) return ({{ {headers} }})[name] or {{}} end)" for headers in expected])
         self.assertEqual(dict(zip(expected, found)), expected)
+
+    def test_a_key_in_the_verified_header_is_the_only_one(self):
+        expected = {
+            '["x-litellm-api-key"] = {"Bearer k"}, authorization = {"Bearer other"}': "k",
+            '["x-litellm-api-key"] = {"k", "other"}': "false",
+            '["x-litellm-api-key"] = {""}, authorization = {"Bearer k"}': "k",
+            'authorization = {"Bearer k"}, ["x-api-key"] = {"other"}': "false",
+        }
+        call = 'usage.key(function(name) return ({{ {} }})[name] or {{}} end, "X-LiteLLM-Api-Key")'
+        self.assertEqual(dict(zip(expected, self.evaluate([*map(call.format, expected)]), strict=True)), expected)
 
 
 if __name__ == "__main__":

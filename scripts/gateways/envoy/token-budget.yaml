@@ -63,6 +63,7 @@ static_resources:
                       default_source_code:
                         inline_string: |
                           local usage = dofile("/etc/envoy/starling_usage.lua")
+                          local verified_header = nil -- for clients that send two credentials; see docs/models.md
 
                           local function note(stream, name, value) stream:streamInfo():dynamicMetadata():set("starling", name, value) end
 
@@ -72,7 +73,7 @@ static_resources:
                               local values = {}
                               for index = 1, headers:getNumValues(name) do values[index] = headers:getAtIndex(name, index - 1) end
                               return values
-                            end)
+                            end, verified_header)
                             -- Without a key, no budget would limit the call.
                             if not key then
                               request:respond({ [":status"] = key == nil and "401" or "400", ["content-type"] = "application/json" },

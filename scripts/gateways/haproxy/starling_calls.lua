@@ -1,7 +1,8 @@
 -- What calls.cfg needs beside starling.lua: the caller's key, and the cost of each call.
 --
 -- The action `lua.starling_key` sets txn.starling_principal to the API key and marks it as a secret, if the request has one.
--- It sets txn.starling_two_keys if the request has different ones.
+-- It sets txn.starling_two_keys if the request has different ones, unless one is in the header that
+-- txn.starling_verified_header names.
 -- The filter `lua.starling_usage` keeps txn.starling_report at the lease and what the call has cost so far, because a client can
 -- leave at any time. It only reads: no piece of the answer waits or changes.
 local usage = require("starling_usage")
@@ -12,7 +13,7 @@ core.register_action("starling_key", { "http-req" }, function(txn)
     local values = {}
     for _, value in pairs(headers[name] or {}) do values[#values + 1] = value end -- HAProxy counts from 0
     return values
-  end)
+  end, txn:get_var("txn.starling_verified_header"))
   if key == false then txn:set_var("txn.starling_two_keys", 1) end
   if not key then return end
   txn:set_var("txn.starling_principal", key)

@@ -375,14 +375,15 @@ function usage.vendor_counts(header)
   return parameters
 end
 
--- The caller's API key, as the SDKs send it; nil if there is none. values(name) returns the list of a request header's values.
--- Returns false if there are different keys: the server might verify one while a budget is charged for the other.
-function usage.key(values)
+local key_headers = { "authorization", "x-litellm-api-key", "x-api-key", "x-goog-api-key", "api-key" }
+local has_scheme = { authorization = true, ["x-litellm-api-key"] = true }
+
+local function key_in(names, values)
   local key
-  for _, name in ipairs({ "authorization", "x-api-key", "x-goog-api-key", "api-key" }) do
+  for _, name in ipairs(names) do
     for _, value in ipairs(values(name)) do
       value = value:match("^.*%S", find(value, "%S") or #value + 1) or "" -- servers drop the white space around a value
-      if name == "authorization" then -- some servers also take a key without a scheme
+      if has_scheme[name] then -- some servers also take a key without a scheme
         value = value:match("^[Bb][Ee][Aa][Rr][Ee][Rr]%s+(.*)") or not find(value, "%s") and value:lower() ~= "bearer" and value or ""
       end
       -- Envoy joins two lines of Authorization with a comma.
@@ -391,6 +392,17 @@ function usage.key(values)
     end
   end
   return key
+end
+
+-- The caller's API key, as the SDKs send it; nil if there is none. values(name) returns the list of a request header's values.
+-- Returns false if there are different keys: the server might verify one while a budget is charged for the other.
+-- `verified_header` is optional. It names the header that the server prefers to all others, so a key there is the only one.
+function usage.key(values, verified_header)
+  if verified_header then
+    local key = key_in({ verified_header:lower() }, values)
+    if key ~= nil then return key end
+  end
+  return key_in(key_headers, values)
 end
 
 return usage

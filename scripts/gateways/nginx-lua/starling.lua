@@ -466,12 +466,13 @@ function starling.header(name)
   return found
 end
 
--- Returns the API key in Authorization: Bearer, X-Api-Key, X-Goog-Api-Key or Api-Key, or nil. Refuses a request with different ones.
-function starling.key()
+-- Returns the API key in Authorization: Bearer, X-LiteLLM-Api-Key, X-Api-Key, X-Goog-Api-Key or Api-Key, or nil. Refuses a request
+-- with different ones, unless it has a key in the optional `verified_header`, which the server must prefer to all others.
+function starling.key(verified_header)
   local headers = ngx.req.get_headers(0) -- all of them, or a second key could hide behind the first hundred
   local key = require(usage_module).key(function(name)
     return type(headers[name]) == "table" and headers[name] or { headers[name] }
-  end)
+  end, verified_header)
   if key == false then return ngx.exit(ngx.HTTP_BAD_REQUEST) end
   return name_of_key(key)
 end

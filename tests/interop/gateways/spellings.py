@@ -15,7 +15,8 @@ from harness import patience
 seed = int(os.environ.get("STARLING_SEED", "1"))
 # The headers that carry a key, each with what stands before it.
 one_header = (("X-Api-Key", ""),)
-model_headers = (("Authorization", "Bearer "), ("X-Api-Key", ""), ("X-Goog-Api-Key", ""), ("Api-Key", ""))
+model_headers = (("Authorization", "Bearer "), ("X-Api-Key", ""), ("X-Goog-Api-Key", ""), ("Api-Key", ""),
+                 ("X-LiteLLM-Api-Key", "Bearer "))
 # Those of a node's errors that no client of a gateway may cause.
 failures = ("stream_malformed", "protocol_violated", "method_unsupported", "message_malformed", "handler_failed")
 # A limit that would apply instead of the rules. Targets without a path could put it right behind a gateway's /v1/check.

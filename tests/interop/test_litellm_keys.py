@@ -1,0 +1,166 @@
+#!/usr/bin/env python3
+"""LiteLLM's own server verifies the keys, behind each gateway. The key that it verifies must be the one that is charged."""
+
+import json
+import pathlib
+import re
+import tempfile
+import unittest
+
+from app_server import app_port
+from envoy_proxy import EnvoyCase, gateway_port, replaced
+from gateways.case import BACKEND
+from gateways.for_models import ByEnvoy, ByHaProxy, ByNginx
+from gateways.process import Process, tree
+from harness import main, request, skip, wait_until
+from harness.subnet import Subnet
+
+page = (tree / "docs/models.md").read_text(encoding="utf-8")
+programs = sorted(tree.glob("build*/interop/litellm/bin/litellm"))
+
+# Further keys would need a database. LiteLLM finds all keys in a request in the same way.
+key = "sk-verified-by-the-server-0123456789"
+config = {
+    "general_settings": {"master_key": key},
+    "model_list": [
+        {
+            "model_name": "m",
+            "litellm_params": {"model": "openai/gpt-4o", "mock_response": "hi"},
+        }
+    ],
+}
+call_tokens = 30  # of each mock response
+rules = f'rules: [{{name: tokens, match: {{principal: "*"}}, limits: [{{tokens: {2 * call_tokens}, per: year}}], lease: 1m}}]'
+own_header = "X-LiteLLM-Api-Key"
+two_credentials = {
+    own_header: f"Bearer {key}",
+    "Authorization": "Bearer token-of-a-subscription",
+}
+
+
+def spellings():
+    """Headers in which LiteLLM finds the key."""
+    values = [f"Bearer {key}", f"bearer {key}"]
+    return [
+        {own_header: key},
+        *({name: key} for name in ("X-Api-Key", "X-Goog-Api-Key", "Api-Key")),
+        *({name: value} for name in (own_header, "Authorization") for value in values),
+    ]
+
+
+def call(address, port, headers):
+    body = json.dumps(
+        {"model": "m", "messages": [{"role": "user", "content": "Hello"}]}
+    ).encode()
+    return request(address, port, "/v1/chat/completions", "POST", body, headers).status
+
+
+def setUpModule():
+    """All tests share one server, because it takes many seconds to start."""
+    subnet = Subnet()
+    unittest.addModuleCleanup(subnet.close)
+    scratch = tempfile.TemporaryDirectory(prefix="starling-test-")
+    unittest.addModuleCleanup(scratch.cleanup)
+    path = pathlib.Path(scratch.name, "litellm.yaml")
+    path.write_text(json.dumps(config), encoding="utf-8")
+    Keys.server = subnet.host(1)
+    command = [programs[0], "--config", path, "--host", Keys.server, "--port", app_port]
+    # Otherwise it downloads its prices.
+    process = Process(
+        command, path.with_suffix(".log"), {"LITELLM_LOCAL_MODEL_COST_MAP": "True"}
+    )
+    unittest.addModuleCleanup(process.close)
+
+    def answers():
+        process.check_running()
+        return request(Keys.server, app_port, "/health/liveliness").status == 200
+
+    wait_until("LiteLLM to start", answers, 300)
+
+
+class Keys:
+    server = None
+    row_name = None
+    edits = ()
+
+    def copy(self, substitutes):
+        return super().copy(
+            {**substitutes, BACKEND: f"{self.server}:{app_port}", **dict(self.edits)}
+        )
+
+    def example(self, name):
+        text = replaced(
+            super().example(name),
+            f"address: {self.subnet.host(101)},",
+            f"address: {self.server},",
+        )
+        for old, new in self.edits:
+            text = replaced(text, old, new, 1)
+        return text
+
+    def name_the_verified_header(self):
+        row = re.search(
+            rf"(?m)^\| {self.row_name}\b.* \| `(.*?)` \| (in place of|before) `(.*?)` \|",
+            page,
+        )
+        line, place, old = row.groups()
+        self.edits = [(old, f"{line}\n{old}" if place == "before" else line)]
+
+    def call(self, headers):
+        return call(self.address, gateway_port, headers)
+
+    def spend(self, *headers_of_calls):
+        for count, headers in enumerate(headers_of_calls, 1):
+            self.assertEqual(self.call(headers), 200)
+            self.wait_used(key, "tokens", count * call_tokens)
+
+    def assert_no_further_call_passes(self):
+        for number, headers in enumerate(spellings()):
+            self.assertEqual(
+                call(self.server, app_port, headers),
+                200,
+                f"LiteLLM itself, with {headers}",
+            )
+            self.assertEqual(self.call(headers), 429, headers)
+            for other in ("Authorization", own_header, "X-Api-Key"):
+                beside = {other: f"invented-{number}"} | headers
+                self.assertIn(self.call(beside), (400, 401, 429), beside)
+
+    def test_a_spent_key_gets_no_further_call(self):
+        self.start(rules)
+        self.assertEqual(self.call(two_credentials), 400)
+        self.spend({"Authorization": f"Bearer {key}"}, {own_header: f"Bearer {key}"})
+        self.assert_no_further_call_passes()
+
+    def test_with_the_printed_line_two_credentials_pass_and_the_verified_one_is_charged(
+        self,
+    ):
+        self.name_the_verified_header()
+        self.start(rules)
+        self.spend(two_credentials, {"Authorization": f"Bearer {key}"})
+        self.assertEqual(
+            self.used(self.nodes[0], "token-of-a-subscription", "tokens"), 0
+        )
+        self.assertEqual(self.call(two_credentials), 429)
+        self.assert_no_further_call_passes()
+        self.assertNotIn(key.encode(), self.nodes[0].get("/v1/top").body)
+
+
+class Nginx(Keys, ByNginx, EnvoyCase):
+    row_name = "nginx"
+
+
+class HaProxy(Keys, ByHaProxy, EnvoyCase):
+    row_name = "HAProxy"
+
+
+class Envoy(Keys, ByEnvoy, EnvoyCase):
+    row_name = "Envoy"
+
+
+if __name__ == "__main__":
+    if not programs:
+        skip(
+            "expected LiteLLM's server, found none; run scripts/interop --install --only litellm-keys"
+        )
+    main()
