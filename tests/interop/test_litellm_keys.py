@@ -40,7 +40,12 @@ two_credentials = {
 
 def spellings():
     """Headers in which LiteLLM finds the key."""
-    values = [f"Bearer {key}", f"bearer {key}"]
+    values = [
+        *(f"{scheme} {key}" for scheme in ("Bearer", "bearer", "Basic")),
+        *(f"{scheme} {key[:2]}{scheme} {key[2:]}" for scheme in ("Bearer", "bearer", "Basic")),
+        f"AWS4-HMAC-SHA256 Credential=Bearer {key}/20270101/us-east-1/bedrock/aws4_request, Signature=0",
+        f"AWS4-HMAC-SHA256Credential={key}/any",
+    ]
     return [
         {own_header: key},
         *({name: key} for name in ("X-Api-Key", "X-Goog-Api-Key", "Api-Key")),
@@ -49,9 +54,7 @@ def spellings():
 
 
 def call(address, port, headers):
-    body = json.dumps(
-        {"model": "m", "messages": [{"role": "user", "content": "Hello"}]}
-    ).encode()
+    body = json.dumps({"model": "m", "messages": [{"role": "user", "content": "Hello"}]}).encode()
     return request(address, port, "/v1/chat/completions", "POST", body, headers).status
 
 
@@ -66,9 +69,7 @@ def setUpModule():
     Keys.server = subnet.host(1)
     command = [programs[0], "--config", path, "--host", Keys.server, "--port", app_port]
     # Otherwise it downloads its prices.
-    process = Process(
-        command, path.with_suffix(".log"), {"LITELLM_LOCAL_MODEL_COST_MAP": "True"}
-    )
+    process = Process(command, path.with_suffix(".log"), {"LITELLM_LOCAL_MODEL_COST_MAP": "True"})
     unittest.addModuleCleanup(process.close)
 
     def answers():
@@ -84,9 +85,7 @@ class Keys:
     edits = ()
 
     def copy(self, substitutes):
-        return super().copy(
-            {**substitutes, BACKEND: f"{self.server}:{app_port}", **dict(self.edits)}
-        )
+        return super().copy({**substitutes, BACKEND: f"{self.server}:{app_port}", **dict(self.edits)})
 
     def example(self, name):
         text = replaced(
@@ -138,9 +137,7 @@ class Keys:
         self.name_the_verified_header()
         self.start(rules)
         self.spend(two_credentials, {"Authorization": f"Bearer {key}"})
-        self.assertEqual(
-            self.used(self.nodes[0], "token-of-a-subscription", "tokens"), 0
-        )
+        self.assertEqual(self.used(self.nodes[0], "token-of-a-subscription", "tokens"), 0)
         self.assertEqual(self.call(two_credentials), 429)
         self.assert_no_further_call_passes()
         self.assertNotIn(key.encode(), self.nodes[0].get("/v1/top").body)
@@ -160,7 +157,5 @@ class Envoy(Keys, ByEnvoy, EnvoyCase):
 
 if __name__ == "__main__":
     if not programs:
-        skip(
-            "expected LiteLLM's server, found none; run scripts/interop --install --only litellm-keys"
-        )
+        skip("expected LiteLLM's server, found none; run scripts/interop --install --only litellm-keys")
     main()

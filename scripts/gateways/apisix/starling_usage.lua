@@ -378,17 +378,30 @@ end
 local key_headers = { "authorization", "x-litellm-api-key", "x-api-key", "x-goog-api-key", "api-key" }
 local has_scheme = { authorization = true, ["x-litellm-api-key"] = true }
 
+-- Envoy joins two lines of Authorization with a comma.
+local function is_joined(value) return find(value:lower(), ",%s*bearer%s") end
+
+-- Returns the list of keys in the value of a header with a scheme. Some servers also take a key without one.
+local function keys_behind_scheme(value)
+  local token = value:match("^[Bb][Ee][Aa][Rr][Ee][Rr]%s+(.*)") or not find(value, "%s") and value:lower() ~= "bearer" and value or ""
+  local is_plain = find(token, "^[!-~]+$") and not find(token, "^AWS4%-")
+  if is_plain or is_joined(token) then return { token } end
+
+  -- LiteLLM also finds its keys, which begin with "sk-", behind Basic and in an AWS signature. It even drops a scheme inside a key.
+  local keys = {}
+  for key in value:gsub("[Bb]earer ", ""):gsub("Basic ", ""):gmatch("%f[%w_.-]sk%-[%w_.-]+") do keys[#keys + 1] = key end
+  return keys[1] and keys or { token }
+end
+
 local function key_in(names, values)
   local key
   for _, name in ipairs(names) do
     for _, value in ipairs(values(name)) do
       value = value:match("^.*%S", find(value, "%S") or #value + 1) or "" -- servers drop the white space around a value
-      if has_scheme[name] then -- some servers also take a key without a scheme
-        value = value:match("^[Bb][Ee][Aa][Rr][Ee][Rr]%s+(.*)") or not find(value, "%s") and value:lower() ~= "bearer" and value or ""
+      for _, found in ipairs(has_scheme[name] and keys_behind_scheme(value) or { value }) do
+        if found ~= "" and key and found ~= key or is_joined(found) then return false end
+        if found ~= "" then key = found end
       end
-      -- Envoy joins two lines of Authorization with a comma.
-      if value ~= "" and key and value ~= key or find(value:lower(), ",%s*bearer%s") then return false end
-      if value ~= "" then key = value end
     end
   end
   return key
