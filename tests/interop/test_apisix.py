@@ -33,9 +33,16 @@ ai_proxy = """
         ngx.print('{"usage": {"prompt_tokens": 120, "completion_tokens": 30}}')
     }"""
 
+# As APISIX's key-auth: it reads the header `apikey`, and names the consumer in the request's context.
+key_auth = """
+    rewrite_by_lua_block {
+        ngx.ctx.api_ctx = { consumer_name = ({ k1 = "one", k2 = "two" })[ngx.var.http_apikey] or ngx.exit(401) }
+    }"""
+
 
 def phases(owner):
-    return "".join(f"{plugin['phase']}_by_lua_block {{ (function() {plugin['functions'][0]} end)()() }}\n"
+    """APISIX calls each function with the plugin's configuration and the request's context."""
+    return "".join(f"{plugin['phase']}_by_lua_block {{ (function() {plugin['functions'][0]} end)()({{}}, ngx.ctx.api_ctx or {{}}) }}\n"
                    for plugin in owner["plugins"].values())
 
 
@@ -45,7 +52,8 @@ class Apisix(GatewayCase):
         copied("apisix/starling.lua", scratch / "starling.lua",
                {"/run/starling/http.sock": str(self.socket_path()), "timeout_ms = 1000": "timeout_ms = 10000"})
         file = yaml.safe_load((gateways / "apisix/route.yaml").read_text(encoding="utf-8"))
-        routes = "".join(f"location {route['uri'].rstrip('*')} {{ {phases(route)} proxy_pass http://{self.subnet.host(9)}:{app_port}/; }}"
+        login = key_auth if variant == "key-auth" else ""
+        routes = "".join(f"location {route['uri'].rstrip('*')} {{ {login} {phases(route)} proxy_pass http://{self.subnet.host(9)}:{app_port}/; }}"
                          for route in file["routes"][1:])
         routes += f"location /ai-proxy {{ {phases(file['routes'][2])} {ai_proxy} }}"
         (scratch / "site.conf").write_text(f"""
@@ -72,6 +80,15 @@ class Apisix(GatewayCase):
         with self.client() as client:
             self.assertEqual(client.request("POST", "/ai-proxy", "alice", body="{}").status, 200)
         wait_equal("the tokens", lambda: sum(each["used"] for each in node.counters(principal="alice")), 150)
+
+    def test_both_routes_count_by_the_consumer(self):
+        self.gateway(self.beside(3), variant="key-auth")
+        for key, target in (("k1", "/chat"), ("k2", "/v1/responses")):
+            with self.client() as client:
+                found = [client.request("POST", target, body="{}", apikey=key).status for _ in range(4)]
+            with self.client(source=self.client_address()) as client:
+                found.append(client.request("POST", target, "invented", body="{}", apikey=key).status)
+            self.assertEqual(found, [200, 200, 200, 429, 429])
 
     def test_calls_end_and_the_log_warns_if_apisix_drops_the_global_rule(self):
         _, process = self.call_each_route_twice("dropped")
