@@ -15,6 +15,7 @@ from app_server import AppServer
 from envoy_proxy import EnvoyCase, gateway_port
 from gateways import gateways, spellings
 from gateways.for_models import ByEnvoy, ByHaProxy, ByNginx
+from gateways.printed import printed
 from harness import main, patience, request, wait_equal, wait_until
 from model_answers import Answer, answers, chunk, events, request_bytes, whole
 
@@ -191,12 +192,32 @@ class Models:
 
 
 class Nginx(Models, ByNginx, EnvoyCase):
+    edits = ()
+
+    def copy(self, substitutes):
+        return super().copy({**substitutes, **dict(self.edits)})
+
     def test_a_call_ends_also_on_an_error_page(self):
         self.site_lines = "error_page 502 /sorry; location = /sorry { return 200 sorry; }"
         self.start(rules(at_once=1))
         self.assertEqual([self.call("/chat?reset").body for _ in range(3)], [b"sorry"] * 3)
         self.assertEqual(self.call("/chat").status, 200)
         self.wait_used("alice", "tokens", 150)
+
+    def test_a_free_model_stays_open_after_the_budget_is_spent(self):
+        free = printed("models", "Keep free models open", "yaml")
+        money = '  - {name: money, match: {principal: "*"}, limits: [{usd: 0.001, per: year}], expected_cost: 0.001}\n'
+        self.edits = {"read_request = false": "read_request = true"}
+        self.start('prices: {usd: {"*": {input: 10, output: 10}}}\n' + rules() + money + free)
+
+        def status(model):
+            return self.call("/chat", body=json.dumps({"model": model}).encode(), **{"Content-Type": "application/json"}).status
+
+        self.assertEqual(status("large"), 200)
+        self.wait_used("alice", "money", 1500)
+        self.assertEqual([status(each) for each in ("large", "gemma3", "llama3", "large")], [429, 200, 200, 429])
+        self.wait_used("alice", "tokens", 450)
+        self.wait_used("alice", "money", 1500)
 
     def test_a_report_waits_for_a_node_that_restarts(self):
         self.start(rules())
