@@ -46,6 +46,7 @@ foreach theme : [
   'plans',
   'prometheus',
   'published_page',
+  'ratelimit_guides',
   'reference',
   'request_reader',
   'shapes',
