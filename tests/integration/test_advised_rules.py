@@ -116,6 +116,7 @@ class AdvisedRules(ClusterCase):
         self.advises(rule(limits("requests: 1000, per: 1s, burst: 1")), "raise `burst` to 10")
         self.then(rule(limits("requests: 1000, per: 1s, burst: 10")), "user=a&hits=10: ok; user=b&hits=11: cost")
         self.advises(rule(limits("requests: 2, per: 1d, burst: 2")), "lower `burst`, or remove it and use `algorithm: sliding_window`")
+        self.advises(rule(limits("requests: 3, per: 24h, burst: 3")), "which can pass up to twice the limit within one `per`")
         self.then(rule(limits("requests: 2, per: 1d, burst: 1")), "user=a: ok limit")
         self.then(rule(limits("requests: 2, per: 1d"), "algorithm: sliding_window"), "user=a: ok ok limit")
 
