@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """`starling config import` at the prompt: what goes where, and exit codes."""
 
+import json
 import pathlib
 import subprocess
 import tempfile
@@ -38,6 +39,14 @@ class Import(unittest.TestCase):
         result = self.run_import("--strict", "--from", "kong", str(examples / "kong-global.yaml"))
         self.assertEqual(result.returncode, done)
         self.assertIn("note: ", result.stderr)
+
+    def test_a_kong_with_too_many_plans_is_sent_to_the_plugin(self):
+        plugins = [{"name": "rate-limiting", "config": {"hour": 100}}]
+        kong = {"_format_version": "3.0", "services": [{"name": f"api{each}", "plugins": plugins} for each in range(50)],
+                "consumers": [{"username": f"user{each}", "plugins": plugins} for each in range(1200)]}
+        result = self.run_import("--from", "kong", "-", text=json.dumps(kong))
+        self.assertEqual((result.returncode, result.stdout), (failed, ""))
+        self.assertRegex(result.stderr, r"the plugin `starling`, which needs no import \(\S+/docs/kong\.md\)")
 
     def test_standard_input(self):
         text = (examples / "spinnaker-kebab.yaml").read_text()

@@ -221,8 +221,11 @@ std::vector<Rule> KongRuleMaker::finish() {
       if (!narrow.plugin.attached || !can_meet(narrow.plugin.scope, wide.plugin.scope)) continue;
       replaces_count += narrow.rules.size() * wide.rules.size();
       if (replaces_count > import_replaces_max) {
-        report_.error(Place{}, fmt::format("expected at most {} `replaces` in the new rules, found more",
-                                           import_replaces_max));
+        report_.error(Place{},
+                      fmt::format("expected at most {} `replaces` in the new rules, found more; keep the "
+                                  "limits in Kong, and replace `rate-limiting` with the plugin `starling`, "
+                                  "which needs no import (/usr/share/starling/docs/kong.md)",
+                                  import_replaces_max));
         return {};
       }
       for (const std::size_t from : narrow.rules)
