@@ -2,7 +2,12 @@
 
 learning: true                  # counts, but denies nothing; remove this line to enforce the limits
 
-rules:
+settings:                       # read when the node starts
+  attributes: client_ip,method,path     # takes these keys from the headers that Caddy and Traefik send
+  trusted-hops: 1               # how many of your proxies add to X-Forwarded-For; see docs/load-balancers.md
+  log-denials: on               # one log line when a client reaches a limit
+
+rules:                          # the last section, so that you can append rules
   # Every image, script and style sheet is a request, and several people may share an address.
   - name: per-address
     match: {client_ip: "*"}
@@ -21,10 +26,10 @@ rules:
     when_full: deny             # if the node has no room for a new counter
     overrides:
       - *office
-      # Showing the form is no attempt. All other methods count, because some applications take `post` for POST.
-      - &form {match: {method: [GET, HEAD, OPTIONS]}, unlimited: true}
+      # To give one address more attempts:
+      # - {match: {client_ip: 198.51.100.22}, limits: [{requests: 30, per: 10m}]}
 
-  # One home often has an IPv6 /56, which is 256 clients under the rule above. This rule takes its paths and exemptions.
+  # One home often has an IPv6 /56, which is 256 clients under the rule above. This rule takes its paths.
   # It leaves IPv4 out, because carriers put many customers into one network.
   - name: login-network
     match: {<<: *login, client_ip: "::/0"}
@@ -36,9 +41,11 @@ rules:
     when_full: deny
     overrides:
       - *office
-      - *form                   # GET and the other methods above
 
-settings:                       # read when the node starts
-  attributes: client_ip,method,path     # takes these keys from the headers that Caddy and Traefik send
-  trusted-hops: 1               # how many of your proxies add to X-Forwarded-For; see docs/load-balancers.md
-  log-denials: on               # one log line when a client reaches a limit
+  # Showing the form is no attempt. All other methods count, because some applications take `post` for POST.
+  # This is a rule of its own, because an override for an address would outrank an override for these methods.
+  - name: login-form
+    match: {<<: *login, method: [GET, HEAD, OPTIONS]}
+    ignore_case: [path]
+    unlimited: true
+    replaces: [login, login-network]

@@ -267,7 +267,7 @@ class Commands(Case):
     def test_an_amount_for_the_logins_of_addresses_leaves_that_of_their_network_alone(self):
         shipped = (tree / "scripts/gateways/website-rules.yaml").read_text(encoding="utf-8")
         raised = '      - {match: {client_ip: "2001:db8:5::/48"}, limits: [{requests: 40, per: 10m}]}\n'
-        path = self.rules(shipped.replace("      # Showing the form", raised + "      # Showing the form"))
+        path = self.rules(shipped.replace("      # To give one", raised + "      # To give one"))
         said = self.starling("check", "--config", path, "client_ip=2001:db8:5::1", "method=POST", "path=/login").stdout
         self.assertRegex(said, r"(?m)^login +.*\b40\b")
         self.assertRegex(said, r"(?m)^login-network +.*\b100\b")

@@ -54,6 +54,7 @@ foreach theme : [
   'traefik',
   'usage_scanner',
   'vendor_limits',
+  'website_rules',
 ]
   test(theme.replace('_', ' '),
     python,
@@ -81,7 +82,7 @@ foreach gateway : ['Caddy', 'Envoy', 'HaProxy', 'Nginx', 'Traefik']
 endforeach
 
 foreach part : ['Commands', 'Django.test_directly', 'Django.test_behind_a_balancer', 'Gitea.test_directly',
-  'Gitea.test_behind_a_balancer', 'JupyterLab']
+  'Gitea.test_behind_a_balancer', 'JupyterLab', 'SharedPath']
   test('website ' + part.to_lower().replace('.test', '').replace('_', ' '), debian_python,
     args: [files('test_website.py'), part], env: integration_env,
     depends: starling_exe, suite: ['interop', 'long'], priority: 1, timeout: 600)

@@ -3,6 +3,7 @@
 
 import collections
 import concurrent.futures
+import itertools
 import os
 import re
 import subprocess
@@ -11,39 +12,49 @@ from gateways import Client, main, need, nginx_module, skip, wait_until
 from gateways.case import gateway_port
 from gateways.printed import printed
 from harness import patience
+from python_packages import python_with
 from website import applications
 from website.applications import password, user
 from website.case import SiteCase, office_host
 from website.private_files import PrivateFiles, basic, files_count
-from website.proxies import NOTHING, blocks, connecting
+from website.proxies import (
+    BALANCER,
+    NOTHING,
+    balancer_host,
+    blocks,
+    connecting,
+    section,
+)
 
-rule = printed("basic-auth", "2. Add the rule", "yaml")
-amount = int(re.search(r"requests: (\d+)", rule)[1])
+rules = printed("basic-auth", "2. Add the rules", "yaml")
+amount, network_amount = map(int, re.findall(r"requests: (\d+)", rules))
 sending = "3. Send the key"
 polls_count = 30
+probed_paths = re.findall(r"https://git.example(\S+)", section("basic-auth", "1. Check the application"))
 
 
 class Case(SiteCase):
     gateway_names = ("nginx", "haproxy")
+    front = NOTHING
 
     def setUp(self):
         super().setUp()
-        self.install(NOTHING, report_port="4292")
+        self.install(self.front, report_port="4292")
         self.enforce()
 
     def write_login_rule(self):
-        self.edit("\nsettings:", f"{rule}    overrides: [*office]\n\nsettings:")
+        self.text += rules.replace("    when_full:", "    overrides: [*office]\n    when_full:")
 
     def site_edits(self):
         nginx_map, directive = blocks("basic-auth", sending, "nginx")
-        arguments, haproxy_line = blocks("basic-auth", sending, "haproxy")
+        arguments, haproxy_lines = blocks("basic-auth", sending, "haproxy")
         return {
             "site.conf": {
                 "upstream backend": nginx_map + "upstream backend",
                 printed("website", connecting, "nginx").splitlines()[0]: directive,
                 "# These five": f"listen {self.subnet.host(100)}:8002 http2;\n#",
             },
-            "site.cfg": {"#calls ": "", "filter spoe": haproxy_line + "filter spoe"},
+            "site.cfg": {"#calls ": "", "filter spoe": haproxy_lines + "filter spoe"},
             "starling-spoe.conf": {
                 "#calls timeout processing 3s": "",
                 "#calls ": "",
@@ -55,12 +66,14 @@ class Case(SiteCase):
         with Client(self.addresses[gateway % 2], gateway_port, source) as client:
             return client.send("GET", path, None, {"Authorization": authorization} if authorization else {}).status
 
-    def failures(self, node, source):
+    def failures(self, node, source, rule="basic-auth"):
         view = node.get(f"/v1/counters?auth=basic&client_ip={source}").json()
-        return next(each["used"] for each in view["limits"] if each["rule"] == "basic-auth")
+        return next(each["used"] for each in view["limits"] if each["rule"] == rule)
 
-    def wait_for_failures(self, source, count):
-        wait_until(f"{count} failures", lambda: all(self.failures(each, source) == count for each in self.nodes), 30)
+    def wait_for_failures(self, source, count, rule="basic-auth"):
+        wait_until(
+            f"{count} failures", lambda: all(self.failures(each, source, rule) == count for each in self.nodes), 30
+        )
 
     def assert_nothing_was_denied(self):
         self.assertEqual([node.status()["decisions"]["denied"] for node in self.nodes], [0, 0, 0])
@@ -94,7 +107,7 @@ class Gitea(Case):
 
     def assert_serial_guesses_stop(self):
         source = next(self.sources)
-        paths = (self.api, f"/{user}/notes.git/info/refs?service=git-upload-pack", "/api/v1/version")
+        paths = (*probed_paths, f"/{user}/notes.git/info/refs?service=git-upload-pack")
         for number in range(amount):
             header = basic("wrong", ("Basic", "basic", "BASIC")[number // 2 % 3])
             self.assertEqual(self.status(number, source, paths[number % 3], header), 401)
@@ -155,9 +168,100 @@ class ManyRequests(Case):
 
         self.within_one_window(check)
 
+    def test_doctor_passes_before_any_password_has_arrived(self):
+        source = next(self.sources)
+        for number in range(300):
+            self.status(number, source, "/")
+        for node in self.nodes[:2]:
+            wait_until("the node's verdict", lambda node=node: "rule_never_matched" in str(node.advice()))
+            done = self.starling("doctor", "--server", node.address)
+            self.assertEqual(done.returncode, 0, done.stdout)
+
+
+class Networks(Case):
+    """The test takes the place of the load balancer, so that it can name IPv6 clients."""
+
+    application_class, front = PrivateFiles, BALANCER
+
+    def status_from(self, number, address, typed):
+        with Client(self.sites[number % 2].direct, gateway_port, self.subnet.host(balancer_host)) as client:
+            return client.get("/", X_Forwarded_For=address, Authorization=basic(typed)).status
+
+    def test_a_home_network_has_one_amount_of_guesses(self):
+        homes = itertools.count(5)
+
+        def check():
+            home = f"2001:db8:{next(homes)}"
+            found = {self.status_from(each, f"{home}:{each:x}::1", "wrong") for each in range(network_amount)}
+            self.assertEqual(found, {401})
+            self.wait_for_failures(f"{home}::1", network_amount, "basic-auth-network")
+            self.assertEqual({self.status_from(each, f"{home}:ff::1", "wrong") for each in range(2)}, {429})
+            self.assertEqual({self.status_from(each, f"{home}:100::1", password) for each in range(2)}, {200})
+
+        self.within_one_window(check)
+
+
+class GatewaysCheckPasswords(Case):
+    """nginx checks them by `auth_request`, and HAProxy by `http-request auth`. The service sees no wrong one."""
+
+    application_class = PrivateFiles
+
+    def site_edits(self):
+        edits = super().site_edits()
+        edits["site.conf"] |= {
+            "auth=$starling_auth;": "auth=$starling_auth before_auth;",
+            "location / {": "location = /verify { internal; proxy_pass http://backend; }\n"
+            "location / { auth_request /verify;",
+        }
+        edits["site.cfg"] |= {
+            "    default_backend": "http-request auth unless { http_auth(staff) }\ndefault_backend",
+            "\nbackend protected": f"\nuserlist staff\nuser {user} insecure-password {password}\nbackend protected",
+        }
+        return edits
+
+    def test_guesses_stop_and_right_passwords_pass(self):
+        def check():
+            for gateway in range(2):
+                source = next(self.sources)
+                self.assertEqual([self.status(gateway, source, "/", basic(password)) for _ in range(60)], [200] * 60)
+                self.assertEqual({self.status(gateway, source, "/", basic("wrong")) for _ in range(amount)}, {401})
+                self.wait_for_failures(source, amount)
+                self.assertEqual(
+                    {self.status(gateway, source, "/", basic(each)) for each in ("wrong", password)}, {429}
+                )
+
+        self.within_one_window(check)
+
+
+class Radicale(Case):
+    """By the steps of docs/website.md for another application. It takes its passwords at `/`, and has no form to post."""
+
+    application_class = applications.Radicale
+
+    def send(self, number, source, method, path, typed, body=None):
+        with Client(self.addresses[number % 2], gateway_port, source) as client:
+            return client.send(method, path, body, {"Authorization": basic(typed)}).status
+
+    def test_a_calendar_is_synchronized_and_guessers_stop(self):
+        source, calendar = next(self.sources), f"/{user}/work/"
+        self.assertEqual(self.send(0, source, "MKCALENDAR", calendar, password), 201)
+        found = {self.send(each, source, "PROPFIND", calendar, password) for each in range(250)}
+        self.assertEqual(found, {207})
+
+        def check():
+            source = next(self.sources)
+            self.assertEqual({self.send(each, source, "GET", "/", "wrong") for each in range(amount)}, {401})
+            self.wait_for_failures(source, amount)
+            self.assertEqual({self.send(each, source, "PROPFIND", calendar, password) for each in range(2)}, {429})
+            self.assertEqual(self.status(0, source, self.application.form_path), 200)
+
+        self.within_one_window(check)
+
 
 if __name__ == "__main__":
     need("basic-auth", "nginx", "haproxy", "gitea", "git", "nghttp")
+    if not python_with("radicale"):
+        skip("expected Radicale, found none; run scripts/interop --install --only basic-auth")
     if not nginx_module.can_build():
         skip(nginx_module.missing)
     main()

@@ -75,7 +75,7 @@ class Case(GatewayCase):
         """The website's page, and steps 1 and 2."""
         text = (gateways / "website-rules.yaml").read_text(encoding="utf-8")
         text = re.sub(r"(?m)^learning: true", "", text).replace("trusted-hops: 1", trusted_hops(BALANCER))
-        text = text.replace("\nsettings:", "\n" + printed("crawlers", "1. Add the rules", "yaml") + "\nsettings:")
+        text += printed("crawlers", "1. Add the rules", "yaml")
         if {"caddy", "traefik"} & set(self.gateway_names):
             text = re.sub(r"attributes: \S+", code_in_row("Caddy"), text)
         self.text = text
@@ -184,7 +184,7 @@ class Case(GatewayCase):
         self.assertEqual(
             self.starling("block", "add", "client_ip=198.18.9.9", "--server", self.nodes[0].address).returncode, 0
         )
-        self.wait_overrides(7)
+        self.wait_overrides(9)
         for agent in ("", "a" * 7000, "\xff" * 7000, "%" * 7000, "a&client_ip=192.0.2.1&hits=0"):
             for _ in self.sites:
                 self.assertIn(self.status("198.18.9.9", agent=agent), (400, 429, 431), agent[:40])
@@ -205,7 +205,7 @@ class NginxAndTraefik(Case):
         with Transcript(self, "docs/crawlers.md", environment={"no_proxy": "*"}) as guide:
             code, said = guide.shell("bash job.sh")
             self.assertEqual(code, 0, said)
-            self.wait_overrides(6)
+            self.wait_overrides(8)
             for path, (status, body) in itertools.product(
                 published,
                 [
@@ -222,7 +222,7 @@ class NginxAndTraefik(Case):
                 good, answers[path] = answers[path], (status, body)
                 self.assertNotEqual(guide.shell("bash job.sh")[0], 0, body)
                 answers[path] = good
-            self.assertIn("0 added, 0 changed, 0 deleted, 6 unchanged", guide.shell("bash job.sh")[1])
+            self.assertIn("0 added, 0 changed, 0 deleted, 8 unchanged", guide.shell("bash job.sh")[1])
 
             self.show_top(guide)
             learning = {self.status("198.18.0.1", agent=gptbot) for _ in range(amounts["named-crawlers"] + 10)}
@@ -237,7 +237,7 @@ class NginxAndTraefik(Case):
             self.assert_no_agent_lifts_a_limit()
 
             guide.run("block add")
-            self.wait_overrides(8)
+            self.wait_overrides(10)
             self.turns = itertools.repeat(self.gateway_names.index("nginx"))
             paths = ("/", challenge, f"{challenge}-unchecked")
             self.assertEqual([self.status("203.0.113.250", path) for path in paths], [429, 429, 200])
@@ -263,6 +263,31 @@ class NginxAndTraefik(Case):
         done = self.starling("doctor", *server)
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
 
+    def test_doctor_passes_while_a_named_crawler_is_denied(self):
+        self.install()
+        visitors = [f"198.18.{number}.9" for number in range(100)]
+        crawler = [f"203.0.113.{number % 20}" for number in range(200)]
+
+        def traffic():
+            self.assertEqual(self.crawl(visitors * 3), {200: 300})
+            return self.crawl(crawler, agent=gptbot)
+
+        def doctor():
+            return self.starling("doctor", "--server", self.nodes[0].address)
+
+        self.assertEqual(traffic(), {200: 200})
+        self.enforce()
+        verdict = '"named-crawlers" has denied'
+        wait_until("doctor to see the denials", lambda: 429 in traffic() and verdict in doctor().stdout, 60)
+        done = doctor()
+        self.assertEqual(done.returncode, 0, done.stdout)
+
+        self.starling("block", "add", "client_ip=203.0.113.0/24", "--expires", "1d", "--server", self.nodes[0].address)
+        self.wait_overrides(1)
+        self.assertEqual(traffic(), {429: 200})
+        done = doctor()
+        self.assertEqual(done.returncode, 0, done.stdout)
+
     def test_a_home_network_has_one_amount_of_logins(self):
         website = (tree / "docs/website.md").read_text(encoding="utf-8")
         amount = int(re.search(r"\| `login-network` \| (\d+) attempts", website)[1])
@@ -286,7 +311,7 @@ class HaproxyAndCaddy(Case):
         self.install()
         self.publish()
         self.assertEqual(Transcript(self, "docs/crawlers.md", environment={"no_proxy": "*"}).shell("bash job.sh")[0], 0)
-        self.wait_overrides(6)
+        self.wait_overrides(8)
         self.enforce()
         self.assert_agents_and_paths_are_held()
         self.assert_no_agent_lifts_a_limit()

@@ -17,7 +17,7 @@ from website import applications
 from website.applications import password
 from website.case import SiteCase, login_window_s, office_host
 from website.forgeries import forgeries
-from website.page import attempts_max, requests_per_minute
+from website.page import attempts_max, page, requests_per_minute, row_of
 from website.proxies import BALANCER, NOTHING
 
 try:
@@ -130,6 +130,33 @@ class JupyterLab(Case):
         self.follow_the_page(BALANCER)
 
 
+class SharedPath(Case):
+    """Step 2 for another application. JupyterLab stands for one whose forms share a path, because it refuses with 401."""
+
+    application_class, gateway_names = applications.JupyterLab, ("nginx", "haproxy")
+
+    def write_login_rule(self):
+        self.edit('path: "/login*"', row_of("MediaWiki").path_line)
+        self.edit("admission: strict", re.search(r"`(count_statuses.*?)`", page)[1] + "\n    admission: strict")
+
+    def site_edits(self):
+        return {
+            "site.cfg": {"#calls ": ""},
+            "starling-spoe.conf": {"#calls timeout processing 3s": "", "#calls ": ""},
+        }
+
+    def test_only_wrong_passwords_count(self):
+        self.install(NOTHING, report_port="4292")
+        self.enforce()
+
+        def check():
+            script, count = self.script(), attempts_max + 2
+            self.assertEqual(self.attempts(script, count, password), {302: count})
+            self.assertEqual(self.attempts(script, count), {401: attempts_max, 429: 2})
+
+        self.within_one_window(check)
+
+
 class Commands(Case):
     application_class, gateway_names = applications.Django, ("nginx", "caddy")
 
@@ -155,7 +182,25 @@ class Commands(Case):
             self.enforce()
             said = guide.run("verify")
             self.assertRegex(said, r"bypass +ok(?s:.*)The gateway enforces the limit of rules login, per-address")
+            for _ in range(60):  # together, more requests than doctor needs to be certain of a missing key
+                self.assertIn(self.script().log_in(self.addresses[0], password), redirects)
             self.assertEqual(guide.shell("starling doctor")[0], 0)
+
+    def test_an_address_with_a_higher_limit_gets_all_its_logins(self):
+        self.install(NOTHING)
+        self.enforce()
+
+        def check():
+            source = next(self.sources)
+            self.reload(
+                "      # To give", re.sub(r"# (.*client_ip: )[\d.]+", rf"\g<1>{source}", example) + "      # To give"
+            )
+            # Each script fetches the form, and fails if that is denied.
+            found = collections.Counter(self.script(source).log_in(each, password) for each in self.addresses * 20)
+            self.assertEqual(found, {302: 30, 429: 10})
+
+        example = re.search(r" *# - \{match.*\n", self.text)[0]
+        self.within_one_window(check)
 
     def test_the_second_step_counts_only_the_failures_of_a_form(self):
         self.gateway_names = ("nginx", "nginx")

@@ -99,6 +99,23 @@ class Gitea(Application):
         return [*switch, "--pdeathsig=keep", shutil.copy(program("gitea"), self.folder)]
 
 
+class Radicale(Application):
+    form_path = "/.web/"
+
+    def prepare(self):
+        (self.folder / "users").write_text(f"{user}:{password}\n", encoding="utf-8")
+        settings = {
+            "server-hosts": f"{self.address}:{backend_port}",
+            "storage-filesystem-folder": self.folder / "collections",
+            "auth-type": "htpasswd",
+            "auth-htpasswd-filename": self.folder / "users",
+            "auth-htpasswd-encryption": "plain",
+            "auth-delay": 0,  # the default takes a second for each guess
+        }
+        flags = [f"--{name}={value}" for name, value in settings.items()]
+        return [python_with("radicale"), "-m", "radicale", *flags]
+
+
 class JupyterLab(Application):
     form_path = "/login?next=/lab"
     wrong_password_status = 401

@@ -7,7 +7,7 @@ import time
 from gateways import GatewayCase, gateways, wait_until
 from gateways.case import backend_host
 
-from .page import attempts_max, page, row_of
+from .page import attempts_max, page, row_of, without_rule
 from .proxies import Proxies, trusted_hops
 
 login_window_s = 600
@@ -41,9 +41,8 @@ class SiteCase(GatewayCase):
         row = self.row()
         self.edit('path: "/login*"', row.path_line)
         self.edit(f"requests: {attempts_max},", f"requests: {row.attempts_max},")
-        if row.counts_get:
-            for line in re.findall(r".*\bGET\b.*\n", self.text):
-                self.edit(line, "")
+        if row.deleted_rule:
+            self.text = without_rule(self.text, row.deleted_rule)
 
     def site_edits(self):
         """What this site changes in the gateways' files after step 2: {file name: {old: new}}."""

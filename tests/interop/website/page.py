@@ -32,8 +32,9 @@ class Row:
         return int(found[1]) if found else attempts_max
 
     @property
-    def counts_get(self):
-        return "delete both lines with `GET`" in self.text
+    def deleted_rule(self):
+        found = re.search(r"delete the rule `(.*?)`", self.text)
+        return found[1] if found else None
 
 
 def rows():
@@ -44,5 +45,12 @@ def rows():
 
 
 def row_of(name):
-    (row,) = (row for text, row in rows().items() if text.startswith(name))
+    (row,) = (row for text, row in rows().items() if name in text)
     return row
+
+
+def without_rule(text, name):
+    """A rules file without the lines of this rule."""
+    text, count = re.subn(rf"(?m)^  - name: {name}(?: .*)?\n(?:    .*\n)+", "", text)
+    assert count == 1, f"expected one rule {name}, found {count}"
+    return text
