@@ -26,6 +26,7 @@ if not importlib.util.find_spec("litellm"):
     skip("expected the Python package litellm, found none; run scripts/interop --install --only litellm")
 
 os.environ["LITELLM_LOCAL_MODEL_COST_MAP"] = "True"  # otherwise it downloads its prices
+os.environ["LITELLM_LOCAL_ANTHROPIC_BETA_HEADERS"] = "True"  # and this list, during the first call
 litellm = importlib.import_module("litellm")
 
 model = "claude-tested"

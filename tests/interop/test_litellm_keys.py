@@ -29,6 +29,7 @@ config = {
         }
     ],
 }
+downloads = ("MODEL_COST_MAP", "ANTHROPIC_BETA_HEADERS", "AUTOROUTER_PRESETS", "BLOG_POSTS", "POLICY_TEMPLATES")
 call_tokens = 30  # of each mock response
 rules = f'rules: [{{name: tokens, match: {{principal: "*"}}, limits: [{{tokens: {2 * call_tokens}, per: year}}], lease: 1m}}]'
 own_header = "X-LiteLLM-Api-Key"
@@ -59,7 +60,7 @@ def call(address, port, headers):
 
 
 def setUpModule():
-    """All tests share one server, because it takes many seconds to start."""
+    """All tests share one server, because it takes many seconds to start. It uses its own copies of all `downloads`."""
     subnet = Subnet()
     unittest.addModuleCleanup(subnet.close)
     scratch = tempfile.TemporaryDirectory(prefix="starling-test-")
@@ -68,8 +69,7 @@ def setUpModule():
     path.write_text(json.dumps(config), encoding="utf-8")
     Keys.server = subnet.host(1)
     command = [programs[0], "--config", path, "--host", Keys.server, "--port", app_port]
-    # Otherwise it downloads its prices.
-    process = Process(command, path.with_suffix(".log"), {"LITELLM_LOCAL_MODEL_COST_MAP": "True"})
+    process = Process(command, path.with_suffix(".log"), {f"LITELLM_LOCAL_{each}": "True" for each in downloads})
     unittest.addModuleCleanup(process.close)
 
     def answers():
