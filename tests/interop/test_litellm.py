@@ -12,13 +12,13 @@ import sys
 from app_server import AppServer, app_port
 from envoy_proxy import EnvoyCase, gateway_port
 from gateways.for_models import ByEnvoy, ByHaProxy, ByNginx
-from gateways.process import tree
+from gateways.process import build, tree
 from harness import main, request, skip
 from model_answers import events, whole
 
 if not importlib.util.find_spec("litellm"):
     # scripts/interop installs it into a virtual environment.
-    folders = [*map(pathlib.Path, os.get_exec_path()), *tree.glob("build*/interop/litellm/bin")]
+    folders = [build / "interop/litellm/bin", *map(pathlib.Path, os.get_exec_path()), *tree.glob("build*/interop/litellm/bin")]
     for python in (folder / "python" for folder in folders if (folder.parent / "pyvenv.cfg").exists()):
         probe = "import importlib.util; assert importlib.util.find_spec('litellm')"
         if subprocess.run([python, "-c", probe], capture_output=True, check=False).returncode == 0:

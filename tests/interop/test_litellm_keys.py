@@ -11,12 +11,12 @@ from app_server import app_port
 from envoy_proxy import EnvoyCase, gateway_port, replaced
 from gateways.case import BACKEND
 from gateways.for_models import ByEnvoy, ByHaProxy, ByNginx
-from gateways.process import Process, tree
+from gateways.process import Process, build, tree
 from harness import main, request, skip, wait_until
 from harness.subnet import Subnet
 
 page = (tree / "docs/models.md").read_text(encoding="utf-8")
-programs = sorted(tree.glob("build*/interop/litellm/bin/litellm"))
+programs = [each for folder in (build, *tree.glob("build*")) for each in folder.glob("interop/litellm/bin/litellm")]
 
 # Further keys would need a database. LiteLLM finds all keys in a request in the same way.
 key = "sk-verified-by-the-server-0123456789"
