@@ -82,6 +82,7 @@ def setUpModule():
 class Keys:
     server = None
     row_name = None
+    drops_underscores = False  # that is, headers with one in their name
     edits = ()
 
     def copy(self, substitutes):
@@ -125,6 +126,11 @@ class Keys:
                 beside = {other: f"invented-{number}"} | headers
                 self.assertIn(self.call(beside), (400, 401, 429), beside)
 
+        # LiteLLM's paths for single vendors prefer these headers to its own.
+        self.assertEqual(self.call({own_header: "invented", "X-Goog-Api-Key": key}), 400)
+        if not self.drops_underscores:
+            self.assertEqual(self.call({own_header: "invented", "litellm_user_api_key": key}), 400)
+
     def test_a_spent_key_gets_no_further_call(self):
         self.start(rules)
         self.assertEqual(self.call(two_credentials), 400)
@@ -145,6 +151,7 @@ class Keys:
 
 class Nginx(Keys, ByNginx, EnvoyCase):
     row_name = "nginx"
+    drops_underscores = True
 
 
 class HaProxy(Keys, ByHaProxy, EnvoyCase):
