@@ -339,7 +339,7 @@ class Fail2ban(FeedCase):
         self.shell(here + restart, code=255)
         self.assertEqual(actions(), before)
 
-        line = re.search(r"already has an `action` .*, add the indented\sline `(\w+)` there", steps)[1]
+        line = re.search(r"has an `action`, add the\sindented line `(\w+)` there", steps)[1]
         for name, text in own_actions.items():
             self.rules(f"{text}  {line}\n", name)
         self.rules(other_jail, "jail.d/starling.local")
