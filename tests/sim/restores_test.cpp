@@ -5,6 +5,7 @@
 #include <set>
 
 #include "rack.hpp"
+#include "wire/codec.hpp"
 #include "wire/header.hpp"
 
 namespace starling::rack {
@@ -306,6 +307,33 @@ TEST_SUITE("sim.restores") {
     CHECK(rack.join(young) > transfer_stall_max);
     CHECK_FALSE(young.has_timed_out);
     CHECK(rack.sum(young, 500) == 500 + crashes_count);
+  }
+
+  TEST_CASE("a tail that makes the hashes agree ends the join, without a wait for the next listing") {
+    Rack rack("1d");
+    Machine& old = rack.machines[0];
+    Machine& young = rack.machines[1];
+    rack.start_cluster(1);
+
+    // Each origin counts two hits. The young node's file has only the first.
+    constexpr int crashes_count = 160;
+    wire::Decoder decoder(KeyedHash("starling").cluster_tag());
+    for (int crash = 0; crash < crashes_count; ++crash) {
+      rack.call(old, "early");
+      rack.run(12s);
+      old.save();
+      for (const Bytes& record : old.disk)
+        if (decoder.open(record, Port::sync) == wire::Kind::delta &&
+            decoder.delta().value()->origin == old.engine->origin())
+          young.disk.push_back(record);
+      rack.crash_with_counts(old, 1);
+    }
+
+    // A peer lists each of these origins only every 1.4 s.
+    const Duration took = rack.join(young);
+    CHECK(took < 2s);
+    CHECK_FALSE(young.has_timed_out);
+    CHECK(rack.sum(young, 1) == crashes_count);
   }
 
   TEST_CASE("a join lasts while restored counts arrive, also beyond the stall limit") {

@@ -11,6 +11,11 @@ bool has_same_versions(const Origin& origin, const wire::Holding& listed) {
          (origin.watermark > listed.watermark && listed.beyond == origin.log.hash_above(origin.watermark));
 }
 
+/// True if this node has all that a peer has listed, on both sides of the gap.
+bool has_all_listed(const Origin& origin, const wire::Holding& listed) {
+  return origin.watermark >= listed.watermark && has_same_versions(origin, listed);
+}
+
 }  // namespace
 
 bool GapTargets::is_live(OriginId node) const {
@@ -52,8 +57,7 @@ void GapTargets::on_listed_again(OriginId peer, const wire::Holding& holding, In
     note_step(now);
   }
 
-  // Equal hashes show that this node has all that the peer holds now.
-  if (origin->watermark < holding.watermark || !has_same_versions(*origin, holding)) return;
+  if (!has_all_listed(*origin, holding)) return;
   targets.erase(found);
   if (targets.empty()) targets_.erase(of_origin);
 }
@@ -76,8 +80,8 @@ void GapTargets::on_answer(const Origin& origin, const wire::Delta& delta, Insta
   const bool has_sent_all = delta.to == delta.from && delta.from <= target.reached;
   const wire::Holding listed = target.listed;
 
-  // The file may have holes, so the end of the tail does not reach the target.
-  if (target.stage == Stage::tail) {
+  // The file may have holes, so the end of the tail reaches the target only if the hashes agree.
+  if (target.stage == Stage::tail && !has_all_listed(origin, listed)) {
     if (!has_sent_all) return;
     target = Target{.listed = listed, .stage = Stage::waiting};
     note_step(now);
