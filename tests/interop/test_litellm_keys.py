@@ -153,6 +153,18 @@ class Nginx(Keys, ByNginx, EnvoyCase):
     row_name = "nginx"
     drops_underscores = True
 
+    def test_the_printed_lines_refuse_keys_in_other_places(self):
+        self.site_lines = re.search(r"(?s)accept keys nowhere else.*?```nginx\n(.*?)```", page)[1]
+        self.start(rules)
+        for headers in ({"Ocp-Apim-Subscription-Key": key}, {"Connection": "Upgrade", "Upgrade": "WebSocket"}):
+            self.assertEqual(self.call(headers), 400, headers)
+        for query in (f"key={key}", f"%6Bey={key}", f"key=&key={key}"):
+            self.assertEqual(request(self.address, gateway_port, f"/v1/models?{query}").status, 400, query)
+
+        bearer = {"Authorization": f"Bearer {key}"}
+        self.assertEqual(request(self.address, gateway_port, "/v1/models?monkey=1", headers=bearer).status, 200)
+        self.assertEqual(self.call(bearer), 200)
+
 
 class HaProxy(Keys, ByHaProxy, EnvoyCase):
     row_name = "HAProxy"
