@@ -49,6 +49,8 @@ void GapTargets::on_listed_again(OriginId peer, const wire::Holding& holding, In
   const auto found = targets.find(peer);
   const Origin* origin = origins_.find(holding.origin);
   if (found == targets.end() || origin == nullptr) return;
+  // Without a file, the whole pass began at once, and only its answers end it.
+  if (origin->restored == Version{}) return;
 
   // With many origins or rare heartbeats, the wait is longer than `transfer_stall_max`. So each listing is a
   // step, or the join would end before the whole pass.

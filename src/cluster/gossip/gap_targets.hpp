@@ -31,7 +31,8 @@ class GapTargets {
 
   /// Call when a peer lists a holding for the first time.
   void add(OriginId peer, const wire::Holding& holding, Instant now);
-  /// Call for each holding that a peer lists, before `add`. Drops its target if the hashes now agree.
+  /// Call for each holding that a peer lists, before `add`. Drops the target of a restored origin if the
+  /// hashes now agree.
   void on_listed_again(OriginId peer, const wire::Holding& holding, Instant now);
   /// Call after a delta that may answer a pull was merged.
   void on_answer(const Origin& origin, const wire::Delta& delta, Instant now);
@@ -65,8 +66,8 @@ class GapTargets {
   struct Target {
     wire::Holding listed;
     Stage stage = Stage::whole_pass;
-    Version reached;  // the peer has nothing more to send up to here in this stage
-    Claims received;  // after a lost packet
+    Version reached;                   // the peer has nothing more to send up to here in this stage
+    Claims received;                   // after a lost packet
     std::uint32_t listings_count = 0;  // while it is waiting
   };
   using ByPeer = std::map<OriginId, Target>;
