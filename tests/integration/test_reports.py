@@ -4,7 +4,16 @@
 import json
 import struct
 
-from harness import ADMIN_PORT, HTTP_PORT, ClusterCase, long_window, main, request, wait_equal, wait_until
+from harness import (
+    ADMIN_PORT,
+    HTTP_PORT,
+    ClusterCase,
+    long_window,
+    main,
+    request,
+    wait_equal,
+    wait_until,
+)
 from harness.grpc import GrpcClient, rate_limit_request
 
 kuadrant = "/kuadrant.service.ratelimit.v1.RateLimitService/"

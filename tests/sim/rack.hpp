@@ -77,7 +77,8 @@ struct Rack {
         "admission: {}}}]",
         per, admission);
     rules = parse_config(text, "f").value().rules;
-    for (std::uint8_t i = 0; i < machines.size(); ++i) machines[i].address = {Address::v4(10, 0, 0, i), 4291};
+    for (std::size_t i = 0; i < machines.size(); ++i)
+      machines[i].address = {Address::v4(10, 0, 0, static_cast<std::uint8_t>(i)), 4291};
   }
   WallTime wall(const Machine& at) const {
     return WallTime(1'800'000'000s) + at.clock_error +
