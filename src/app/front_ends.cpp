@@ -191,7 +191,7 @@ void FrontEnds::drain(std::chrono::milliseconds silence_max) {
 
 std::vector<RequestCount> FrontEnds::requests() const {
   std::vector<RequestCount> counts;
-  check_.answers().append_to(counts, "http");
+  check_.writer().answers().append_to(counts, "http");
   rls_.answers().append_to(counts, "json");
   grpc::CallCounts calls = grpc_rate_limit_.answers();
   calls.add(grpc_look_.answers());
@@ -203,8 +203,8 @@ std::vector<RequestCount> FrontEnds::requests() const {
 
 std::vector<FrontEndStatus> FrontEnds::status() const {
   FrontEndStatus http = http_server_.status();
-  check_.sources().describe(http);
-  http.bad_queries = check_.bad_queries();
+  check_.reader().sources().describe(http);
+  http.bad_queries = check_.reader().bad_queries();
   std::vector<FrontEndStatus> all{std::move(http), grpc_server_.status(), admin_server_.status()};
   if (spoe_server_) all.push_back(spoe_server_->status());
   return all;

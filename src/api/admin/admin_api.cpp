@@ -15,6 +15,7 @@
 #include "admin/top_json.hpp"
 #include "admin/usage_api.hpp"
 #include "base/shown_text.hpp"
+#include "check/paths.hpp"
 #include "io/loop.hpp"
 #include "rules/matching.hpp"
 
@@ -52,7 +53,7 @@ void AdminApi::on_request(const http::RequestView& request, http::Response& resp
   const bool changes =
       !only_reads(request.method) && (OverridesApi::serves(request.path) ||
                                       CountersApi::serves(request.path) || request.path == BansApi::path);
-  if (is_stopping_ && (changes || check::CheckApi::serves(request.path)))
+  if (is_stopping_ && (changes || check::is_check_path(request.path)))
     response.set_message(503, "this node is shutting down; ask another one");
   else
     route(request, response);
@@ -64,7 +65,7 @@ void AdminApi::on_request(const http::RequestView& request, http::Response& resp
 }
 
 void AdminApi::route(const http::RequestView& request, http::Response& response) {
-  if (check::CheckApi::serves(request.path))
+  if (check::is_check_path(request.path))
     return check_.on_question_by_hand(request, response, access_.refusal(request).value_or(""));
   if (OverridesApi::serves(request.path)) return overrides_.on_request(request, response);
   if (CountersApi::serves(request.path)) return counters_.on_request(request, response);

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "base/shown_text.hpp"
+#include "check/paths.hpp"
 
 namespace starling::check {
 namespace {
@@ -13,17 +14,17 @@ constexpr std::string_view health_path = "/healthcheck";
 }  // namespace
 
 std::size_t GatewayApi::body_bytes_max(const http::RequestView& request) const {
-  if (CheckApi::serves(request.path)) return check_.body_bytes_max(request);
+  if (is_check_path(request.path)) return check_.body_bytes_max(request);
   return request.path == json_path ? rls_.body_bytes_max(request) : 0;
 }
 
 void GatewayApi::on_request(const http::RequestView& request, http::Response& response) {
-  if (CheckApi::serves(request.path)) return check_.on_request(request, response);
+  if (is_check_path(request.path)) return check_.on_request(request, response);
   if (request.path == json_path) return rls_.on_request(request, response);
-  if (request.path == CheckApi::report_path) return check_.on_report(request, response);
+  if (request.path == report_path) return reports_.on_request(request, response);
   if (request.path == health_path) return answer_health(request, response);
-  response.set_message(404, fmt::format("expected /v1/check, {}, {} or {}, found {}", CheckApi::report_path,
-                                        json_path, health_path, in_quotes(request.path)));
+  response.set_message(404, fmt::format("expected /v1/check, {}, {} or {}, found {}", report_path, json_path,
+                                        health_path, in_quotes(request.path)));
 }
 
 void GatewayApi::answer_health(const http::RequestView& request, http::Response& response) const {

@@ -8,6 +8,7 @@
 #include <cstddef>
 
 #include "check/check_api.hpp"
+#include "check/report_api.hpp"
 #include "check/rls_api.hpp"
 #include "frontend/check_service.hpp"
 #include "http/handler.hpp"
@@ -18,7 +19,7 @@ class GatewayApi final : public http::Handler {
  public:
   /// The arguments must outlive this object.
   GatewayApi(CheckService& service, CheckApi& check, RlsApi& rls)
-      : service_(service), check_(check), rls_(rls) {}
+      : service_(service), check_(check), reports_(service, check.reader(), check.writer()), rls_(rls) {}
 
   std::size_t body_bytes_max(const http::RequestView& request) const override;
   void on_request(const http::RequestView& request, http::Response& response) override;
@@ -28,6 +29,7 @@ class GatewayApi final : public http::Handler {
 
   CheckService& service_;
   CheckApi& check_;
+  ReportApi reports_;
   RlsApi& rls_;
 };
 

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "frontend/request_count.hpp"
+#include "http/response.hpp"
 
 namespace starling::check {
 
@@ -17,6 +18,16 @@ class StatusCounts {
   void add(int status) {
     if (status >= status_min && status < status_min + static_cast<int>(counts_.size()))
       ++counts_[static_cast<std::size_t>(status - status_min)];
+  }
+  /// Calls `write`, which fills `response`, and counts its status. A deferred response has no status yet.
+  void add_status_of(const http::Response& response, const auto& write) {
+    try {
+      write();
+    } catch (...) {
+      add(500);  // the server responds with 500 to an exception
+      throw;
+    }
+    if (!response.is_deferred()) add(response.status());
   }
   /// Appends the statuses that occurred, and always 200 and 429.
   void append_to(std::vector<RequestCount>& out, std::string_view protocol) const {

@@ -1,0 +1,16 @@
+/// Who has sent a check: a gateway, or an operator on the admin port.
+#pragma once
+
+#include <string_view>
+
+namespace starling::check {
+
+struct Asker {
+  bool is_operator = false;
+  std::string_view not_counted;  ///< why it may only look; empty: it may count
+  bool asks_twice = false;       ///< as in `CheckService::decide_after_reports`
+
+  bool may_count() const { return not_counted.empty(); }
+};
+
+}  // namespace starling::check
