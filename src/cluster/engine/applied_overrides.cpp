@@ -32,8 +32,8 @@ void AppliedOverrides::withdraw(Place place) {
   superseded_.erase(place);
   const auto id = ids_.extract(place);
   if (id.empty()) return;
-  secrets_.on_override(limiter_.runtime_override(id.mapped()), Counting::out);
-  limiter_.remove_override(id.mapped());
+  secrets_.on_override(limiter_.finder().runtime_override(id.mapped()), Counting::out);
+  limiter_.changes().remove_override(id.mapped());
 }
 
 void AppliedOverrides::apply(Place place) {
@@ -47,7 +47,7 @@ void AppliedOverrides::apply(Place place) {
   for (const OverrideEntry& lasting : entry->lasting) what.inherit_from(lasting.what);
   what.ends_at = covers_block(*entry) ? std::nullopt : entry->expires_at;
   secrets_.on_override(what, Counting::in);
-  ids_[place] = limiter_.add_override(std::move(what));
+  ids_[place] = limiter_.changes().add_override(std::move(what));
 }
 
 void AppliedOverrides::on_rules() {

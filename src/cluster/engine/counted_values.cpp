@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "limiter/operator_views.hpp"
 #include "rules/matching.hpp"
 #include "usage/lease.hpp"
 
@@ -35,7 +36,7 @@ std::vector<CounterId> possible_counters(std::uint32_t rule, const Descriptor& c
   if (!state) return {};
   const LeasedBudget budget{.holder = {.caller = *state, .rule = limiter.index().tag(rule)}};
 
-  std::vector<Limit> limits = limiter.meters(rule);
+  std::vector<Limit> limits = meters_of(limiter, rule);
   for (const std::span<const Limit> more : {limiter.index().terms(rule, caller).limits, more_limits})
     limits.insert(limits.end(), more.begin(), more.end());
 

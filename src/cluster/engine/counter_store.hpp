@@ -97,7 +97,7 @@ class CounterStore final : public GossipStore {
         joined[i] = tl::unexpected(told.error());
         continue;
       }
-      limiter_.on_joined(origin, entries[i].key, entries[i].count);
+      limiter_.reports().on_joined(origin, entries[i].key, entries[i].count);
       if (entries[i].version > told->published_before)
         limiter_.usage().open_hits().on_heard(told->counter, wall_);
       // Field by field: reading the struct as a whole right after its fields were written would stall the

@@ -157,7 +157,7 @@ Result<void> Engine::on_datagram(const Endpoint& from, Port port, std::span<cons
     const bool is_about_overrides = kind && *kind == wire::Kind::overrides;
     if (outcome.error().code == ErrorCode::table_full && !is_about_overrides) table_full_ = true;
   }
-  if (limiter_.has_news()) settle(now, wall);
+  if (limiter_.reports().has_news()) settle(now, wall);
   return outcome;
 }
 
@@ -257,7 +257,8 @@ void Engine::settle(Instant now, WallTime wall) {
     const Peer* peer = membership_.find(origin);
     return origin < options_.origin || (peer != nullptr && !peer->can(wire::Feature::leases));
   };
-  upkeep_.publish(limiter_.settle(yields_to, live_origins_.cluster_state(now, wall), counters_), now);
+  upkeep_.publish(limiter_.reports().settle(yields_to, live_origins_.cluster_state(now, wall), counters_),
+                  now);
 }
 
 CountedDecision Engine::decide(const Request& request, Instant now, WallTime wall, BeginsCall begins,
@@ -314,7 +315,7 @@ void Engine::on_tick(Instant now, WallTime wall, Effects& effects) {
   membership_.hurry_until(strict_.awaited_until(), now);
   heartbeats_.on_tick(now, wall, effects);
   const ClusterState around = live_origins_.cluster_state(now, wall);
-  limiter_.set_has_old_peer(around.has_old_peer);
+  limiter_.finder().set_has_old_peer(around.has_old_peer);
   strict_.on_tick(around, effects);
   for (const OriginId origin : strict_.take_ungreeted()) heartbeats_.greet(origin, now, wall, effects);
   gossip_.on_tick(now, effects);
@@ -392,7 +393,7 @@ PreparedRules Engine::replace_rules(PreparedRules rules) {
   }
   membership_.set_span_ms_smallest(rules.span_ms_smallest);
   membership_.set_rules_digest(rules.digest);
-  rules.indexed = limiter_.replace_rules(std::move(rules.indexed));
+  rules.indexed = limiter_.changes().replace_rules(std::move(rules.indexed));
   secrets_.on_rules();
   overrides_.on_rules();
   on_rules();
@@ -402,7 +403,7 @@ PreparedRules Engine::replace_rules(PreparedRules rules) {
 void Engine::on_rules() {
   upkeep_.on_rules();
   const std::size_t count = limiter_.rules().rules.size();
-  counters_.set_rules_count(count, limiter_.sent_tags());
+  counters_.set_rules_count(count, limiter_.changes().sent_tags());
   std::vector<std::string_view> sent;
   for (const Rule& rule : rules().rules)
     if (rule.is_sent) sent.push_back(rule.name);

@@ -55,6 +55,7 @@
 #include "engine/vitals_exchange.hpp"
 #include "gossip/gossip.hpp"
 #include "limiter/limiter.hpp"
+#include "limiter/report_pricing.hpp"
 #include "membership/membership.hpp"
 #include "rules/prepared_rules.hpp"
 #include "strict/strict_admission.hpp"
@@ -127,10 +128,10 @@ class Engine {
     return limiter_.look(request, live_origins_.cluster_state(now, wall), counters_, WithBlocks::yes);
   }
 
-  /// As `Limiter::bill`.
+  /// As `ReportPricing::bill`.
   Bill bill(const Request& report, const TokenUsage& usage, WallTime wall) {
     overrides_.follow_clock(wall);
-    return limiter_.bill(report, usage, wall);
+    return pricing_.bill(report, usage, wall);
   }
 
   /// The limits that requests have sent under a name, at any node. The engine only shares and saves them.
@@ -238,6 +239,7 @@ class Engine {
   Random random_;
   CounterTable counters_;
   Limiter limiter_;
+  ReportPricing pricing_{hash_, limiter_.finder()};
   Roster roster_;
   Membership membership_;
   RecordClock record_clock_{membership_};

@@ -6,6 +6,7 @@
 
 #include "engine/counter_views.hpp"
 #include "engine/secret_overrides.hpp"
+#include "limiter/operator_views.hpp"
 #include "usage/outcomes.hpp"
 
 namespace starling {
@@ -19,7 +20,7 @@ std::vector<Account> used_accounts(const Limiter& limiter, std::uint32_t rule, c
       .holder = holder, .slides = Meter(limiter.rules().rules[rule].algorithm, LimitKind::fixed).slides()};
   std::set<std::uint64_t> seen;
   std::vector<Account> accounts;
-  for (const Limit& limit : limiter.meters(rule)) {
+  for (const Limit& limit : meters_of(limiter, rule)) {
     if (!seen.insert(limit.burst > 0 ? limit.bucket().digest() : limit.window_s).second) continue;
     const Account account = caller.account({.requests = limit.requests,
                                             .window_s = limit.window_s,
@@ -163,7 +164,7 @@ std::vector<LimitView> EngineAdmin::limits(const Request& request, Instant now, 
   for (const AppliedLimit& limit : decision.applied) {
     views.push_back(limit_view(limit, parts_.top.limit_of(limit.status, limit.counter.key), from));
     if (limit.status.source == LimitSource::live)
-      views.back().expires_at = parts_.limiter.runtime_override(limit.status.override_index).ends_at;
+      views.back().expires_at = parts_.limiter.finder().runtime_override(limit.status.override_index).ends_at;
   }
   return views;
 }
@@ -172,8 +173,9 @@ std::vector<OverrideView> EngineAdmin::blocks(const Request& request, WallTime w
   parts_.overrides.follow_clock(wall);
   const OverrideTable& table = override_table();
   std::vector<OverrideView> views;
-  for (const std::uint32_t id : parts_.limiter.blocks_of(request, wall))
-    for (const RuntimeOverride& twin : twins_of(parts_.limiter.runtime_override(id), table, parts_.secrets))
+  for (const std::uint32_t id : blocks_of(parts_.limiter, request, wall))
+    for (const RuntimeOverride& twin :
+         twins_of(parts_.limiter.finder().runtime_override(id), table, parts_.secrets))
       if (const OverrideEntry* entry = table.in_force(table.place(twin)))
         views.push_back(shown_form(*entry, parts_.secrets));
   return views;

@@ -13,6 +13,7 @@
 #include "engine/running_bans.hpp"
 #include "engine/table_upkeep.hpp"
 #include "engine/view.hpp"
+#include "limiter/operator_views.hpp"
 #include "top/top_board.hpp"
 #include "top/top_view.hpp"
 #include "top/usage_list.hpp"
@@ -125,7 +126,7 @@ class EngineAdmin {
   std::vector<Nearness> nearness() { return parts_.top.survey().nearness(); }
   std::vector<RuleFigures> rule_figures(Instant now, WallTime wall) {
     parts_.overrides.follow_clock(wall);
-    return parts_.limiter.rule_figures(parts_.live_origins.cluster_state(now, wall), parts_.counters);
+    return rule_figures_of(parts_.limiter, parts_.live_origins.cluster_state(now, wall), parts_.counters);
   }
   /// One page of what the callers of calendar limits have used. As `UsageList::page`.
   tl::expected<UsagePage, UsageRefusal> usage(const UsageQuery& query, Instant now, WallTime wall,
@@ -133,7 +134,7 @@ class EngineAdmin {
   /// True if there are limits, and all rules with limits are in learning mode.
   bool only_learns(WallTime wall) {
     parts_.overrides.follow_clock(wall);
-    return parts_.limiter.only_learns();
+    return parts_.limiter.index().only_learns();
   }
 
  private:

@@ -65,7 +65,8 @@ Result<void> EngineSaver::restore(std::span<const std::byte> saved, Instant now,
       // all.
       parts_.counters.set_rules_count(1);
       const Result<void> restored = parts_.gossip.restore(**delta, now);
-      parts_.counters.set_rules_count(parts_.limiter.rules().rules.size(), parts_.limiter.sent_tags());
+      parts_.counters.set_rules_count(parts_.limiter.rules().rules.size(),
+                                      parts_.limiter.changes().sent_tags());
       return restored;
     }
     case wire::Kind::overrides: {

@@ -43,8 +43,8 @@ StrictAdmission::StrictAdmission(Duration wait_max, Limiter& limiter, const Coun
 
 void StrictAdmission::on_rules() {
   const std::vector<Rule>& rules = limiter_.rules().rules;
-  allowances_.set_rules_count(rules.size(), limiter_.sent_tags());
-  waiting_room_.set_rules_count(rules.size(), limiter_.sent_tags());
+  allowances_.set_rules_count(rules.size(), limiter_.changes().sent_tags());
+  waiting_room_.set_rules_count(rules.size(), limiter_.changes().sent_tags());
   has_strict_rule_ =
       std::ranges::any_of(rules, [](const Rule& rule) { return rule.admission == Admission::strict; });
   // Members may come and go before the first request.
@@ -434,7 +434,7 @@ Result<void> StrictAdmission::on_claim(const wire::Claim& message, const Address
 
 /// Hits that were far from the old limit may be near the new one, and free parts rely on knowing those.
 void StrictAdmission::follow_limits(Instant now, Effects& effects) {
-  if (std::exchange(limits_changes_, limiter_.strict_changes_count()) == limiter_.strict_changes_count())
+  if (std::exchange(limits_changes_, limiter_.changes().strict_count()) == limiter_.changes().strict_count())
     return;
   if (is_in_use_) begin_anew();
   if (has_strict_rule_) gossip_.send_everything(now, effects);

@@ -26,7 +26,7 @@ bool replace_networks(std::vector<Entry>& entries) {
 /// The match of the override that has given these terms. Empty if none has.
 std::span<const Matcher> match_of(const Limiter& limiter, const Rule& rule, const Terms& terms) {
   if (terms.source == LimitSource::rule) return {};
-  return terms.source == LimitSource::live ? limiter.runtime_override(terms.override_index).match
+  return terms.source == LimitSource::live ? limiter.finder().runtime_override(terms.override_index).match
                                            : rule.overrides[terms.override_index].match;
 }
 

@@ -6,6 +6,7 @@
 
 #include "callers/principal_text.hpp"
 #include "limiter/fair_shares.hpp"
+#include "limiter/operator_views.hpp"
 #include "usage/corrections.hpp"
 
 namespace starling {
@@ -25,7 +26,7 @@ double CounterReader::Reading::usage_rank() const {
 
 void CounterReader::prepare(const ClusterState& around) {
   around_ = around;
-  if (std::exchange(changes_count_, limiter_.changes_count()) == limiter_.changes_count()) return;
+  if (std::exchange(changes_count_, limiter_.changes().count()) == limiter_.changes().count()) return;
   const std::vector<Rule>& rules = limiter_.rules().rules;
   at_once_.clear();
   has_hidden_limits_ = terms_.has_hidden_limits();
@@ -38,7 +39,7 @@ void CounterReader::prepare(const ClusterState& around) {
     if (rule.lease_s > 0) call_lengths_.insert({call_window_s(rule.lease_s), cost_window_s});
     looks_back_ = looks_back_ || outlasts_window(rule);
     if (rule.at_once) at_once_[call_window_s(rule.lease_s)] = *rule.at_once;
-    for (const Limit& limit : limiter_.meters(index, 0))
+    for (const Limit& limit : meters_of(limiter_, index, 0))
       if (may_be_call_window(limit.window_s)) lengths_.insert(limit.window_s);
   }
 }
@@ -93,7 +94,7 @@ std::optional<Hits> CounterReader::shrunk_to(const Reading& reading) const {
   const auto rule = limiter_.find_rule(reading.name->rule);
   if (!rule || limiter_.rules().rules[*rule].shrinks_with.empty()) return std::nullopt;
   const std::vector<Entry> entries = read_principal(&limiter_.rules().rules[*rule], reading.name->principal);
-  const auto part = limiter_.present_part(*rule, {.entries = entries}, around_, counters_);
+  const auto part = present_part_of(limiter_, *rule, {.entries = entries}, around_, counters_);
   return part ? std::optional(shrunk(reading.name->limit, *part)) : std::nullopt;
 }
 
@@ -143,7 +144,7 @@ std::optional<CounterReader::Reading> CounterReader::read_bucket(const CounterId
                    .doubt = 2 + static_cast<double>(counters_.value(now) + counters_.value(now.previous()))};
   const auto index = limiter_.find_rule(name->rule);
   if (!index || name->limit == 0) return std::nullopt;
-  for (const Limit& limit : limiter_.meters(*index, name->limit)) {
+  for (const Limit& limit : meters_of(limiter_, *index, name->limit)) {
     const Bucket bucket = limit.bucket();
     if (bucket_counter(limiter_.hash(), {.state = name->caller}, bucket.digest(), id.window) != id) continue;
     account.meter = Meter(bucket);

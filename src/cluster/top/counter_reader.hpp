@@ -69,7 +69,9 @@ class CounterReader {
   /// False if the label of the counter names another rule. Then its name need not be asked for.
   bool may_be_of(const CounterId& id, std::string_view rule) const;
   /// As in `CallerTerms`. Also true if the rules have changed since `prepare`.
-  bool has_hidden_limits() const { return has_hidden_limits_ || changes_count_ != limiter_.changes_count(); }
+  bool has_hidden_limits() const {
+    return has_hidden_limits_ || changes_count_ != limiter_.changes().count();
+  }
   bool has_calls() const { return !call_lengths_.empty() || limiter_.usage().calls().has_former_leases(); }
 
  private:

@@ -23,7 +23,7 @@ std::uint64_t settling_ms(const Limit& limit) {
 }  // namespace
 
 void Survey::follow_rules() {
-  if (std::exchange(changes_count_, limiter_.changes_count()) == limiter_.changes_count()) return;
+  if (std::exchange(changes_count_, limiter_.changes().count()) == limiter_.changes().count()) return;
   auto former = std::exchange(watched_, {});
   const std::vector<Rule>& rules = limiter_.rules().rules;
   for (std::uint32_t index = 0; index < rules.size() && watched_.size() < limits_max; ++index) {

@@ -47,7 +47,7 @@ std::set<CalendarId> UsageList::calendars_of(const Selection& selection) const {
 
 void UsageList::prepare(const Selection& selection) {
   prepared_ = selection;
-  prepared_changes_ = limiter_.changes_count();
+  prepared_changes_ = limiter_.changes().count();
   envelopes_.clear();
   rules_ = {unknown_rule_tag};
   if (const auto rule = limiter_.find_rule(selection.rule)) rules_.insert(limiter_.index().tag(*rule));
@@ -176,7 +176,7 @@ tl::expected<UsagePage, UsageRefusal> UsageList::page(const UsageQuery& query, W
                             .is_previous = query.is_previous,
                             .per = query.per,
                             .at_s = cursor.at_s};
-  if (!after || selection != prepared_ || prepared_changes_ != limiter_.changes_count()) prepare(selection);
+  if (!after || selection != prepared_ || prepared_changes_ != limiter_.changes().count()) prepare(selection);
   if (!query.rule.empty() && !has_limits_)
     return tl::unexpected(rule == nullptr ? UsageRefusal::unknown_rule : UsageRefusal::no_calendar);
 

@@ -63,6 +63,15 @@ class Guard {
       follows_demand(limit, around) ? by_demand_.follow(limit.row, counters) : follow(limit.row);
   }
 
+  /// A share can shrink after its hits were put off. They would hold this node back until the next flush, so
+  /// this has them sent at once.
+  static void on_not_counted(const AppliedLimit& limit, const ClusterState& around,
+                             const CounterTable& counters, Charges& charges) {
+    if (limit.status.denial == Denial::held_back && follows_demand(limit, around) &&
+        counters.own_hits(limit.row) > counters.own_published(limit.row))
+      charges.add({.counter = limit.row, .limit = 0});
+  }
+
   /// Starts to track this node's count in `counter`. Call it at the first hit.
   void follow(CounterRow counter) { rows_[counter.value].followed = true; }
 

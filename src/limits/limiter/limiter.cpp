@@ -1,18 +1,72 @@
+// The way of one decision, from top to bottom: find, judge, count, explain.
+//
+// `around` has the time, and what this node knows of its peers. `applied.traits` says which rare features the
+// request's rules have, so that a plain limit skips their steps.
 #include "limiter/limiter.hpp"
 
 #include <algorithm>
+#include <utility>
 
 #include "limiter/answer.hpp"
-#include "limiter/estimates.hpp"
+#include "limiter/bucket_credit.hpp"
 #include "limiter/fair_shares.hpp"
-#include "usage/bucket_hold.hpp"
+#include "limiter/full_table.hpp"
 #include "usage/outcomes.hpp"
 
 namespace starling {
-namespace {
 
 /// One caller may have many open calls, so a small table of counters does not bound them.
 constexpr std::size_t open_calls_min = 1'000'000;
+
+Limiter::Limiter(RuleSet rules, KeyedHash hash, std::size_t counters_max, OriginId self)
+    : hash_(hash),
+      finder_(std::move(rules), hash_, counters_max),
+      guard_(TableRoom::rows_max_of(counters_max)),
+      usage_(hash_, TableRoom::rows_max_of(counters_max)),
+      leases_(hash_, self, usage_, std::max(counters_max, open_calls_min)) {}
+
+// Step 1: find the limits that apply.
+
+AppliedLimits& Limiter::find(const Request& request, WallTime wall, const CounterTable& counters) {
+  AppliedLimits& applied = scratch_;
+  if (request.lease.empty()) {
+    applied.lease_end = LeaseEnd::none;
+    finder_.find(request, wall, wall, applied);
+  } else {
+    reports_.find_with_lease(request, wall, counters, applied);
+  }
+
+  // The processor can load the counters while the caller of this function does other work.
+  for (AppliedLimit& limit : applied.all)
+    if (!limit.status.unlimited) limit.row = counters.expect(limit.counter);
+
+  if (applied.traits.has_calls) model_calls_.prepare(request.estimate, applied, wall, counters);
+  return applied;
+}
+
+// Steps 2 to 4. Nothing is counted until all limits are judged.
+
+CountedDecision Limiter::decide(const Request& request, AppliedLimits& applied, const ClusterState& around,
+                                CounterTable& counters, BeginsCall begins) {
+  CountedDecision decision = judge_all(applied, around, counters);
+  // Under `count_statuses`, this can change the reason of a denial, but not the verdict.
+  if (applied.traits.has_calls)
+    for (AppliedLimit& limit : applied.all) judge_outcomes(limit, usage_, around, counters);
+
+  // The metrics count the verdicts of each rule.
+  if (only_reports(request))
+    tallies_.on_report(decision.limits, applied.traits.domain_number);
+  else
+    tallies_.on_decision(decision.limits, applied.traits.domain_number, applied.traits.is_blocked);
+
+  count_all(request, applied, begins, around, counters, decision);
+  explain(applied, usage_, around, counters, decision);
+  return decision;
+}
+
+// Step 2: judge each limit.
+
+namespace {
 
 /// What this node and the nodes that it reaches may use of the limit. If the cluster is split, the shares of
 /// all parts together do not exceed the limit.
@@ -22,40 +76,35 @@ Hits budget_of(const AppliedLimit& limit, const ClusterState& around) {
   return limit.status.limit * around.nodes_count / around.known_count;
 }
 
-bool only_refunds(const AppliedLimit& limit) {
-  return limit.status.hits == 0 && limit.given_back > 0;
+/// The usual reason to deny: the request does not fit into what is left of the limit.
+bool exceeds_limit(const AppliedLimit& limit, Hits counted) {
+  return counted + limit.needed() > limit.status.limit;
 }
 
-/// A call whose end nobody reports must not take a slot.
-bool is_countable(LimitKind kind, BeginsCall begins) {
-  return has_window(kind) || (kind == LimitKind::at_once && begins == BeginsCall::yes);
+/// The request would not even fit if nothing were used.
+bool costs_more_than_limit(const AppliedLimit& limit) {
+  return limit.status.hits > limit.status.limit && limit.status.limit > 0;
 }
 
-/// While the limit is far, hits may stay unsent until its reset, unless they still count after that.
-std::uint64_t unsent_ms_max(const AppliedLimit& limit, WallTime wall) {
-  if (limit.meter.reads_previous()) return 0;
-  const bool is_plain = limit.status.kind() == LimitKind::fixed && limit.ban_ms == 0;
-  return is_plain ? limit.counter.window.remaining_ms(wall) : reset_ms_of(limit, wall);
+/// `when_isolated: deny`, and this node reaches no peer.
+bool is_cut_off(const AppliedLimit& limit, const ClusterState& around) {
+  return limit.rule->when_isolated == WhenIsolated::deny && around.isolated;
 }
 
-struct Credit {
-  Hits hits = 0;
-  std::uint32_t sleep_ms = 0;
-};
+/// `when_isolated: share`, and this part of a split cluster has used its share.
+bool exceeds_share(const AppliedLimit& limit, Hits counted, const Judgement& judged) {
+  return counted + limit.needed() > judged.budget;
+}
 
-/// An empty bucket lends what it lacks to a request that sleeps until there is room, that may fit already
-/// (`BucketHold`, `LastQuarter`), or whose node has a turn.
-Credit credit_of(const AppliedLimit& limit, const Balance& balance, std::uint32_t delay_ms_max,
-                 const Turns& turns, const ClusterState& around) {
-  const Hits used_max = limit.used_max(limit.status.limit);
-  if (!limit.meter.is_bucket() || balance.counted() <= used_max) return {};
-  if (limit.overdraft > 0) return {.hits = std::min(limit.overdraft, balance.counted())};
-  const std::uint64_t wait_ms = limit.meter.wait_ms(limit.account(), balance, used_max, around.wall);
-  const auto sleep_ms = std::min<std::uint64_t>({wait_ms, limit.meter.bucket().delay_ms, delay_ms_max});
-  const bool is_lent = sleep_ms == wait_ms || wait_ms <= BucketHold::of(limit, around).early_ms ||
-                       turns.has_turn(limit, balance, around);
-  return {.hits = is_lent ? balance.counted() - used_max : 0,
-          .sleep_ms = static_cast<std::uint32_t>(sleep_ms)};
+/// The calls that are running will probably cost all that is left.
+bool is_taken_by_running_calls(const AppliedLimit& limit, Hits counted, const Judgement& judged) {
+  const Balance& balance = judged.balance;
+  return balance.held > 0 && !limit.has_cost && counted + balance.held + balance.mean > judged.budget;
+}
+
+/// `when_full: deny`, and the table has no room for this caller's counter.
+bool cannot_be_counted(const AppliedLimit& limit, const CounterTable& counters) {
+  return limit.rule->when_full == WhenFull::deny && !counters.has_room_for_own(limit.row, limit.counter);
 }
 
 /// Copies the judgement into the part of the limit that the decision hands out.
@@ -63,6 +112,7 @@ void write_status(const AppliedLimit& limit, const ClusterState& around, LimitSt
   status.used = limit.judged.balance.used();
   status.held = limit.judged.balance.held;
   if (only_refunds(limit)) return;
+
   status.denial = limit.judged.denial;
   status.allowed = status.denial == Denial::none;
   status.exceeded = status.exceeded && !status.allowed;
@@ -74,78 +124,14 @@ void write_status(const AppliedLimit& limit, const ClusterState& around, LimitSt
 
 }  // namespace
 
-Limiter::Limiter(RuleSet rules, KeyedHash hash, std::size_t counters_max, OriginId self)
-    : hash_(hash),
-      finder_(std::move(rules), hash_, counters_max),
-      guard_(TableRoom::rows_max_of(counters_max)),
-      usage_(hash_, TableRoom::rows_max_of(counters_max)),
-      leases_(hash_, self, usage_, std::max(counters_max, open_calls_min)) {
-  on_rules();
-}
-
-CountedDecision Limiter::decide(const Request& request, AppliedLimits& applied, const ClusterState& around,
-                                CounterTable& counters, BeginsCall begins) {
-  CountedDecision decision = judge_all(applied, around, counters);
-  if (applied.traits.has_calls)
-    for (AppliedLimit& limit : applied.all) judge_outcomes(limit, usage_, around, counters);
-  if (only_reports(request))
-    tallies_.on_report(decision.limits, applied.traits.domain_number);
-  else
-    tallies_.on_decision(decision.limits, applied.traits.domain_number, applied.traits.is_blocked);
-
-  usage_.charges().clear();
-  if (applied.traits.has_bans) doubt_.on_request(applied, changes_count_, around, counters);
-  for (AppliedLimit& limit : applied.all)
-    if (is_countable(limit.status.kind(), begins)) count(limit, decision.allowed, around, counters);
-  if (applied.traits.has_calls || only_reports(request))
-    count_calls_and_refunds(request, applied, begins, around, counters, decision);
-  if (!decision.allowed && applied.traits.has_bans && request.hits > 0)  // `hits=0` only looks
-    decision.has_banned |= bans_.begin(applied, around, counters);
-  decision.charges = usage_.charges().all();
-
-  explain(applied, usage_, around, counters, decision);
-  return decision;
-}
-
-CountedDecision Limiter::look(const Request& request, const ClusterState& around,
-                              const CounterTable& counters, WithBlocks blocks) {
-  AppliedLimits& applied = find(request, around.wall, counters);
-  if (blocks == WithBlocks::yes) apply_blocks(request, around.wall, applied);
-  if (has_seen_estimate_ && request.hits == 0) {
-    for (AppliedLimit& limit : applied.all) limit.is_estimated = takes_estimates(*limit.rule);
-    last_quarter_.find_overdrafts(applied, around.wall, counters);
-  }
-  CountedDecision decision = judge_all(applied, around, counters);
-  for (AppliedLimit& limit : applied.all) judge_outcomes(limit, usage_, around, counters);
-  explain(applied, usage_, around, counters, decision);
-  return decision;
-}
-
-AppliedLimits& Limiter::find(const Request& request, WallTime wall, const CounterTable& counters) {
-  AppliedLimits& applied = scratch_;
-  applied.lease_end =
-      request.lease.empty() ? LeaseEnd::none : leases_.read(request.lease, wall, counters, applied.lease);
-  const bool ends_call = applied.lease_end == LeaseEnd::ended;
-  finder_.find(request, wall, ends_call ? std::min(wall, applied.lease.taken_at()) : wall, applied);
-  if (applied.lease_end == LeaseEnd::repeated) applied.all.clear();
-  for (AppliedLimit& limit : applied.all)
-    if (!limit.status.unlimited) limit.row = counters.expect(limit.counter);
-  if (applied.traits.has_calls) vendor_levels_.find(applied, wall, counters);
-  if (applied.traits.has_calls && (request.estimate.input > 0 || request.estimate.output > 0)) {
-    has_seen_estimate_ = true;
-    last_quarter_.find_overdrafts(applied, wall, counters);
-    reserve_estimate(request.estimate, applied, usage_, wall, counters);
-  }
-  return applied;
-}
-
 CountedDecision Limiter::judge_all(AppliedLimits& applied, const ClusterState& around,
                                    const CounterTable& counters) {
-  CountedDecision decision;
+  CountedDecision decision;  // it allows the request until a limit denies
   decision.applied = applied.all;
   decision.limits = {applied.statuses.data(), decision.applied.size()};
   decision.counters = {applied.counters.data(), decision.applied.size()};
   decision.truncated = applied.traits.truncated;
+
   bool all_allow = true;
   bool one_shrinks = false;
   for (AppliedLimit& limit : applied.all) {
@@ -153,221 +139,152 @@ CountedDecision Limiter::judge_all(AppliedLimits& applied, const ClusterState& a
     limit.row = counters.find(limit.counter, limit.row);
     limit.judged = judge(limit, applied.traits.delay_ms_max, around, counters);
     write_status(limit, around, limit.status);
+
+    // A ban denies whatever the count is (`Denial::banned`).
     if (applied.traits.has_bans) decision.has_banned |= bans_.deny(limit, around.wall, counters);
     all_allow = all_allow && limit.status.allowed;
     one_shrinks |= !limit.rule->shrinks_with.empty();
   }
+
+  // A fair share depends on another limit, so it comes after all of them (`Denial::crowded`).
   if (one_shrinks && !shrink_limits(applied)) all_allow = false;
+  // One limit that denies is enough, unless it is in learning mode, or one of several alternatives.
   if (!all_allow) combine_verdicts(applied, decision);
   return decision;
 }
 
-// As a call, it costs a check about 40 instructions more (g++ 12).
+// As calls, this function and the next two would each cost a check 20 to 40 instructions more (g++ 12).
 [[gnu::always_inline]] inline Judgement Limiter::judge(const AppliedLimit& limit, std::uint32_t delay_ms_max,
                                                        const ClusterState& around,
                                                        const CounterTable& counters) {
-  const LimitStatus& status = limit.status;
+  // The balance is what the caller has used, on all nodes together.
   Judgement judged{.balance = usage_.balance(limit, around, counters), .budget = budget_of(limit, around)};
-  if (limit.vendor_used > 0) [[unlikely]] {
-    judged.raised_by = saturating_sub(limit.vendor_used + limit.overdraft, judged.balance.current);
-    judged.balance.current += judged.raised_by;
-  }
-  const Balance& balance = judged.balance;
-  judged.spent_at = balance.level(judged.budget);
+  follow_vendor_level(limit, judged);
+  judged.spent_at = judged.balance.level(judged.budget);
   if (only_refunds(limit)) return judged;
 
-  const Credit credit = credit_of(limit, balance, delay_ms_max, turns_, around);
-  judged.sleep_ms = credit.sleep_ms;
-  const Hits counted = balance.counted() - credit.hits;
+  Hits counted = judged.balance.counted();
+  if (limit.meter.is_bucket()) counted -= lend_from_bucket(limit, delay_ms_max, turns_, around, judged);
 
-  // The reasons that last longest come first.
-  if (counted + limit.needed() > status.limit)
-    judged.denial = status.hits > status.limit && status.limit > 0 ? Denial::cost : Denial::limit;
-  else if (limit.rule->when_isolated == WhenIsolated::deny && around.isolated)
-    judged.denial = Denial::isolated;
-  else if (counted + limit.needed() > judged.budget)
-    judged.denial = Denial::share;
-  else if (balance.held > 0 && !limit.has_cost && counted + balance.held + balance.mean > judged.budget)
-    judged.denial = Denial::in_flight;
-  else if (limit.rule->when_full == WhenFull::deny && !counters.has_room_for_own(limit.row, limit.counter))
-    judged.denial = Denial::full;
-  else if (Guard::applies(limit, around) ? status.hits > 0 && !guard_.admits(limit, judged, around, counters)
-                                         : turns_.yields(limit, balance, around))
-    judged.denial = Denial::held_back;
-  else
-    judged.denial = limit.veto;
+  judged.denial = reason_to_deny(limit, counted, judged, around, counters);
   return judged;
 }
 
+/// The first reason that holds. Those that last longest come first, because the client is told how long to
+/// wait. Only the first line concerns a plain limit; each other needs an option in the rule.
+///
+/// `Denial` in include/starling/request.hpp lists all reasons, and `retry_ms_max` in answer.cpp those that
+/// can end at any moment. `judge_all` adds bans and fair shares afterwards. A block is a limit of 0.
+[[gnu::always_inline]] inline Denial Limiter::reason_to_deny(const AppliedLimit& limit, Hits counted,
+                                                             Judgement& judged, const ClusterState& around,
+                                                             const CounterTable& counters) {
+  if (exceeds_limit(limit, counted)) return costs_more_than_limit(limit) ? Denial::cost : Denial::limit;
+  if (is_cut_off(limit, around)) return Denial::isolated;
+  if (exceeds_share(limit, counted, judged)) return Denial::share;
+  if (is_taken_by_running_calls(limit, counted, judged)) return Denial::in_flight;
+  if (cannot_be_counted(limit, counters)) return Denial::full;
+  if (is_held_back(limit, judged, around, counters)) return Denial::held_back;
+
+  // This is `Denial::none`, unless the rule is strict and the peers have not confirmed that the request fits.
+  return limit.veto;
+}
+
+/// The request fits, but this node leaves the room to its peers for the moment. That happens only under
+/// `admission: guarded`, under `when_isolated: share`, and in a strict bucket.
+[[gnu::always_inline]] inline bool Limiter::is_held_back(const AppliedLimit& limit, Judgement& judged,
+                                                         const ClusterState& around,
+                                                         const CounterTable& counters) {
+  if (Guard::applies(limit, around))
+    return limit.status.hits > 0 && !guard_.admits(limit, judged, around, counters);
+  return turns_.yields(limit, judged.balance, around);
+}
+
+// Step 3: count the request.
+
+namespace {
+
+/// A call whose end nobody reports must not take a slot.
+bool is_countable(LimitKind kind, BeginsCall begins) {
+  return has_window(kind) || (kind == LimitKind::at_once && begins == BeginsCall::yes);
+}
+
+/// A request that passes counts its hits, except in a bucket or fair share that only learning mode has kept
+/// from denying it. Otherwise it counts what it has `incurred`. That is 0, unless the rule has
+/// `count_denied`, or the request reports a cost.
+Hits hits_to_count(const AppliedLimit& limit, bool passes) {
+  return passes && limit.is_charged_if_passed() ? limit.status.hits : limit.incurred;
+}
+
+/// While the limit is far, hits may stay unsent until its reset, unless they still count after that.
+std::uint64_t unsent_ms_max(const AppliedLimit& limit, WallTime wall) {
+  if (limit.meter.reads_previous()) return 0;
+  const bool is_plain = limit.status.kind() == LimitKind::fixed && limit.ban_ms == 0;
+  return is_plain ? limit.counter.window.remaining_ms(wall) : reset_ms_of(limit, wall);
+}
+
+}  // namespace
+
+inline void Limiter::count_all(const Request& request, AppliedLimits& applied, BeginsCall begins,
+                               const ClusterState& around, CounterTable& counters,
+                               CountedDecision& decision) {
+  usage_.charges().clear();
+  if (applied.traits.has_bans) doubt_.on_request(applied, changes_.count(), around, counters);
+
+  for (AppliedLimit& limit : applied.all)
+    if (is_countable(limit.status.kind(), begins)) count(limit, decision.allowed, around, counters);
+
+  // A report ends a call, or gives hits back. A check that passes may begin a call.
+  if (applied.traits.has_calls || only_reports(request)) {
+    reports_.count(request, applied, begins, around, counters, decision);
+    if (begins == BeginsCall::yes && decision.allowed)
+      decision.lease = leases_.begin(applied, around, counters);
+  }
+
+  // A denial may begin a ban. A check with `hits=0` only looks, so it begins none.
+  if (!decision.allowed && applied.traits.has_bans && request.hits > 0)
+    decision.has_banned |= bans_.begin(applied, around, counters);
+
+  // These are the counters that have changed. The engine passes them to gossip.
+  decision.charges = usage_.charges().all();
+}
+
 void Limiter::count(AppliedLimit& limit, bool passes, const ClusterState& around, CounterTable& counters) {
+  if (limit.meter.is_bucket()) turns_.on_decided(limit, around, counters);
+
+  const Hits hits = hits_to_count(limit, passes);
+  if (hits == 0) {
+    // Neither of these adds to a count.
+    keep_place_in_overflow(limit, usage_, counters);
+    Guard::on_not_counted(limit, around, counters, usage_.charges());
+    return;
+  }
+
+  // This adds the hits to this node's number in the counter. It fails only if the table is full.
   LimitStatus& status = limit.status;
-  turns_.on_decided(limit, around, counters);
-  const Hits hits = passes && limit.is_charged_if_passed() ? status.hits : limit.incurred;
-  if (hits == 0) return on_not_counted(limit, around, counters);
   status.counted =
       limit.meter.count(limit, hits, unsent_ms_max(limit, around.wall), around, counters, usage_.charges());
-  if (!status.counted) return count_overflow(limit, hits, counters);
+  if (!status.counted) return count_in_overflow(limit, hits, usage_, counters);
   status.used += hits;
+
+  // The metrics of costs, a bucket's last quarter and guarded admission follow the new count.
   if (status.unit != LimitUnit::requests) usage_.spending().on_charge(limit.account(), hits);
-  if (limit.is_estimated) last_quarter_.on_counted(limit, around, counters);
+  if (limit.is_estimated) model_calls_.on_reserved(limit, around, counters);
   guard_.on_counted(limit, around, counters);
 }
 
-void Limiter::on_not_counted(AppliedLimit& limit, const ClusterState& around, const CounterTable& counters) {
-  // A heavy caller keeps its place in the overflow by its requests, also by denied ones.
-  if (!usage_.overflow().empty() &&
-      (limit.meter.is_bucket() ? usage_.overflow().hits(limit.counter) > 0
-                               : limit.row == no_counter_row && limit.status.used > 0))
-    count_overflow(limit, 0, counters);
-  // A share can shrink after its hits were put off. They would hold this node back until the next flush.
-  if (limit.status.denial == Denial::held_back && Guard::follows_demand(limit, around) &&
-      counters.own_hits(limit.row) > counters.own_published(limit.row))
-    usage_.charges().add({.counter = limit.row, .limit = 0});
-}
+// Step 4, `explain`, is in answer.cpp. Operators get steps 1, 2 and 4.
 
-void Limiter::count_overflow(AppliedLimit& limit, Hits hits, const CounterTable& counters) {
-  if (limit.status.kind() == LimitKind::at_once) {  // `Leases` counts the calls that pass
-    if (hits == 0) usage_.overflow().add(limit.counter, 0);
-    return;
-  }
-  // The lease will say that nothing is charged, so the whole cost will be counted.
-  if (limit.begins_call && limit.status.unit != LimitUnit::requests) hits = 0;
-  usage_.overflow().add(usage_.overflow_id(limit.counter, counters), hits);
-  limit.status.used += hits;
-}
+CountedDecision Limiter::look(const Request& request, const ClusterState& around,
+                              const CounterTable& counters, WithBlocks blocks) {
+  AppliedLimits& applied = find(request, around.wall, counters);
+  if (blocks == WithBlocks::yes) apply_blocks(request, around.wall, applied);
+  if (request.hits == 0) model_calls_.prepare_view(applied, around.wall, counters);
 
-void Limiter::count_calls_and_refunds(const Request& request, AppliedLimits& applied, BeginsCall begins,
-                                      const ClusterState& around, CounterTable& counters,
-                                      Decision& decision) {
-  const auto note = [&](Uncounted why) { decision.uncounted = std::max(decision.uncounted, why); };
-  decision.lease_end = applied.lease_end;
-  if (applied.traits.has_other_unit && applied.all.empty()) note(Uncounted::other_unit);
-  if (begins == BeginsCall::yes) note(leases_.end(request, applied, around, counters));
-  if (applied.lease_end == LeaseEnd::ended)
-    vendor_levels_.on_report(applied.lease, request.vendor, around.wall, counters);
-  for (AppliedLimit& limit : applied.all) {
-    if (limit.has_cost && !limit.status.counted) note(Uncounted::full);
-    // No status will come for these hits. A cost is a failure that the application reports itself.
-    if (has_outcomes(limit) && (limit.has_cost || begins == BeginsCall::no))
-      if (const Hits hits = saturating_sub(limit.status.used, limit.judged.balance.used()); hits > 0)
-        usage_.charge(outcomes_of(limit.account(), limit.has_cost ? Outcome::failed : Outcome::unknown), hits,
-                      around, counters);
-    if (limit.given_back > 0 && applied.lease_end != LeaseEnd::ended)
-      note(usage_.give_back(limit.account(), limit.given_back, Refunds::charge_awaited, around, counters)
-               .uncounted);
-    if (limit.given_back > 0 && applied.lease_end != LeaseEnd::ended && has_outcomes(limit))
-      usage_.give_back(outcomes_of(limit.account(), Outcome::failed), limit.given_back, {}, around, counters);
-    if (limit.given_back > 0 || (limit.has_cost && limit.status.held > 0)) {
-      const Balance after = usage_.balance(limit, around, counters);
-      limit.status.used = after.used();
-      limit.status.held = after.held;
-    }
-  }
-  if (begins == BeginsCall::yes && decision.allowed)
-    decision.lease = leases_.begin(applied, around, counters);
-}
+  CountedDecision decision = judge_all(applied, around, counters);
+  for (AppliedLimit& limit : applied.all) judge_outcomes(limit, usage_, around, counters);
 
-void Limiter::on_rules() {
-  tallies_.replace_rules(rules(), finder_.rules().index.domain_names());
-  last_quarter_.on_rules(rules());
-  vendor_levels_.on_rules(rules(), finder_.rules().index);
-  sent_tags_.clear();
-  for (std::uint32_t rule = 0; rule < rules().rules.size(); ++rule)
-    if (rules().rules[rule].is_sent) sent_tags_.push_back(finder_.rules().index.tag(rule));
-  usage_.open_hits().set_needed(
-      std::ranges::any_of(rules().rules, [](const Rule& rule) { return !rule.count_statuses.empty(); }));
-  leases_.set_rules_count(rules().rules.size(), sent_tags_);
-  callers().clues().set_rules_count(rules().rules.size(), sent_tags_);
-}
-
-IndexedRules Limiter::replace_rules(IndexedRules rules) {
-  ++changes_count_;
-  IndexedRules old = finder_.replace_rules(std::move(rules));
-  on_rules();
-  for (const Rule& rule : old.rules->rules) {
-    if (rule.lease_s == 0) continue;
-    const auto now = find_rule(rule.counted_name());
-    if (!now || this->rules().rules[*now].lease_s != rule.lease_s) usage_.calls().remember(rule.lease_s);
-  }
-  return old;
-}
-
-std::uint32_t Limiter::add_override(RuntimeOverride given) {
-  count_change(given);
-  return finder_.add_override(std::move(given));
-}
-
-void Limiter::remove_override(std::uint32_t id) {
-  count_change(runtime_override(id));
-  finder_.remove_override(id);
-}
-
-void Limiter::count_change(const RuntimeOverride& changed) {
-  ++changes_count_;
-  const auto position = find_rule(changed.rule);
-  if (!position) return;
-  // Any request may send its limit as strict, and rules with a path share their counters.
-  const Rule& rule = rules().rules[*position];
-  if (rule.admission != Admission::strict && !rule.is_sent && rule.counted_path.empty())
-    ++loose_changes_count_;
-}
-
-std::vector<Limit> Limiter::meters(std::uint32_t rule, std::optional<Hits> burst) const {
-  const OverrideSummary* overrides = index().summary(rule);
-  std::vector<Limit> all = overrides == nullptr ? std::vector<Limit>() : overrides->meters(burst);
-  for (const auto limits :
-       {std::span<const Limit>(rules().rules[rule].limits), index().usual_terms(rule).limits})
-    for (const Limit& limit : limits)
-      if (limit.burst == burst.value_or(limit.burst)) all.push_back(limit);
-  return all;
-}
-
-std::optional<double> Limiter::present_part(std::uint32_t rule, const Descriptor& caller,
-                                            const ClusterState& around, const CounterTable& counters) {
-  return starling::present_part(rules().rules[rule],
-                                {.is_learning = index().terms(rule, caller).learning,
-                                 .has_estimates = has_seen_estimate_ && takes_estimates(rules().rules[rule])},
-                                caller, finder_, usage_, around, counters);
-}
-
-std::vector<RuleFigures> Limiter::rule_figures(const ClusterState& around, const CounterTable& counters) {
-  std::vector<RuleFigures> all(std::min(rules().rules.size(), RuleTallies::tallies_max));
-  for (std::uint32_t rule = 0; rule < all.size(); ++rule) {
-    all[rule] = {.terms = index().usual_terms(rule), .spent = usage_.spending().of(index().tag(rule))};
-    if (!rules().rules[rule].shrinks_with.empty())
-      all[rule].present_part = present_part(rule, {}, around, counters);
-  }
-  return all;
-}
-
-std::span<const Charge> Limiter::settle(const Receipts::YieldsTo& yields_to, const ClusterState& around,
-                                        CounterTable& counters) {
-  usage_.charges().clear();
-  leases_.settle(yields_to, around, counters);
-  usage_.settle(around, counters);
-  return usage_.charges().all();
-}
-
-std::set<std::uint32_t> Limiter::blocks_of(const Request& request, WallTime wall) {
-  std::set<std::uint32_t> ids;
-  finder_.find(request, wall, wall, scratch_);
-  finder_.for_each_block(request, scratch_,
-                         [&](std::uint32_t id, std::uint64_t, std::string_view) { ids.insert(id); });
-  return ids;
-}
-
-Bill Limiter::bill(const Request& report, const TokenUsage& usage, WallTime wall) {
-  static const PriceList no_prices;
-  LimitUnits units;
-  if (report.lease.empty()) {
-    const Request plain{.domain = report.domain, .descriptors = report.descriptors, .sent = report.sent};
-    finder_.find(plain, wall, wall, scratch_);
-    for (const AppliedLimit& limit : scratch_.all)
-      if (has_window(limit.status.kind())) units.set(static_cast<std::size_t>(limit.status.unit));
-  } else if (Lease lease; lease.read(report.lease, hash_)) {
-    for (const LeasedBudget& budget : lease.budgets) units.set(static_cast<std::size_t>(budget.unit));
-  }
-  return bill_of(report.costs, usage, units, rules().prices ? *rules().prices : no_prices);
+  explain(applied, usage_, around, counters, decision);
+  return decision;
 }
 
 }  // namespace starling

@@ -3,18 +3,21 @@
 /// A request has one or more descriptors. Each can match several rules, and each rule can have several
 /// limits. A decision has four steps, which pass on one `AppliedLimit` for each of these limits:
 ///
-/// 1. `find` the limits, by the rules alone (`LimitFinder`).
-/// 2. `judge` each by what the caller has used (`Usage`), and by its share (`fair_shares.hpp`). The request
-///    passes if all allow it.
-/// 3. `count` it in all. A denied request is not counted, so a flood neither fills the counter table nor
-///    prolongs the denial. A limit in learning mode is judged and counted, but never denies.
-/// 4. `explain` the result to the client (`answer.hpp`).
+/// 1. Find the limits, by the rules alone (`limit_finder.hpp`).
+/// 2. Judge each by what the caller has used (`usage/usage.hpp`). The request passes if all allow it.
+/// 3. Count it in all. A denied request is not counted, so a flood neither fills the counter table nor
+///    prolongs the denial. Only reported costs and rules with `count_denied` count regardless. A limit in
+///    learning mode is judged and counted, but never denies.
+/// 4. Explain the result to the client (`answer.hpp`).
 ///
-/// Reported costs: hits that a descriptor sets itself are a cost that has already been incurred, such as
-/// tokens or bytes. Gateways report it after the response. Every limit counts it, even above the limit and
-/// even if another limit denies. Otherwise a report that does not fit would be lost, and the limit would
-/// never be reached. Before each call the gateway sends a check with `hits=0`, which passes only while at
-/// least 1 hit is left. A rule can change this with `CountDenied`.
+/// A plain limit, such as 100 requests a minute, needs nothing else. Each of these files has the steps for
+/// one other case, and a first reading can skip them:
+///
+/// - `bucket_credit.hpp`, `turns.hpp`: token buckets;
+/// - `model_calls.hpp`: calls of language models, which reserve an estimate of their cost;
+/// - `reports.hpp`: requests that tell what a call has cost or how it has ended, or give hits back;
+/// - `full_table.hpp`: callers for which the counter table has no room;
+/// - `bans.hpp`, `fair_shares.hpp`, `guard.hpp`: rules with `ban`, `shrinks_with` or `admission: guarded`.
 #pragma once
 
 #include <starling/request.hpp>
@@ -22,11 +25,8 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
-#include <set>
 #include <span>
 #include <string_view>
-#include <utility>
-#include <vector>
 
 #include "base/ids.hpp"
 #include "base/keyed_hash.hpp"
@@ -34,17 +34,15 @@
 #include "counter/counter_table.hpp"
 #include "limiter/bans.hpp"
 #include "limiter/guard.hpp"
-#include "limiter/last_quarter.hpp"
 #include "limiter/limit_finder.hpp"
-#include "limiter/rule_figures.hpp"
+#include "limiter/model_calls.hpp"
+#include "limiter/reports.hpp"
+#include "limiter/rule_changes.hpp"
 #include "limiter/rule_tallies.hpp"
 #include "limiter/turns.hpp"
-#include "limiter/vendor_levels.hpp"
-#include "rules/indexed_rules.hpp"
 #include "rules/limit_window.hpp"
 #include "rules/rules.hpp"
 #include "rules/runtime_override.hpp"
-#include "usage/bill.hpp"
 #include "usage/charge.hpp"
 #include "usage/cluster_state.hpp"
 #include "usage/leases.hpp"
@@ -63,14 +61,6 @@ struct CountedDecision : Decision {
   bool has_banned = false;  ///< a limit has `Denial::banned`
 };
 
-/// True if it tells of a call that has ended. No client waits for its verdict.
-inline bool only_reports(const Request& request) {
-  return request.is_report || !request.lease.empty();
-}
-
-/// `no` is for a request whose end no gateway will report.
-enum class BeginsCall : std::uint8_t { no, yes };
-
 /// Operators see a caller's limits apart from its blocks.
 enum class WithBlocks : bool { no, yes };
 
@@ -83,8 +73,7 @@ class Limiter {
   Limiter(const Limiter&) = delete;  // the index keeps views of the rules
   Limiter& operator=(const Limiter&) = delete;
 
-  /// Decides, and counts the request if it passes. Views in the result are valid until the next call or
-  /// `replace_rules`.
+  /// All four steps. Views in the result are valid until the next call, or until the rules change.
   ///
   /// Cost: O(entries + rules that apply or share an anchor (`rule_finder.hpp`)). Overrides and lists of a
   /// rule add O(1), except for their patterns. No allocation if the counters exist.
@@ -93,98 +82,61 @@ class Limiter {
   }
   /// Step 1 alone, for callers that prefetch or set vetoes. The result is valid until the next request.
   AppliedLimits& find(const Request& request, WallTime wall, const CounterTable& counters);
-  /// Step 2 alone. It counts nothing, and may be repeated.
-  CountedDecision judge_all(AppliedLimits& applied, const ClusterState& around, const CounterTable& counters);
-  /// Steps 2 to 4.
-  CountedDecision decide(const Request& request, AppliedLimits& applied, const ClusterState& around,
-                         CounterTable& counters, BeginsCall begins);
-  /// How often rules or runtime overrides were replaced.
-  std::uint64_t changes_count() const { return changes_count_; }
-  /// The same without overrides that cannot concern a strict limit.
-  std::uint64_t strict_changes_count() const { return changes_count_ - loose_changes_count_; }
-  /// True if there are limits, and all rules with limits are in learning mode.
-  bool only_learns() { return finder_.index().only_learns(); }
-
-  /// Returns what `decide` would return, but counts nothing.
-  CountedDecision look(const Request& request, const ClusterState& around, const CounterTable& counters,
-                       WithBlocks blocks = WithBlocks::no);
-  /// Call after `find` for the check of a client.
+  /// Call after `find` for the check of a client. A block adds a limit of 0.
   void apply_blocks(const Request& request, WallTime wall, AppliedLimits& applied) {
     if (finder_.has_blocks() && !only_reports(request)) finder_.add_block(request, wall, applied);
   }
-  /// The ids of the runtime overrides that block this request.
-  std::set<std::uint32_t> blocks_of(const Request& request, WallTime wall);
+  /// Steps 2 to 4.
+  CountedDecision decide(const Request& request, AppliedLimits& applied, const ClusterState& around,
+                         CounterTable& counters, BeginsCall begins);
+  /// Step 2 alone. It counts nothing, and may be repeated.
+  CountedDecision judge_all(AppliedLimits& applied, const ClusterState& around, const CounterTable& counters);
+  /// Returns what `decide` would return, but counts nothing.
+  CountedDecision look(const Request& request, const ClusterState& around, const CounterTable& counters,
+                       WithBlocks blocks = WithBlocks::no);
 
-  /// The costs of a report with the money that its tokens cost. Counts nothing. The rules must have prices.
-  Bill bill(const Request& report, const TokenUsage& usage, WallTime wall);
+  // The rules. `changes()` replaces them.
 
-  /// Tracks which of this node's hits its peers may not have received yet, for `admission: guarded`.
-  Guard& guard() { return guard_; }
+  const RuleSet& rules() const { return *finder_.rules().rules; }
+  /// The same rules for use after a reload, which does not change or delete them.
+  std::shared_ptr<const RuleSet> shared_rules() const { return finder_.rules().rules; }
+  const RuleIndex& index() const { return finder_.rules().index; }
+  std::optional<std::uint32_t> find_rule(std::string_view name) const { return index().find_rule(name); }
+
+  // The parts, which the rest of the engine uses too.
+
   const KeyedHash& hash() const { return hash_; }
+  /// Change its rules and overrides only through `changes()`, or the other parts would not learn of it.
+  LimitFinder& finder() { return finder_; }
+  const LimitFinder& finder() const { return finder_; }
+  CallerStates& callers() { return finder_.callers(); }
+  Guard& guard() { return guard_; }
   Usage& usage() { return usage_; }
   const Usage& usage() const { return usage_; }
   const Leases& leases() const { return leases_; }
   Doubt& doubt() { return doubt_; }
   Bans& bans() { return bans_; }
   const Bans& bans() const { return bans_; }
-
-  /// Call for each count that arrives from a peer.
-  void on_joined(OriginIndex origin, CounterKey key, Hits hits) {
-    usage_.on_joined(key);
-    leases_.on_joined(origin, key, hits);
-  }
-  /// True if `settle` should follow at once.
-  bool has_news() const { return usage_.has_news() || leases_.has_news(); }
-  /// Does what has waited for peers or for the time. Returns the counters to publish, valid until the next
-  /// decision.
-  std::span<const Charge> settle(const Receipts::YieldsTo& yields_to, const ClusterState& around,
-                                 CounterTable& counters);
-
-  void set_has_old_peer(bool has_old_peer) { finder_.set_has_old_peer(has_old_peer); }
-  const LimitFinder& finder() const { return finder_; }
-  CallerStates& callers() { return finder_.callers(); }
-  const RuleIndex& index() const { return finder_.rules().index; }
-  std::optional<std::uint32_t> find_rule(std::string_view name) const {
-    return finder_.rules().index.find_rule(name);
-  }
-
-  /// Of the first rules, as many as have tallies. Valid until rules or runtime overrides change.
-  std::vector<RuleFigures> rule_figures(const ClusterState& around, const CounterTable& counters);
-  /// As in `OverrideSummary`, with the limits of the rule itself. Some may be repeated.
-  std::vector<Limit> meters(std::uint32_t rule, std::optional<Hits> burst = {}) const;
-  /// As in `fair_shares.hpp`.
-  std::optional<double> present_part(std::uint32_t rule, const Descriptor& caller, const ClusterState& around,
-                                     const CounterTable& counters);
+  const ModelCalls& model_calls() const { return model_calls_; }
+  Reports& reports() { return reports_; }
   /// Verdicts per rule since the start, without those of `look`.
   const RuleTallies& tallies() const { return tallies_; }
-
-  /// Runtime overrides stay. Counters stay too: a rule with the same name, keys and windows continues with
-  /// them.
-  void replace_rules(RuleSet rules) { (void)replace_rules(IndexedRules(std::move(rules), hash_)); }
-  /// Returns the old rules.
-  IndexedRules replace_rules(IndexedRules rules);
-  /// Returns its id. No other override may have its subject.
-  std::uint32_t add_override(RuntimeOverride given);
-  void remove_override(std::uint32_t id);
-  const RuleSet& rules() const { return *finder_.rules().rules; }
-  /// Of the rules that requests send.
-  std::span<const RuleTag> sent_tags() const { return sent_tags_; }
-  /// The same rules for use after a reload, which does not change or delete them.
-  std::shared_ptr<const RuleSet> shared_rules() const { return finder_.rules().rules; }
-  const RuntimeOverride& runtime_override(std::uint32_t id) const { return finder_.runtime_override(id); }
+  RuleChanges& changes() { return changes_; }
+  const RuleChanges& changes() const { return changes_; }
 
  private:
-  void count_change(const RuntimeOverride& changed);
   Judgement judge(const AppliedLimit& limit, std::uint32_t delay_ms_max, const ClusterState& around,
                   const CounterTable& counters);
+  /// `counted`: the hits that count against this request.
+  Denial reason_to_deny(const AppliedLimit& limit, Hits counted, Judgement& judged,
+                        const ClusterState& around, const CounterTable& counters);
+  bool is_held_back(const AppliedLimit& limit, Judgement& judged, const ClusterState& around,
+                    const CounterTable& counters);
+
+  void count_all(const Request& request, AppliedLimits& applied, BeginsCall begins,
+                 const ClusterState& around, CounterTable& counters, CountedDecision& decision);
   /// `passes`: the verdict of all limits together.
   void count(AppliedLimit& limit, bool passes, const ClusterState& around, CounterTable& counters);
-  void on_not_counted(AppliedLimit& limit, const ClusterState& around, const CounterTable& counters);
-  /// For a caller that has no room in the counter table. Only this node knows such counts.
-  void count_overflow(AppliedLimit& limit, Hits hits, const CounterTable& counters);
-  void count_calls_and_refunds(const Request& request, AppliedLimits& applied, BeginsCall begins,
-                               const ClusterState& around, CounterTable& counters, Decision& decision);
-  void on_rules();
 
   KeyedHash hash_;
   LimitFinder finder_;
@@ -194,13 +146,10 @@ class Limiter {
   Doubt doubt_{usage_.charges()};
   Bans bans_{hash_, usage_.charges(), doubt_};
   Turns turns_;
-  LastQuarter last_quarter_{hash_, usage_};
-  VendorLevels vendor_levels_{hash_, usage_.charges()};
+  ModelCalls model_calls_{hash_, usage_};
+  Reports reports_{finder_, usage_, leases_, model_calls_};
   RuleTallies tallies_;
-  std::vector<RuleTag> sent_tags_;
-  std::uint64_t changes_count_ = 0;
-  std::uint64_t loose_changes_count_ = 0;
-  bool has_seen_estimate_ = false;  // then views tell the shares of calls with one
+  RuleChanges changes_{{finder_, usage_, leases_, model_calls_, tallies_}};
   AppliedLimits scratch_;  // the memory for the result of `find`, so that a request allocates nothing
 };
 

@@ -48,8 +48,8 @@ class Turns {
     return lead_ms(limit, around) + random.below(spread_ms + 1);
   }
 
+  /// Call for each judged bucket.
   void on_decided(const AppliedLimit& limit, const ClusterState& around, const CounterTable& counters) {
-    if (!limit.meter.is_bucket()) return;
     const bool is_raced = is_raced_for(limit, around);
     if (limit.status.allowed && !is_raced) on_passed(limit.counter);
     if (!limit.status.allowed && (is_raced || applies(limit, around))) on_denied(limit.counter, counters);

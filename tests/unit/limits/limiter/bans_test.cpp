@@ -151,7 +151,7 @@ TEST_SUITE("limiter.bans") {
     const std::string limit = "limits: [{requests: 3, per: 1h}]";
     WrittenWorld world(WrittenWorld::each(limit));
     world.passing(2);
-    world.limiter.replace_rules(WrittenWorld::parsed(WrittenWorld::each(limit + ", count_statuses: 2xx")));
+    world.replace_rules(WrittenWorld::parsed(WrittenWorld::each(limit + ", count_statuses: 2xx")));
     const std::string lease(world.decide(alice).lease);
     CHECK(world.status(alice).denial == Denial::in_flight);
     CHECK(world.status(alice, 2).denial == Denial::limit);
@@ -198,7 +198,7 @@ TEST_SUITE("limiter.bans") {
           for (const std::string& lease : leases)
             if (status) CHECK(world.send({.lease = lease, .status = *status}).uncounted == Uncounted::none);
           if (!status) world.around.now += std::chrono::seconds(lease_s_default);
-          world.limiter.settle({}, world.around, world.counters);
+          world.limiter.reports().settle({}, world.around, world.counters);
           return world.status(caller).denial;
         };
         CHECK(denial_after("good", 200) == Denial::none);

@@ -141,7 +141,7 @@ TEST_SUITE("limiter.envoy_semantics") {
     world.set_overrides({});
     RuleSet learning = rule_set({});
     learning.learning = true;
-    world.limiter.replace_rules(learning);
+    world.replace_rules(learning);
     CHECK(world.decide_views().learned);
   }
 
@@ -171,7 +171,7 @@ TEST_SUITE("limiter.envoy_semantics") {
     CHECK(world.last.charges.size() == 1);
     CHECK_FALSE(world.allows({{"user", "vip"}}));  // the other rule still holds
     set.rules.pop_back();
-    world.limiter.replace_rules(set);
+    world.replace_rules(set);
     CHECK(world.allows({{"user", "vip"}}, 100));
     CHECK(world.decide(Entries{{"user", "vip"}}).tightest == nullptr);
   }
@@ -218,14 +218,14 @@ TEST_SUITE("limiter.envoy_semantics") {
     const Entries acme{{"tenant", "acme"}};
     LimiterWorld world(rules("test.tenant_acme", "acme", ""));
     const auto used_with = [&](RuleSet set, Hits hits) {
-      world.limiter.replace_rules(IndexedRules(std::move(set), KeyedHash("test")));
+      world.limiter.changes().replace_rules(IndexedRules(std::move(set), KeyedHash("test")));
       return world.decide(acme, hits).limits[0].used;
     };
     CHECK(world.decide(acme, 1).allowed);
     CHECK(used_with(rules("test.tenant_acme", "acme", "test.tenant"), 2) == 3);
-    world.limiter.set_has_old_peer(true);
+    world.limiter.finder().set_has_old_peer(true);
     CHECK(world.decide(acme, 4).limits[0].used == 7);
-    world.limiter.set_has_old_peer(false);
+    world.limiter.finder().set_has_old_peer(false);
     CHECK(used_with(rules("test.tenant_acme", "acme", ""), 0) == 5);  // what such a node sees
     CHECK(used_with(rules("test.tenant", "*", ""), 0) == 2);          // the counter of the path
     CHECK(used_with(rules("named", "a*", "test.tenant"), 0) == 2);

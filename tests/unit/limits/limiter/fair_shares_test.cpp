@@ -1,3 +1,4 @@
+#include "limiter/operator_views.hpp"
 #include "written_world.hpp"
 
 namespace starling {
@@ -85,7 +86,7 @@ TEST_SUITE("limiter.fair_shares") {
     WrittenWorld world(sharing("", ", by: [model]"));
     const Entries large{{"model", "large"}, {"principal", "alice"}};
     const auto part_of = [&](const Entries& entries) {
-      return world.limiter.present_part(0, {.entries = entries}, world.around, world.counters);
+      return present_part_of(world.limiter, 0, {.entries = entries}, world.around, world.counters);
     };
     CHECK(world.allows(large, 75));
     CHECK(part_of(large) == 0.25);

@@ -28,9 +28,12 @@ struct PropertyWorld {
     note();
     return last;
   }
+  void replace_rules(RuleSet rules) {
+    limiter.changes().replace_rules(IndexedRules(std::move(rules), limiter.hash()));
+  }
   void set_overrides(const std::vector<RuntimeOverride>& overrides) {
-    while (overrides_count > 0) limiter.remove_override(--overrides_count);
-    for (const RuntimeOverride& each : overrides) overrides_count = limiter.add_override(each) + 1;
+    while (overrides_count > 0) limiter.changes().remove_override(--overrides_count);
+    for (const RuntimeOverride& each : overrides) overrides_count = limiter.changes().add_override(each) + 1;
   }
   void note() {
     for (const CounterId& id : last.counters)
@@ -226,9 +229,9 @@ TEST_SUITE("limiter.limiter_properties") {
           touched.set_overrides(lasting);
         }
         if (random.chance(0.1)) {
-          touched.limiter.replace_rules(draw_rule_set(random));
+          touched.replace_rules(draw_rule_set(random));
           touched.look(request);
-          touched.limiter.replace_rules(set);
+          touched.replace_rules(set);
         }
         const Decision a = touched.decide(request);
         const Decision b = untouched.decide(request);

@@ -130,7 +130,7 @@ TEST_SUITE("limiter.limiter_several") {
     CHECK_FALSE(world.decide(alice).allowed);
 
     rules.pop_back();
-    world.limiter.replace_rules(rule_set(rules));
+    world.replace_rules(rule_set(rules));
     CHECK_FALSE(world.decide({bob, bob}).truncated);  // the same counters again are not more limits
     CHECK(world.decide({alice, bob}).truncated);
   }

@@ -155,14 +155,14 @@ TEST_SUITE("limiter.limiter") {
   TEST_CASE("new rules are in force at once, counters of a rule that kept its name go on") {
     LimiterWorld world(per_principal(5));
     CHECK(world.allows(alice, 5));
-    world.limiter.replace_rules(per_principal(6));
+    world.replace_rules(per_principal(6));
     CHECK(world.decide(alice).limits[0].used == 6);
-    world.limiter.replace_rules(per_principal(2));
+    world.replace_rules(per_principal(2));
     const Decision lowered = world.decide(alice, 0);
     CHECK_FALSE(lowered.allowed);
     CHECK(lowered.limits[0].used == 6);
     CHECK(lowered.limits[0].remaining == 0);
-    world.limiter.replace_rules(rule_set({rule("renamed", {matcher("principal", "*")}, {{1, 10}})}));
+    world.replace_rules(rule_set({rule("renamed", {matcher("principal", "*")}, {{1, 10}})}));
     CHECK(world.allows(alice));
   }
 }

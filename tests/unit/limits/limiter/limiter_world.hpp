@@ -95,17 +95,20 @@ struct LimiterWorld {
   }
   bool allows(const Entries& entries, Hits hits = 1) { return decide(entries, hits).allowed; }
 
+  void replace_rules(RuleSet rules) {
+    limiter.changes().replace_rules(IndexedRules(std::move(rules), limiter.hash()));
+  }
   /// Replaces all runtime overrides. Their ids are their positions.
   void set_overrides(const std::vector<RuntimeOverride>& overrides) {
-    while (overrides_count > 0) limiter.remove_override(--overrides_count);
-    for (const RuntimeOverride& each : overrides) overrides_count = limiter.add_override(each) + 1;
+    while (overrides_count > 0) limiter.changes().remove_override(--overrides_count);
+    for (const RuntimeOverride& each : overrides) overrides_count = limiter.changes().add_override(each) + 1;
   }
   std::uint32_t overrides_count = 0;
 
   /// Adds hits of peers to the counter of limit `index` of the last decision.
   void join_into(std::size_t index, OriginIndex origin, Hits hits) {
     (void)counters.join(origin, last.counters[index], hits, Version{}, wall);
-    limiter.on_joined(origin, last.counters[index].key, hits);
+    limiter.reports().on_joined(origin, last.counters[index].key, hits);
   }
 
   Limiter limiter;

@@ -26,9 +26,9 @@ TEST_SUITE("rules.rule_index") {
     set.rules[1].admission = Admission::strict;
     LimiterWorld world(set);
     world.set_overrides({runtime_limits("plan", {}, {{9, 10}})});
-    CHECK(world.limiter.strict_changes_count() == 0);
+    CHECK(world.limiter.changes().strict_count() == 0);
     world.set_overrides({runtime_limits("login", {}, {{9, 10}}), live_learning("", true)});
-    CHECK(world.limiter.strict_changes_count() == 2);
+    CHECK(world.limiter.changes().strict_count() == 2);
   }
 
   TEST_CASE("learning: the rule's live setting, all learn, the rule's file, all enforce, the file") {
@@ -46,7 +46,7 @@ TEST_SUITE("rules.rule_index") {
     CHECK(learners(world) == "");
     set.learning = true;
     set.rules[1].learning = false;
-    world.limiter.replace_rules(set);
+    world.replace_rules(set);
     world.set_overrides({});
     CHECK(learners(world) == "a");
   }
@@ -73,12 +73,12 @@ TEST_SUITE("rules.rule_index") {
                          live_learning("c", true)});
     CHECK(world.decide(alice, 0).limits[0].limit == 1);
     CHECK(learners(world) == "");
-    world.limiter.replace_rules(rule_set({rule("c", match({{"principal", "*"}}), {{2, 10}})}));
+    world.replace_rules(rule_set({rule("c", match({{"principal", "*"}}), {{2, 10}})}));
     CHECK(world.status(alice, 0).limit == 50);
     CHECK(world.status(bob, 0).enforced_by == EnforcementSource::live_list);
     CHECK(world.status({{"principal", "carol"}}, 0).enforced_by == EnforcementSource::live);
-    CHECK(world.limiter.runtime_override(0).rule == "c");
-    world.limiter.replace_rules(two_rules());
+    CHECK(world.limiter.finder().runtime_override(0).rule == "c");
+    world.replace_rules(two_rules());
     CHECK(world.decide(alice, 0).limits[0].limit == 1);
   }
 
@@ -115,9 +115,9 @@ TEST_SUITE("rules.rule_index") {
     set.rules[1].replaces = {"a"};
     LimiterWorld world(set);
     CHECK(world.status(alice).rule == "b");
-    world.limiter.replace_rules(two_rules());
+    world.replace_rules(two_rules());
     CHECK(world.decide(alice, 0).limits.size() == 2);
-    world.limiter.replace_rules(rule_set({}));
+    world.replace_rules(rule_set({}));
     CHECK(world.decide(alice).limits.empty());
   }
 

@@ -46,7 +46,7 @@ TEST_SUITE("usage.refunds") {
     budget.charge(300);
     CHECK(budget.give_back(500) == 0);
     budget.around.now += Refunds::charge_awaited + seconds(1);
-    CHECK(budget.limiter.settle({}, budget.around, budget.counters).empty());
+    CHECK(budget.limiter.reports().settle({}, budget.around, budget.counters).empty());
     CHECK(budget.limiter.usage().refunds().waiting().empty());
     CHECK(budget.charge(200) == 200);
   }
@@ -56,10 +56,10 @@ TEST_SUITE("usage.refunds") {
     CHECK(budget.charge(1) == 1);
     CHECK(budget.give_back(501) == 0);
     CHECK(budget.charge(20) == 20);  // a new charge, so not the one that is awaited
-    CHECK(budget.limiter.settle({}, budget.around, budget.counters).empty());
+    CHECK(budget.limiter.reports().settle({}, budget.around, budget.counters).empty());
     CHECK(budget.used() == 20);
     budget.join_into(0, OriginIndex{1}, 800);
-    CHECK_FALSE(budget.limiter.settle({}, budget.around, budget.counters).empty());
+    CHECK_FALSE(budget.limiter.reports().settle({}, budget.around, budget.counters).empty());
     CHECK(budget.used() == 320);
     CHECK(budget.limiter.usage().refunds().waiting().empty());
   }
