@@ -71,6 +71,12 @@ FrontEnds::FrontEnds(Loop& loop, const LoopMeter& loop_meter, EngineDriver& node
         loop, metrics_,
         http::ServerOptions{
             .name = "metrics", .connections_max = scrapers_max, .turn_time_max = admin_turn_time_max});
+
+  // The monitor calls this once a second.
+  node_.health().set_watch([this] {
+    watch_.look(status(), requests());
+    service_.audit().on_second();
+  });
 }
 
 ConnectionResources FrontEnds::find_resources() const {

@@ -16,6 +16,7 @@
 #include "admin/metrics_api.hpp"
 #include "admin/write_access.hpp"
 #include "app/call_reports.hpp"
+#include "app/front_end_watch.hpp"
 #include "app/node_service.hpp"
 #include "app/tls_ports.hpp"
 #include "check/check_api.hpp"
@@ -43,6 +44,7 @@ class FrontEnds final : private http::Http2Handover {
   /// `loop`, `loop_meter` and `node` must outlive this object.
   FrontEnds(Loop& loop, const LoopMeter& loop_meter, EngineDriver& node, const Settings& settings, Log log,
             admin::WriteAccess access);
+  ~FrontEnds() { node_.health().set_watch(nullptr); }
   FrontEnds(const FrontEnds&) = delete;
   FrontEnds& operator=(const FrontEnds&) = delete;
 
@@ -104,6 +106,7 @@ class FrontEnds final : private http::Http2Handover {
   spoe::Agent spoe_agent_;
   std::optional<spoe::Server> spoe_server_;
   CallReports call_reports_;
+  FrontEndWatch watch_{node_, settings_.strict_wait};
 };
 
 }  // namespace starling

@@ -2,11 +2,7 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
-#include <array>
-#include <cstdint>
 #include <string_view>
-#include <utility>
 
 #include "admin/override_reach.hpp"
 #include "health/logs/override_texts.hpp"
@@ -43,58 +39,6 @@ bool NodeService::is_rule_key(std::string_view key) {
       if (!rule.is_sent) for_each_used_key(rule, [&](std::string_view each) { rule_keys_.emplace(each); });
   }
   return rule_keys_.contains(key);
-}
-
-void NodeService::watch_waits(const GatewayWaits& waits) {
-  constexpr std::uint64_t busy_node_ms = 500;  // a flood can queue checks for this long
-  Monitor& health = node_.health();
-  health.observe(Incident::checks_by_grpc, waits.checks);
-  health.observe(Incident::checks_cancelled, waits.cancelled);
-  if (std::exchange(watched_checks_count_, waits.checks) == waits.checks || waits.timeout_ms == 0) return;
-  const bool has_strict = std::ranges::count(node_.rules()->rules, Admission::strict, &Rule::admission) > 0;
-  const auto strict_wait_ms = static_cast<std::uint64_t>(has_strict ? strict_wait_.count() : 0);
-  if (waits.timeout_ms >= busy_node_ms && waits.timeout_ms > strict_wait_ms) return;
-  health.facts().short_timeout = {.found_ms = waits.timeout_ms, .strict_wait_ms = strict_wait_ms};
-  health.report(Incident::gateway_timeout, 1, {});
-}
-
-void NodeService::watch() {
-  constexpr std::array<std::string_view, 7> size_errors{
-      "body_too_large",   "buffers_full",      "frame_too_large", "headers_too_large",
-      "headers_too_many", "message_too_large", "target_too_long"};
-  // Not `malformed_request`: any client can cause it with an odd byte, and its request is then refused.
-  constexpr std::array<std::string_view, 6> check_errors{"coding_unsupported", "message_compressed",
-                                                         "message_malformed",  "messages_miscounted",
-                                                         "method_unsupported", "stream_malformed"};
-  std::uint64_t refused = 0;
-  std::uint64_t accept_failed = 0;
-  std::uint64_t too_large = 0;
-  std::uint64_t failed = 0;
-  Monitor& health = node_.health();
-  for (const FrontEndStatus& front_end : views_.front_ends()) {
-    refused += front_end.connections_refused;
-    failed += front_end.bad_queries;
-    for (const auto& [reason, count] : front_end.errors) {
-      if (reason == "accept_failed") accept_failed += count;
-      if (front_end.name == "admin") continue;
-      if (std::ranges::find(size_errors, reason) != size_errors.end()) too_large += count;
-      if (std::ranges::find(check_errors, reason) != check_errors.end()) failed += count;
-    }
-    if (front_end.name == "grpc") watch_waits(front_end.waits);
-    if (front_end.name != "http") continue;
-    health.observe(Incident::forwarded_ignored, front_end.forwarded_ignored);
-    health.observe(Incident::forwarded_short, front_end.forwarded_short);
-    health.observe(Incident::forwarded_direct, front_end.forwarded_direct);
-    health.observe(Incident::forwarded_whole, front_end.forwarded_whole);
-    health.facts().absent_sources = front_end.absent_sources;
-  }
-  for (const RequestCount& each : views_.requests())
-    if (each.code == "INVALID_ARGUMENT") failed += each.count;
-  health.observe(Incident::connections_refused, refused);
-  health.observe(Incident::requests_too_large, too_large);
-  health.observe(Incident::checks_failed, failed);
-  health.observe(Incident::accept_failed, accept_failed);
-  audit_.on_second();
 }
 
 tl::expected<OverrideView, std::string> NodeService::set_override(const admin::OverrideChange& change) {

@@ -44,13 +44,9 @@ class NodeService final : public CheckService, public admin::AdminService {
         loop_meter_(loop_meter),
         log_(std::move(log)),
         views_(std::move(views)),
-        strict_wait_(settings.strict_wait),
         gets_client_ip_(std::ranges::count(settings.attributes.attributes(), "client_ip", &Attribute::key) >
                             0 ||
-                        std::ranges::count(settings.address_keys, "client_ip") > 0) {
-    node_.health().set_watch([this] { watch(); });
-  }
-  ~NodeService() { node_.health().set_watch(nullptr); }
+                        std::ranges::count(settings.address_keys, "client_ip") > 0) {}
   NodeService(const NodeService&) = delete;
   NodeService& operator=(const NodeService&) = delete;
 
@@ -172,11 +168,9 @@ class NodeService final : public CheckService, public admin::AdminService {
     audit_.on_refused(route, status, from);
   }
 
- private:
-  /// Passes the front ends' totals of errors and of what checks have lacked to the node.
-  void watch();
-  void watch_waits(const GatewayWaits& waits);
+  AuditLog& audit() { return audit_; }
 
+ private:
   EngineDriver& node_;
   check::CallerSpelling spelling_;
   CallerLookup lookup_;
@@ -186,9 +180,7 @@ class NodeService final : public CheckService, public admin::AdminService {
   Log log_;
   AuditLog audit_{log_};
   Views views_;
-  std::chrono::milliseconds strict_wait_;
   bool gets_client_ip_;
-  std::uint64_t watched_checks_count_ = 0;
   std::set<std::string, std::less<>> rule_keys_;
   std::weak_ptr<const RuleSet> rule_keys_source_;
 };
