@@ -257,7 +257,7 @@ TEST_SUITE("sim.restores") {
             " lacked counts, and ", all.gave_up, " more had given up");
   }
 
-  TEST_CASE("after a crash of all nodes, each fetches at most one and a half tables") {
+  TEST_CASE("after a crash of all nodes, each fetches only a small part of the table") {
     CrashingRack rack(5, 2000);
     rack.serve_and_save();
     std::size_t saved_bytes = 0;
@@ -270,7 +270,7 @@ TEST_SUITE("sim.restores") {
       return false;
     };
     rack.crash();
-    CHECK(2 * fetched_bytes <= 3 * saved_bytes);
+    CHECK(4 * fetched_bytes <= saved_bytes);
   }
 
   TEST_CASE("after crashes of 30 nodes, each is ready with every count, also from a file with holes") {
@@ -301,9 +301,6 @@ TEST_SUITE("sim.restores") {
     REQUIRE(full != young.disk.end());
     young.disk.erase(full);
 
-    // Ordinary repair sends the first pull, and would fill the hole by itself.
-    int pulls_count = 0;
-    rack.is_lost = [&](const Machine::Packet& packet) { return is_pull(packet) && ++pulls_count == 1; };
     CHECK(rack.join(young) > transfer_stall_max);
     CHECK_FALSE(young.has_timed_out);
     CHECK(rack.sum(young, 500) == 500 + crashes_count);

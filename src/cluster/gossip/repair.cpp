@@ -71,6 +71,12 @@ void Repair::on_holding(Origin& origin, const Peer& peer, const wire::Holding& h
     }
 
     if (!may_hold_more(origin, holding)) return;
+
+    // A join sets its target only after this listing. So the first pull after a file is the one for its tail.
+    const bool is_first_after_file = origin.restored > Version{} && origin.pulled_from == OriginId{};
+    if (is_first_after_file)
+      return pull(origin, peer, std::max(origin.watermark, origin.restored), now, effects);
+
     const std::uint64_t ours = origin.log.hash_above(origin.watermark);
     const Version reached = origin.differences.reached(holding.beyond);
     pull(origin, peer, std::max(origin.watermark, reached), now, effects);
