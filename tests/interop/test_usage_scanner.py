@@ -178,6 +178,7 @@ class Scanner(unittest.TestCase):
             '["x-litellm-api-key"] = {"Bearer k"}': "k", '["x-litellm-api-key"] = {"k"}, authorization = {"Bearer k"}': "k",
             '["x-litellm-api-key"] = {"k"}, authorization = {"Bearer other"}': "false",
             'authorization = {"Basic sk-1"}': "sk-1", 'authorization = {"Bearer Bearer sk-1"}': "sk-1", 'authorization = {"DPoP sk-1"}': "nil",
+            '["x-litellm-api-key"] = {"sk-Bearer 1"}': "sk-1", '["x-goog-api-key"] = {"Bearer sk-1"}': "sk-1",
             'authorization = {"Token sk-1"}, ["x-api-key"] = {"k"}': "k", 'litellm_user_api_key = {"Bearer k"}': "k",
             'authorization = {"AWS4-HMAC-SHA256 Credential=sk-1/a"}': "sk-1", 'authorization = {"AWS4-HMAC-SHA256 sk-2Credential=sk-1"}': "false",
             'authorization = {"AWS4-HMAC-SHA256 Credential=AKIA1/a"}': "nil", 'authorization = {"Digest username=task-1"}': "nil",

@@ -376,7 +376,7 @@ function usage.vendor_counts(header)
 end
 
 local key_headers = { "authorization", "x-litellm-api-key", "litellm_user_api_key", "x-api-key", "x-goog-api-key", "api-key" }
-local has_scheme = { authorization = true, ["x-litellm-api-key"] = true, litellm_user_api_key = true }
+local has_scheme = { authorization = true, ["x-litellm-api-key"] = true, litellm_user_api_key = true, ["x-goog-api-key"] = true }
 
 -- Envoy joins two lines of Authorization with a comma.
 local function is_joined(value) return find(value:lower(), ",%s*bearer%s") end
@@ -385,7 +385,7 @@ local function is_joined(value) return find(value:lower(), ",%s*bearer%s") end
 local function keys_behind_scheme(value)
   local token = value:match("^[Bb][Ee][Aa][Rr][Ee][Rr]%s+(.*)") or not find(value, "%s") and value:lower() ~= "bearer" and value or ""
   local is_plain = find(token, "^[!-~]+$") and not find(token, "^AWS4%-")
-  local is_known_scheme = find(value, "^[Bb]earer ") or find(value, "^Basic ") or find(value, "^AWS4%-")
+  local is_known_scheme = find(value, "[Bb]earer ") or find(value, "^Basic ") or find(value, "^AWS4%-")
   if is_plain or is_joined(token) or not is_known_scheme then return { token } end
 
   -- LiteLLM also finds its keys, which begin with "sk-", behind Basic and in an AWS signature. It even drops a scheme inside a key.
