@@ -266,7 +266,8 @@ class StatusWords(ClusterCase):
         wait_until("the advice", lambda: "dns_not_found" in self.codes(node))
         self.rules("rules: 3\n")
         wait_until("the advice", lambda: "reload_refused" in self.codes(node))
-        self.assertIn(f"{path}:1:8", self.status_text(node))
+        # The file is empty for a moment while it is written. The node may refuse that first.
+        wait_until("the place of the error", lambda: f"{path}:1:8" in self.status_text(node))
         os.remove(path)
         wait_until("the advice", lambda: "config_vanished" in self.codes(node))
         self.one_rule(10)
