@@ -108,6 +108,7 @@ class OpenApi(ClusterCase):
 
     def test_it_has_the_routes_and_methods_of_both_ports(self):
         routes = set(re.findall(r'path [=!]?= "(/[\w/.]*)"', sources("admin/*pp", "check/*_api.*pp")))
+        routes.update(re.findall(r'_path = "(/[\w/.]*)"', sources("check/paths.hpp")))
         for port in (HTTP_PORT, ADMIN_PORT):
             routes.update(re.findall(r" (/[\w/.]*)", self.asked.get("/unknown", port).json()["message"]))
         self.assertEqual(routes | {"/v1/check/{path}"}, set(document["paths"]))
