@@ -5,6 +5,7 @@ import json
 import pathlib
 import re
 import tempfile
+import textwrap
 import unittest
 
 from app_server import app_port
@@ -16,6 +17,7 @@ from harness import main, request, skip, wait_until
 from harness.subnet import Subnet
 
 page = (tree / "docs/models.md").read_text(encoding="utf-8")
+refusals_page = (tree / "docs/litellm.md").read_text(encoding="utf-8")
 programs = [each for folder in (build, *tree.glob("build*")) for each in folder.glob("interop/litellm/bin/litellm")]
 
 # Further keys would need a database. LiteLLM finds all keys in a request in the same way.
@@ -36,6 +38,7 @@ own_header = "X-LiteLLM-Api-Key"
 two_credentials = {
     own_header: f"Bearer {key}",
     "Authorization": "Bearer token-of-a-subscription",
+    "X-Goog-Api-Key": "key-of-a-vendor",
 }
 
 
@@ -82,7 +85,7 @@ def setUpModule():
 class Keys:
     server = None
     row_name = None
-    drops_underscores = False  # that is, headers with one in their name
+    websocket_status = 400
     edits = ()
 
     def copy(self, substitutes):
@@ -104,7 +107,7 @@ class Keys:
             page,
         )
         line, place, old = row.groups()
-        self.edits = [(old, f"{line}\n{old}" if place == "before" else line)]
+        self.edits += ((old, f"{line}\n{old}" if place == "before" else line),)
 
     def call(self, headers):
         return call(self.address, gateway_port, headers)
@@ -126,11 +129,6 @@ class Keys:
                 beside = {other: f"invented-{number}"} | headers
                 self.assertIn(self.call(beside), (400, 401, 429), beside)
 
-        # LiteLLM's paths for single vendors prefer these headers to its own.
-        self.assertEqual(self.call({own_header: "invented", "X-Goog-Api-Key": key}), 400)
-        if not self.drops_underscores:
-            self.assertEqual(self.call({own_header: "invented", "litellm_user_api_key": key}), 400)
-
     def test_a_spent_key_gets_no_further_call(self):
         self.start(rules)
         self.assertEqual(self.call(two_credentials), 400)
@@ -148,30 +146,49 @@ class Keys:
         self.assert_no_further_call_passes()
         self.assertNotIn(key.encode(), self.nodes[0].get("/v1/top").body)
 
+    def test_the_printed_lines_refuse_keys_in_other_places(self):
+        self.add_refusals(re.search(rf"(?s)## {self.row_name}\n.*?```\w+\n(.*?)```", refusals_page)[1])
+        self.name_the_verified_header()
+        self.start(rules)
+
+        def status(path, headers):
+            return request(self.address, gateway_port, path, headers={own_header: "invented"} | headers).status
+
+        self.assertEqual(status("/v1/models", {"Ocp-Apim-Subscription-Key": key}), 400)
+        self.assertEqual(
+            status("/v1/realtime", {"Connection": "Upgrade", "Upgrade": "WebSocket"}), self.websocket_status
+        )
+        for query in (f"key={key}", f"%6Bey={key}", f"key=&key={key}", f"a=%zz&key={key}"):
+            self.assertEqual(status(f"/v1/models?{query}", {own_header: key}), 400, query)
+        for path in ("/gemini/v1/models", "/%67emini/v1/models", "/gemini/../v1/models", "/vertex_ai/v1/x", "/x?/v1/"):
+            self.assertEqual(status(path, {"X-Goog-Api-Key": key, "litellm_user_api_key": key}), 400, path)
+
+        self.assertEqual(status("/v1/models?monkey=1", {own_header: key}), 200)
+        self.spend(two_credentials, {"Authorization": f"Bearer {key}"})
+        self.assert_no_further_call_passes()
+
 
 class Nginx(Keys, ByNginx, EnvoyCase):
     row_name = "nginx"
-    drops_underscores = True
 
-    def test_the_printed_lines_refuse_keys_in_other_places(self):
-        self.site_lines = re.search(r"(?s)accept keys nowhere else.*?```nginx\n(.*?)```", page)[1]
-        self.start(rules)
-        for headers in ({"Ocp-Apim-Subscription-Key": key}, {"Connection": "Upgrade", "Upgrade": "WebSocket"}):
-            self.assertEqual(self.call(headers), 400, headers)
-        for query in (f"key={key}", f"%6Bey={key}", f"key=&key={key}"):
-            self.assertEqual(request(self.address, gateway_port, f"/v1/models?{query}").status, 400, query)
-
-        bearer = {"Authorization": f"Bearer {key}"}
-        self.assertEqual(request(self.address, gateway_port, "/v1/models?monkey=1", headers=bearer).status, 200)
-        self.assertEqual(self.call(bearer), 200)
+    def add_refusals(self, lines):
+        self.site_lines = lines
 
 
 class HaProxy(Keys, ByHaProxy, EnvoyCase):
     row_name = "HAProxy"
 
+    def add_refusals(self, lines):
+        self.edits += (("    http-request lua.starling_key ", f"{lines}    http-request lua.starling_key "),)
+
 
 class Envoy(Keys, ByEnvoy, EnvoyCase):
     row_name = "Envoy"
+    websocket_status = 403
+
+    def add_refusals(self, lines):
+        place, indent = "local key = usage.key", " " * 28
+        self.edits += ((indent + place, textwrap.indent(lines + place, indent)),)
 
 
 if __name__ == "__main__":

@@ -178,8 +178,7 @@ class Scanner(unittest.TestCase):
             '["x-litellm-api-key"] = {"Bearer k"}': "k", '["x-litellm-api-key"] = {"k"}, authorization = {"Bearer k"}': "k",
             '["x-litellm-api-key"] = {"k"}, authorization = {"Bearer other"}': "false",
             'authorization = {"Basic sk-1"}': "sk-1", 'authorization = {"Bearer Bearer sk-1"}': "sk-1", 'authorization = {"DPoP sk-1"}': "nil",
-            '["x-litellm-api-key"] = {"sk-Bearer 1"}': "sk-1", '["x-goog-api-key"] = {"Bearer sk-1"}': "sk-1",
-            'authorization = {"Token sk-1"}, ["x-api-key"] = {"k"}': "k", 'litellm_user_api_key = {"Bearer k"}': "k",
+            'authorization = {"Token sk-1"}, ["x-api-key"] = {"k"}': "k",
             'authorization = {"AWS4-HMAC-SHA256 Credential=sk-1/a"}': "sk-1", 'authorization = {"AWS4-HMAC-SHA256 sk-2Credential=sk-1"}': "false",
             'authorization = {"AWS4-HMAC-SHA256 Credential=AKIA1/a"}': "nil", 'authorization = {"Digest username=task-1"}': "nil",
             'authorization = {"Bearer team:sk-1"}': "team:sk-1", 'authorization = {"Bearer other,Bearer sk-1"}': "false",
@@ -187,13 +186,12 @@ class Scanner(unittest.TestCase):
         found = self.evaluate([f"usage.key(function(name) return ({{ {headers} }})[name] or {{}} end)" for headers in expected])
         self.assertEqual(dict(zip(expected, found)), expected)
 
-    def test_a_key_in_the_verified_header_may_differ_from_credentials_that_the_server_ignores(self):
+    def test_a_key_in_the_verified_header_is_the_only_one(self):
         expected = {
             '["x-litellm-api-key"] = {"Bearer k"}, authorization = {"Bearer other"}': "k",
             '["x-litellm-api-key"] = {"k"}, ["x-api-key"] = {"other"}': "k",
             '["x-litellm-api-key"] = {"k", "other"}': "false",
-            '["x-litellm-api-key"] = {"k"}, ["x-goog-api-key"] = {"other"}': "false",
-            '["x-litellm-api-key"] = {"k"}, litellm_user_api_key = {"other"}': "false",
+            '["x-litellm-api-key"] = {"k"}, ["x-goog-api-key"] = {"other"}': "k",
             '["x-litellm-api-key"] = {""}, authorization = {"Bearer k"}': "k",
             'authorization = {"Bearer k"}, ["x-api-key"] = {"other"}': "false",
         }

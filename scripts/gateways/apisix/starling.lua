@@ -467,7 +467,7 @@ function starling.header(name)
 end
 
 -- Returns the API key in one of the headers that docs/models.md lists, or nil. Refuses a request with different ones, unless it has a
--- key in the optional `verified_header`, which the server must prefer to the others.
+-- key in the optional `verified_header`, which the server must prefer to all others.
 function starling.key(verified_header)
   local headers = ngx.req.get_headers(0) -- all of them, or a second key could hide behind the first hundred
   local key = require(usage_module).key(function(name)

@@ -375,8 +375,8 @@ function usage.vendor_counts(header)
   return parameters
 end
 
-local key_headers = { "authorization", "x-litellm-api-key", "litellm_user_api_key", "x-api-key", "x-goog-api-key", "api-key" }
-local has_scheme = { authorization = true, ["x-litellm-api-key"] = true, litellm_user_api_key = true, ["x-goog-api-key"] = true }
+local key_headers = { "authorization", "x-litellm-api-key", "x-api-key", "x-goog-api-key", "api-key" }
+local has_scheme = { authorization = true, ["x-litellm-api-key"] = true }
 
 -- Envoy joins two lines of Authorization with a comma.
 local function is_joined(value) return find(value:lower(), ",%s*bearer%s") end
@@ -385,7 +385,7 @@ local function is_joined(value) return find(value:lower(), ",%s*bearer%s") end
 local function keys_behind_scheme(value)
   local token = value:match("^[Bb][Ee][Aa][Rr][Ee][Rr]%s+(.*)") or not find(value, "%s") and value:lower() ~= "bearer" and value or ""
   local is_plain = find(token, "^[!-~]+$") and not find(token, "^AWS4%-")
-  local is_known_scheme = find(value, "[Bb]earer ") or find(value, "^Basic ") or find(value, "^AWS4%-")
+  local is_known_scheme = find(value, "^[Bb]earer ") or find(value, "^Basic ") or find(value, "^AWS4%-")
   if is_plain or is_joined(token) or not is_known_scheme then return { token } end
 
   -- LiteLLM also finds its keys, which begin with "sk-", behind Basic and in an AWS signature. It even drops a scheme inside a key.
@@ -410,11 +410,11 @@ end
 
 -- The caller's API key, as the SDKs send it; nil if there is none. values(name) returns the list of a request header's values.
 -- Returns false if there are different keys: the server might verify one while a budget is charged for the other.
--- `verified_header` is optional. It names the header that the server prefers, so a key there may differ from other credentials.
+-- `verified_header` is optional. It names the header that the server prefers to all others, so a key there is the only one.
 function usage.key(values, verified_header)
-  if verified_header and key_in({ verified_header:lower() }, values) ~= nil then
-    -- On some of its paths, LiteLLM verifies one of these two instead. So they must not have another key.
-    return key_in({ verified_header:lower(), "x-goog-api-key", "litellm_user_api_key" }, values)
+  if verified_header then
+    local key = key_in({ verified_header:lower() }, values)
+    if key ~= nil then return key end
   end
   return key_in(key_headers, values)
 end
