@@ -153,6 +153,21 @@ class Steps(unittest.TestCase):
         self.assertIn("| 3 | 5 | 60 | 10.0 (6-15) | 5.0 (4-6) |", found["text"])
         self.assertEqual([(made["median"], made["met"]) for made in found["figures"]], [(2, False)])
 
+    def test_beside_a_release_a_wait_misses_its_goal_only_beyond_the_noise(self):
+        def met(ours, released):
+            runs = {name: [{"alone": {"p99": each}} for each in waits] for name, waits in (("ours", ours), ("released", released))}
+            found = steps.modules["looking"].summarize({"released": "0.10.0", "cases": {"100,000 monthly": runs}})
+            return [made["met"] for made in found["figures"]]
+
+        self.assertEqual(met([2.0, 2.2, 2.3], [1.9, 2.0, 2.1]), [True])
+        self.assertEqual(met([0.7, 0.8, 0.8], [0.3, 0.4, 0.4]), [False])
+        self.assertEqual(met([0.5], [0.4]), [None])
+
+    def test_a_crash_must_end_much_sooner_only_than_in_the_slow_release(self):
+        rounds = [{"seconds": seconds, "tables": 1} for seconds in (2.0, 2.1, 2.2)]
+        found = steps.modules["crash"].summarize({"counters": 1, "cases": {"10 nodes": dict.fromkeys(("ours", "0.10.0", "0.11.0"), rounds)}})
+        self.assertEqual([made["met"] for made in found["figures"] if made["unit"] == "s"], [False, True])
+
     def test_a_cluster_is_judged_against_the_rival_and_the_baseline(self):
         def rounds(cpu):
             return [{case: {"cpu": cpu, "packets": 1, "bytes": 1, "rate": 1, "memory": 1} for case in (*cluster.cases, "idle", "end")}]
@@ -512,7 +527,8 @@ class Runs(unittest.TestCase):
         cluster._write_rules(folder)
         with Nodes(binary(), folder, 1, folder / "rules.yaml") as nodes:
             hosts, load = [nodes.all[0].address], {"callers_count": 10, "rate": 100, "seconds": 0.2}
-            self.assertGreater(logins.send(hosts, "login", **load), 0)
+            for name in cluster.reported_cases:
+                self.assertGreater(logins.send(hosts, cluster.cases[name].prefix, **load), 0)
             with self.assertRaisesRegex(BenchError, "expected a lease"):
                 logins.send(hosts, "other", **load)
 

@@ -1,6 +1,6 @@
 """`scripts/bench cluster`: what a whole cluster spends on a request, beside as many envoyproxy/ratelimit with one Redis.
 
-With --rate 400, only the cheapest and the dearest case are measured, without the three plain nodes. That load leaves the
+With --rate 400, only the cheapest case and those with reports are measured, without the three plain nodes. That load leaves the
 machine idle in part. The rival must be in PATH, as for `scripts/bench rivals`.
 """
 
@@ -53,7 +53,7 @@ def _per_minute(requests: int, **more: object) -> dict[str, Any]:
 
 
 zipf, new, zipf_strict, bucket, login = "Zipf, 60/1m", "all new, 5/1m", "Zipf, 100/1m, strict", "Zipf, 10/1s, burst 20", "Zipf, logins"
-daily = "Zipf, 100/1m and 5000/day"
+daily, at_once = "Zipf, 100/1m and 5000/day", "Zipf, `at_once: 10`"
 # Cheap cases come first, because the last counts of a case are sent during the next one.
 cases = {zipf: Callers("zipf", _per_minute(60)),
          new: Callers("new", _per_minute(5), are_new=True),
@@ -61,9 +61,11 @@ cases = {zipf: Callers("zipf", _per_minute(60)),
          bucket: Callers("bucket", {"limits": [{"requests": 10, "per": "1s", "burst": 20}]}),
          daily: Callers("daily", {"limits": [{"requests": 100, "per": "1m"}, {"requests": 5000, "per": "day"}]}),
          f"{new}, strict": Callers("strict", _per_minute(5, admission="strict"), are_new=True),
-         login: Callers("login", _per_minute(5, count_statuses=[401, 403], ban=["5m", "1h", "1d"]))}
+         login: Callers("login", _per_minute(5, count_statuses=[401, 403], ban=["5m", "1h", "1d"])),
+         at_once: Callers("calls", {"at_once": 10, "lease": "1m"})}
+reported_cases = (login, at_once)
 rival_cases = (zipf, new)  # it has only fixed windows, and asks Redis once whatever the limit
-low_rate_cases, low_rate_sizes = (zipf, login), ("10", "30", "3 shared")
+low_rate_cases, low_rate_sizes = (zipf, *reported_cases), ("10", "30", "3 shared")
 goals: dict[tuple[str, str, str], dict[str, float]] = {
     ("3", zipf, "cpu"): {"ratio_at_most": 0.5}, ("10", zipf, "cpu"): {"ratio_at_most": 0.5}, ("30", zipf, "cpu"): {"ratio_at_most": 0.6},
     ("30", zipf_strict, "cpu"): {"ratio_at_most": 1}, ("30", bucket, "cpu"): {"ratio_at_most": 1.1}, ("30", new, "packets"): {"at_most": 4},
@@ -121,7 +123,7 @@ def _start_nodes(hosts: list[str], build: pathlib.Path, folder: pathlib.Path, ru
 
 def _load(callers: Callers, run: str, hosts: list[str], build: pathlib.Path, folder: pathlib.Path, seconds: float, *, rate: int) -> float:
     """Returns the number of answered requests. `run` makes the callers new ones. `hosts` has the node of each gateway."""
-    if callers == cases[login]:
+    if any(callers == cases[name] for name in reported_cases):
         return logins.send(hosts, callers.prefix + run, callers_count=callers_count, rate=rate, seconds=seconds)
     message = folder / "message"
     message.write_bytes(rate_limit_request(f"{callers.prefix}{run}-000000"))
@@ -254,4 +256,5 @@ TCP. The client's own traffic is left out. Memory is what the processes hold aft
 A case lasts {raw["seconds"]:g} s. The rival has only fixed windows, so its 60/1m stands beside all Zipf cases, also beside two limits.
 Each node has one gateway with 4 connections. The 3 shared nodes have 30 such gateways in all, and so have the rival's 3 instances.
 Logins have the rule of docs/bans.md and come by HTTP. Each is reported after {logins.login_s:g} s, and {100 * logins.failing_share:g} % fail.
+Calls under `at_once` are sent and reported in the same way.
 """}

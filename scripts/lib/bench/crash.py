@@ -1,6 +1,7 @@
 """`scripts/bench crash`: how long a cluster is unready after all its nodes have crashed under traffic, against releases.
 
-Name the program of each release with --released. The goals apply to the last one, and are set for 0.10.0.
+Name the program of each release with --released. Nodes must be much faster than those of 0.10.0, which fetched their
+tables from every peer, and no slower than those of other releases.
 """
 
 import argparse
@@ -16,7 +17,7 @@ from collections.abc import Callable, Iterator
 from typing import Any, NamedTuple
 
 from bench.book import version_of
-from bench.figures import figure, table
+from bench.figures import figure, no_worse, table
 from bench.looking import send_checks
 from bench.nodes import Node, http_port
 from bench.processes import BenchError
@@ -28,12 +29,13 @@ windows = ("300d", "301d", "302d", "303d")
 state_interval_s = 5
 traffic_s = 20
 wait_s_max = 300
+slow_release = "0.10.0"
 
 
 class Case(NamedTuple):
     nodes_count: int
     loss_pct: int
-    ratio_at_most: float
+    ratio_at_most: float  # beside the slow release
 
 
 cases = {"10 nodes": Case(10, 0, 1 / 3), "5 nodes, 2 % loss": Case(5, 2, 1 / 5)}
@@ -147,18 +149,24 @@ def measure(options: argparse.Namespace, folder: pathlib.Path, progress: Callabl
     return {"counters": counters_count, "cases": measured}
 
 
+def _figures_of(title: str, runs: dict[str, list[dict[str, float]]], release: str) -> list[Any]:
+    def values(name: str, key: str) -> list[float]:
+        return [each[key] for each in runs[name]]
+
+    what, ours, theirs = f"{title}: until all are ready", values("ours", "seconds"), values(release, "seconds")
+    if release == slow_release:
+        ready = figure(what, "s", ours, other=release, other_values=theirs, ratio_at_most=cases[title].ratio_at_most)
+    else:
+        ready = no_worse(what, "s", ours, release, theirs)
+    what, ours, theirs = f"{title}: tables that a node fetches", values("ours", "tables"), values(release, "tables")
+    return [ready, figure(what, "", ours, at_most=1.5, other=release, other_values=theirs)]
+
+
 def summarize(raw: dict[str, Any]) -> dict[str, Any]:
     figures = []
     for title, runs in raw["cases"].items():
-        *_, last = runs
         for release in (name for name in runs if name != "ours"):
-            ratio_at_most = cases[title].ratio_at_most if release == last else None
-            for what, key, unit, goal in (
-                ("until all are ready", "seconds", "s", {"ratio_at_most": ratio_at_most}),
-                ("tables that a node fetches", "tables", "", {"at_most": 1.5}),
-            ):
-                ours, theirs = ([each[key] for each in runs[name]] for name in ("ours", release))
-                figures.append(figure(f"{title}: {what}", unit, ours, other=release, other_values=theirs, **goal))
+            figures += _figures_of(title, runs, release)
 
     text = f"""
 The nodes of the last release count {raw["counters"]:,} counters, and are killed together under 50 checks a second. So each file has all

@@ -17,7 +17,7 @@ from collections.abc import Callable, Iterable
 from typing import Any
 
 from bench.book import version_of
-from bench.figures import between, figure, quantile, spread, table
+from bench.figures import between, figure, no_worse, quantile, spread, table
 from bench.nodes import Node, http_port, network
 from bench.processes import BenchError
 
@@ -218,9 +218,11 @@ def summarize(raw: dict[str, Any]) -> dict[str, Any]:
     figures = []
     for case in raw["cases"]:
         for situation in situations:
-            must_fall = case.endswith("monthly") and situation in ("alone", "page")
-            goals = {"at_most": 1.0, "ratio_at_most": 0.25} if must_fall else {"at_most": 1.0}
-            figures += compared(case, f"p99, {situation}", "ms", situation, "p99", **goals)
+            if theirs := values(case, "released", situation, "p99"):
+                ours = values(case, "ours", situation, "p99")
+                figures.append(no_worse(f"{case}: p99, {situation}", "ms", ours, raw["released"], theirs))
+            else:
+                figures += compared(case, f"p99, {situation}", "ms", situation, "p99", at_most=1.0)
         figures += compared(case, "cores beside a page", "", "page", "cores", at_most=0.1)
         for situation, what in durations.items():
             figures += compared(case, what, "s", situation, "seconds")
@@ -234,6 +236,6 @@ def summarize(raw: dict[str, Any]) -> dict[str, Any]:
 A wait is the CPU time of the node's event loop during one check. Checks come one at a time, about 200 a second. Each run starts
 a node from the same saved counts, and versions take turns. "alone" is the first three seconds, in which the node surveys
 its calendar counters once. The page is open for eight seconds, and its cores include the checks. A save writes all counts into a new
-file.
+file. Beside a release, the goal is its median plus the noise, which is the range of its rounds and that of ours.
 """
     return {"figures": figures, "tables": {"looking": waits}, "text": waits + "\n\n" + table(figures) + text}
