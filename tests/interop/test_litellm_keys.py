@@ -42,17 +42,24 @@ two_credentials = {
 }
 
 
-def spellings():
-    """Headers in which LiteLLM finds the key."""
+def plain_spellings():
+    """Headers in which both LiteLLM and the gateway find the key."""
+    return [
+        *({name: key} for name in (own_header, "X-Api-Key", "X-Goog-Api-Key", "Api-Key")),
+        *({name: f"{scheme} {key}"} for name in (own_header, "Authorization") for scheme in ("Bearer", "bearer")),
+    ]
+
+
+def other_spellings():
+    """Headers in which only LiteLLM finds the key, so that the printed lines must refuse them."""
     values = [
-        *(f"{scheme} {key}" for scheme in ("Bearer", "bearer", "Basic")),
+        f"Basic {key}",
         *(f"{scheme} {key[:2]}{scheme} {key[2:]}" for scheme in ("Bearer", "bearer", "Basic")),
         f"AWS4-HMAC-SHA256 Credential=Bearer {key}/20270101/us-east-1/bedrock/aws4_request, Signature=0",
         f"AWS4-HMAC-SHA256Credential={key}/any",
     ]
     return [
-        {own_header: key},
-        *({name: key} for name in ("X-Api-Key", "X-Goog-Api-Key", "Api-Key")),
+        {"Ocp-Apim-Subscription-Key": key},
         *({name: value} for name in (own_header, "Authorization") for value in values),
     ]
 
@@ -117,55 +124,59 @@ class Keys:
             self.assertEqual(self.call(headers), 200)
             self.wait_used(key, "tokens", count * call_tokens)
 
+    def start_as_printed(self):
+        self.add_refusals(re.search(rf"(?s)## {self.row_name}\n.*?```\w+\n(.*?)```", refusals_page)[1])
+        self.start(rules)
+
     def assert_no_further_call_passes(self):
-        for number, headers in enumerate(spellings()):
-            self.assertEqual(
-                call(self.server, app_port, headers),
-                200,
-                f"LiteLLM itself, with {headers}",
-            )
-            self.assertEqual(self.call(headers), 429, headers)
-            for other in ("Authorization", own_header, "X-Api-Key"):
-                beside = {other: f"invented-{number}"} | headers
-                self.assertIn(self.call(beside), (400, 401, 429), beside)
+        without_key = call(self.server, app_port, {})
+        self.assertGreaterEqual(without_key, 400)
+        for spellings, status in ((plain_spellings(), 429), (other_spellings(), 400)):
+            for number, headers in enumerate(spellings):
+                self.assertEqual(call(self.server, app_port, headers), 200, f"LiteLLM itself, with {headers}")
+                self.assertEqual(self.call(headers), status, headers)
+                invented = f"invented-{number}"
+                # Names that differ in case make two lines of one header. LiteLLM reads only the first.
+                empty_line_first = {own_header.lower(): "", own_header.upper(): invented}
+                for other in (
+                    {"Authorization": invented},
+                    {own_header: invented},
+                    {"X-Api-Key": invented},
+                    empty_line_first,
+                ):
+                    self.assertIn(self.call(other | headers), (400, 401, 429, without_key), other | headers)
 
     def test_a_spent_key_gets_no_further_call(self):
-        self.start(rules)
+        self.start_as_printed()
         self.assertEqual(self.call(two_credentials), 400)
-        self.spend({"Authorization": f"Bearer {key}"}, {own_header: f"Bearer {key}"})
+        self.spend({"X-Api-Key": key}, {own_header: f"Bearer {key}"})
         self.assert_no_further_call_passes()
 
-    def test_with_the_printed_line_two_credentials_pass_and_the_verified_one_is_charged(
-        self,
-    ):
+    def test_with_the_printed_line_two_credentials_pass_and_the_verified_one_is_charged(self):
         self.name_the_verified_header()
-        self.start(rules)
-        self.spend(two_credentials, {"Authorization": f"Bearer {key}"})
+        self.start_as_printed()
+        self.spend(two_credentials, {own_header: key, "Authorization": "Basic dXNlcjpwYXNzd29yZA=="})
         self.assertEqual(self.used(self.nodes[0], "token-of-a-subscription", "tokens"), 0)
         self.assertEqual(self.call(two_credentials), 429)
         self.assert_no_further_call_passes()
         self.assertNotIn(key.encode(), self.nodes[0].get("/v1/top").body)
 
-    def test_the_printed_lines_refuse_keys_in_other_places(self):
-        self.add_refusals(re.search(rf"(?s)## {self.row_name}\n.*?```\w+\n(.*?)```", refusals_page)[1])
-        self.name_the_verified_header()
-        self.start(rules)
+    def test_the_printed_lines_refuse_other_paths_queries_and_websockets(self):
+        def status(path, headers=()):
+            return request(
+                self.address, gateway_port, path, headers={"Authorization": f"Bearer {key}", **dict(headers)}
+            ).status
 
-        def status(path, headers):
-            return request(self.address, gateway_port, path, headers={own_header: "invented"} | headers).status
-
-        self.assertEqual(status("/v1/models", {"Ocp-Apim-Subscription-Key": key}), 400)
+        self.start_as_printed()
+        for path in ("/gemini/v1/models", "/%67emini/v1/models", "/gemini/../v1/models", "/vertex_ai/v1/x", "/x?/v1/"):
+            self.assertEqual(status(path), 400, path)
+        for query in (f"key={key}", f"%6Bey={key}", f"key=&key={key}", f"a=%zz&key={key}"):
+            self.assertEqual(status(f"/v1/models?{query}"), 400, query)
         self.assertEqual(
             status("/v1/realtime", {"Connection": "Upgrade", "Upgrade": "WebSocket"}), self.websocket_status
         )
-        for query in (f"key={key}", f"%6Bey={key}", f"key=&key={key}", f"a=%zz&key={key}"):
-            self.assertEqual(status(f"/v1/models?{query}", {own_header: key}), 400, query)
-        for path in ("/gemini/v1/models", "/%67emini/v1/models", "/gemini/../v1/models", "/vertex_ai/v1/x", "/x?/v1/"):
-            self.assertEqual(status(path, {"X-Goog-Api-Key": key, "litellm_user_api_key": key}), 400, path)
-
-        self.assertEqual(status("/v1/models?monkey=1", {own_header: key}), 200)
-        self.spend(two_credentials, {"Authorization": f"Bearer {key}"})
-        self.assert_no_further_call_passes()
+        self.assertEqual(status("/v1/../models"), 404)
+        self.assertEqual(status("/v1/models?monkey=1"), 200)
 
 
 class Nginx(Keys, ByNginx, EnvoyCase):
@@ -179,7 +190,8 @@ class HaProxy(Keys, ByHaProxy, EnvoyCase):
     row_name = "HAProxy"
 
     def add_refusals(self, lines):
-        self.edits += (("    http-request lua.starling_key ", f"{lines}    http-request lua.starling_key "),)
+        place = "http-request lua.starling_key "
+        self.edits += ((place, lines + place),)
 
 
 class Envoy(Keys, ByEnvoy, EnvoyCase):

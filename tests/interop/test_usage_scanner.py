@@ -177,10 +177,7 @@ class Scanner(unittest.TestCase):
             'authorization = {" Bearer\\tk \\t"}, ["api-key"] = {"k\\t", " "}': "k", '["api-key"] = {"k"}, ["x-api-key"] = {"other"}': "false",
             '["x-litellm-api-key"] = {"Bearer k"}': "k", '["x-litellm-api-key"] = {"k"}, authorization = {"Bearer k"}': "k",
             '["x-litellm-api-key"] = {"k"}, authorization = {"Bearer other"}': "false",
-            'authorization = {"Basic sk-1"}': "sk-1", 'authorization = {"Bearer Bearer sk-1"}': "sk-1", 'authorization = {"DPoP sk-1"}': "nil",
-            'authorization = {"Token sk-1"}, ["x-api-key"] = {"k"}': "k",
-            'authorization = {"AWS4-HMAC-SHA256 Credential=sk-1/a"}': "sk-1", 'authorization = {"AWS4-HMAC-SHA256 sk-2Credential=sk-1"}': "false",
-            'authorization = {"AWS4-HMAC-SHA256 Credential=AKIA1/a"}': "nil", 'authorization = {"Digest username=task-1"}': "nil",
+            'authorization = {"Basic sk-1"}, ["x-api-key"] = {"k"}': "k", 'authorization = {"Bearer sk-team a"}': "sk-team a",
             'authorization = {"Bearer team:sk-1"}': "team:sk-1", 'authorization = {"Bearer other,Bearer sk-1"}': "false",
         }
         found = self.evaluate([f"usage.key(function(name) return ({{ {headers} }})[name] or {{}} end)" for headers in expected])
@@ -191,6 +188,7 @@ class Scanner(unittest.TestCase):
             '["x-litellm-api-key"] = {"Bearer k"}, authorization = {"Bearer other"}': "k",
             '["x-litellm-api-key"] = {"k"}, ["x-api-key"] = {"other"}': "k",
             '["x-litellm-api-key"] = {"k", "other"}': "false",
+            '["x-litellm-api-key"] = {"", "other"}, authorization = {"Bearer k"}': "false",
             '["x-litellm-api-key"] = {"k"}, ["x-goog-api-key"] = {"other"}': "k",
             '["x-litellm-api-key"] = {""}, authorization = {"Bearer k"}': "k",
             'authorization = {"Bearer k"}, ["x-api-key"] = {"other"}': "false",

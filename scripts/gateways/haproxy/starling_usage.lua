@@ -378,31 +378,17 @@ end
 local key_headers = { "authorization", "x-litellm-api-key", "x-api-key", "x-goog-api-key", "api-key" }
 local has_scheme = { authorization = true, ["x-litellm-api-key"] = true }
 
--- Envoy joins two lines of Authorization with a comma.
-local function is_joined(value) return find(value:lower(), ",%s*bearer%s") end
-
--- Returns the list of keys in the value of a header with a scheme. Some servers also take a key without one.
-local function keys_behind_scheme(value)
-  local token = value:match("^[Bb][Ee][Aa][Rr][Ee][Rr]%s+(.*)") or not find(value, "%s") and value:lower() ~= "bearer" and value or ""
-  local is_plain = find(token, "^[!-~]+$") and not find(token, "^AWS4%-")
-  local is_known_scheme = find(value, "^[Bb]earer ") or find(value, "^Basic ") or find(value, "^AWS4%-")
-  if is_plain or is_joined(token) or not is_known_scheme then return { token } end
-
-  -- LiteLLM also finds its keys, which begin with "sk-", behind Basic and in an AWS signature. It even drops a scheme inside a key.
-  local keys = {}
-  for key in value:gsub("[Bb]earer ", ""):gsub("Basic ", ""):gmatch("%f[%w_.-]sk%-[%w_.-]+") do keys[#keys + 1] = key end
-  return keys[1] and keys or { token }
-end
-
 local function key_in(names, values)
   local key
   for _, name in ipairs(names) do
     for _, value in ipairs(values(name)) do
       value = value:match("^.*%S", find(value, "%S") or #value + 1) or "" -- servers drop the white space around a value
-      for _, found in ipairs(has_scheme[name] and keys_behind_scheme(value) or { value }) do
-        if found ~= "" and key and found ~= key or is_joined(found) then return false end
-        if found ~= "" then key = found end
+      if has_scheme[name] then -- some servers also take a key without a scheme
+        value = value:match("^[Bb][Ee][Aa][Rr][Ee][Rr]%s+(.*)") or not find(value, "%s") and value:lower() ~= "bearer" and value or ""
       end
+      -- Envoy joins two lines of Authorization with a comma.
+      if value ~= "" and key and value ~= key or find(value:lower(), ",%s*bearer%s") then return false end
+      if value ~= "" then key = value end
     end
   end
   return key
@@ -412,7 +398,7 @@ end
 -- Returns false if there are different keys: the server might verify one while a budget is charged for the other.
 -- `verified_header` is optional. It names the header that the server prefers to all others, so a key there is the only one.
 function usage.key(values, verified_header)
-  if verified_header then
+  if verified_header and #values(verified_header:lower()) == 1 then -- of several lines, a server may read only an empty one
     local key = key_in({ verified_header:lower() }, values)
     if key ~= nil then return key end
   end
