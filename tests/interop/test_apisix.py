@@ -90,6 +90,15 @@ class Apisix(GatewayCase):
                 found.append(client.request("POST", target, "invented", body="{}", apikey=key).status)
             self.assertEqual(found, [200, 200, 200, 429, 429])
 
+    def test_a_key_on_a_route_without_login_does_not_spend_the_limit_of_a_consumer(self):
+        node = self.beside(3)
+        self.gateway(node, variant="key-auth")
+        with self.client() as client:
+            for key in ("one", "consumer:one") * 3:
+                self.assertEqual(client.request("POST", "/ai-proxy", key, body="{}").status, 200)
+            self.assertEqual(client.request("POST", "/chat", body="{}", apikey="k1").status, 200)
+        self.assertEqual([each["used"] for each in node.counters(principal="consumer:one")], [1])
+
     def test_calls_end_and_the_log_warns_if_apisix_drops_the_global_rule(self):
         _, process = self.call_each_route_twice("dropped")
         wait_equal("the errors", lambda: process.log().count("expected a body filter"), 2)

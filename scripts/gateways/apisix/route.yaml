@@ -5,8 +5,9 @@
 # file in Debian's nginx (../nginx-lua). Only route 3 has run in APISIX itself (3.16), with and without its plugin `ai-proxy`.
 # Counting by the consumer has run only with a stand-in for `key-auth`.
 #
-# The routes with Lua count by the consumer that a plugin such as `key-auth` has verified. All clients of an anonymous consumer
-# are one caller. Without a consumer, they count by the API key, or else by the address. Route 1 does not see the consumer.
+# The routes with Lua count by the consumer that a plugin such as `key-auth` has verified, as `principal=consumer:NAME`.
+# All clients of an anonymous consumer are one caller. Without a consumer, they count by the API key, or else by the address.
+# Route 1 does not see the consumer.
 #
 # The routes with Lua wait for rules with `delay`. Set this in conf/config.yaml, or a request is forwarded even if its client has left:
 #     nginx_config: {http_server_configuration_snippet: "lua_check_client_abort on;"}
@@ -45,10 +46,11 @@ routes:
           - |
             return function(_, ctx)
               local starling = require("starling")
+              local consumer = ctx.consumer_name and "consumer:" .. ctx.consumer_name
               -- starling.lua marks the value of X-Api-Key as a secret.
               starling.limit({
                 --#address client_ip = ngx.var.remote_addr,  -- for limits and blocks that no made-up key evades
-                principal = ctx.consumer_name or starling.first(starling.header("x-api-key"), ngx.var.remote_addr),
+                principal = consumer or starling.first(starling.header("x-api-key"), ngx.var.remote_addr),
               })
             end
       serverless-post-function:     # ends the call, for rules with `at_once`, `expected_cost` or `count_statuses`
@@ -67,10 +69,11 @@ routes:
           - |
             return function(_, ctx)
               local starling = require("starling")
+              local consumer = ctx.consumer_name and "consumer:" .. ctx.consumer_name
               -- With `read_request = true`, the check also has `model` and an estimate of the tokens.
               starling.limit({
                 --#address client_ip = ngx.var.remote_addr,  -- for limits and blocks that no made-up key evades
-                principal = ctx.consumer_name or starling.key() or ngx.var.remote_addr,
+                principal = consumer or starling.key() or ngx.var.remote_addr,
               }, { usage = true, read_request = false })
             end
       serverless-post-function:

@@ -438,9 +438,9 @@ local function spells_address(text)
 end
 
 -- Returns the name under which an API key counts, and notes that it is a secret. A key that spells an address or a network would
--- share the counts, bans and exemptions of the clients that fall back to it, so it gets a prefix.
+-- share the counts, bans and exemptions of the clients that fall back to it, so it gets a prefix. So does one that spells a consumer.
 local function name_of_key(key)
-  if key and spells_address(key) then key = "key:" .. key end
+  if key and (spells_address(key) or key:find("^consumer:")) then key = "key:" .. key end
   ngx.ctx.starling_key = key
   return key
 end
