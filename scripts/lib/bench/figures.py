@@ -32,7 +32,7 @@ def figure(what, unit, values, at_most=None, at_least=None, other=None, other_va
 
 
 def no_worse(what: str, unit: str, values: list[float], release: str, its_values: list[float]) -> dict[str, Any]:
-    """A time whose goal is that of a release, plus the noise: the ranges of the rounds of both. One round shows no noise, so it has no goal."""
+    """A cost whose goal is that of a release, plus the noise: the ranges of the rounds of both. One round shows no noise, so it has no goal."""
     noise = sum(max(each) - min(each) for each in (values, its_values))
     at_most = median(its_values) + noise if len(values) > 1 else None
     made: dict[str, Any] = figure(what, unit, values, at_most=at_most, other=release, other_values=its_values)

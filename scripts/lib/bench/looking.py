@@ -209,20 +209,19 @@ def summarize(raw: dict[str, Any]) -> dict[str, Any]:
     def values(case: str, name: str, situation: str, key: str) -> list[float]:
         return [run[situation][key] for run in raw["cases"][case].get(name, []) if situation in run]
 
-    def compared(case: str, what: str, unit: str, situation: str, key: str, **goal: float) -> list[Any]:
+    def compared(case: str, what: str, unit: str, situation: str, key: str, at_most: float | None = None) -> list[Any]:
+        """Beside a release, that release is the goal instead of `at_most`."""
         ours, theirs = (values(case, name, situation, key) for name in ("ours", "released"))
         if not ours:
             return []
-        return [figure(f"{case}: {what}", unit, ours, other=raw["released"], other_values=theirs, **goal)]
+        if theirs and at_most:
+            return [no_worse(f"{case}: {what}", unit, ours, raw["released"], theirs)]
+        return [figure(f"{case}: {what}", unit, ours, at_most=at_most, other=raw["released"], other_values=theirs)]
 
     figures = []
     for case in raw["cases"]:
         for situation in situations:
-            if theirs := values(case, "released", situation, "p99"):
-                ours = values(case, "ours", situation, "p99")
-                figures.append(no_worse(f"{case}: p99, {situation}", "ms", ours, raw["released"], theirs))
-            else:
-                figures += compared(case, f"p99, {situation}", "ms", situation, "p99", at_most=1.0)
+            figures += compared(case, f"p99, {situation}", "ms", situation, "p99", at_most=1.0)
         figures += compared(case, "cores beside a page", "", "page", "cores", at_most=0.1)
         for situation, what in durations.items():
             figures += compared(case, what, "s", situation, "seconds")
