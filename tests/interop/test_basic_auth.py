@@ -243,7 +243,7 @@ class Radicale(Case):
             return client.send(method, path, body, {"Authorization": basic(typed)}).status
 
     def test_a_calendar_is_synchronized_and_guessers_stop(self):
-        source, calendar = next(self.sources), f"/{user}/work/"
+        source, calendar = next(self.sources), f"/{user}/meetings/"
         self.assertEqual(self.send(0, source, "MKCALENDAR", calendar, password), 201)
         found = {self.send(each, source, "PROPFIND", calendar, password) for each in range(250)}
         self.assertEqual(found, {207})
