@@ -19,7 +19,8 @@ class Scripted:
                 with tap.accept()[0] as gateway, socket.create_connection((node.address, HTTP_PORT)) as onward:
                     checks.append(gateway.recv(4096))
                     onward.sendall(checks[-1])
-                    gateway.sendall(onward.recv(4096))
+                    # Without this header, a gateway could send its next check on the connection that is about to close.
+                    gateway.sendall(onward.recv(4096).replace(b"\r\n", b"\r\nConnection: close\r\n", 1))
 
         threading.Thread(target=pass_on, daemon=True).start()
         self.gateway(types.SimpleNamespace(address=self.subnet.host(9)), variant="tcp")
