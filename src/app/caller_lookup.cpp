@@ -45,7 +45,6 @@ struct Treatment {
   std::vector<Amount> amounts;
   std::size_t limits_count = 0;  // of the rules that are meant, without those that exempt the caller
   std::size_t blocks_count = 0;
-  bool is_banned = false;  // by a rule that is meant
 
   bool operator==(const Treatment&) const = default;
 };
@@ -62,7 +61,6 @@ Treatment treatment_of(EngineDriver& node, std::string_view domain, std::span<co
                                    .burst = view.burst,
                                    .is_enforced = view.enforced});
       if (view.kind != LimitKind::unlimited && is_meant(view.rule, only_rule)) ++treatment.limits_count;
-      if (view.banned_for_ms > 0 && is_meant(view.rule, only_rule)) treatment.is_banned = true;
     }
     return treatment;
   });
@@ -75,12 +73,10 @@ struct NetworkTreatments {
   Treatment last;
 };
 
-/// True if something applies to both ends of a network, but not to the text of its name. Exemptions and
-/// overrides that hide a ban do not count, so that the network's earlier bans can still be lifted.
+/// True if something applies to both ends of a network, but not to the text of its name. An exemption does
+/// not count, so that the earlier bans of an exempt network can still be lifted.
 bool is_covered(const NetworkTreatments& of) {
-  const bool hides_ban = of.name.is_banned && !of.first.is_banned;
-  return of.first == of.last && of.first != of.name && of.first.limits_count >= of.name.limits_count &&
-         !hides_ban;
+  return of.first == of.last && of.first != of.name && of.first.limits_count >= of.name.limits_count;
 }
 
 /// True if a rule counts the parts of this network apart. One of its addresses then cannot stand for it.

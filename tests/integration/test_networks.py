@@ -321,13 +321,6 @@ class WiderNetworks(Case):
         self.do("override set --rule site client_ip=2001:db8:5::/48 --unlimited")
         self.do("ban lift --rule site client_ip=2001:db8:5:2::/64")
 
-    def test_a_ban_is_lifted_after_a_wider_override_with_a_calendar_limit(self):
-        self.start_with(ban="2h")
-        self.assertEqual(self.passing("2001:db8:5:2::7", count=7), 5)
-        self.do("override set --rule site client_ip=2001:db8:5::/48 --limit 1000/month")
-        self.do("ban lift --rule site client_ip=2001:db8:5:2::/64")
-        self.assertNotIn("2001:db8:5:2::/64", self.do("ban list"))
-
 
 if __name__ == "__main__":
     main()
