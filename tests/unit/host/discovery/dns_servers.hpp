@@ -26,6 +26,7 @@
 #include <vector>
 
 #include "discovery/resolver.hpp"
+#include "own_address.hpp"
 
 namespace starling {
 
@@ -35,12 +36,6 @@ using Bytes = std::vector<std::uint8_t>;
 inline constexpr Duration patience = 30s;  // of a condition that should hold soon
 inline constexpr std::uint16_t heartbeat_port = 4291;
 inline constexpr const char* dnsmasq_path = "/usr/sbin/dnsmasq";
-
-/// An address of this process, so that tests in parallel do not meet.
-inline std::string own_address() {
-  const auto pid = static_cast<unsigned>(getpid());
-  return fmt::format("127.{}.{}.{}", 64 + (pid >> 16) % 128, (pid >> 8) % 256, pid % 256);
-}
 
 inline sockaddr_in socket_address(const std::string& address, std::uint16_t port) {
   sockaddr_in result{};

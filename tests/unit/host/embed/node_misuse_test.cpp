@@ -13,6 +13,8 @@
 #include <thread>
 #include <vector>
 
+#include "own_address.hpp"
+
 namespace starling::embed {
 namespace {
 
@@ -80,8 +82,8 @@ TEST_SUITE("embed.node_misuse") {
         if (with_neighbors) {
           options.neighborhood = "127.0.0.1:9,nowhere.invalid";
           options.heartbeat_port = 24293;
-          options.bind = "127.76.9.1";
-          options.settings["dns-servers"] = "127.76.9.1:9";
+          options.bind = own_address();
+          options.settings["dns-servers"] = own_address() + ":9";
         }
         auto node = std::make_unique<Node>(program.loop.get(), options);
         REQUIRE_FALSE(node->start());
@@ -179,9 +181,11 @@ TEST_SUITE("embed.node_misuse") {
   TEST_CASE("peers whose rules differ only in domain or name are reported at once, until they are the same") {
     Program program;
     std::vector<std::string> lines;
-    const auto member = [&](const char* address, std::string rules) {
+    const std::string first = own_address(0);
+    const std::string second = own_address(1);
+    const auto member = [&](const std::string& address, std::string rules) {
       NodeOptions options = solitary();
-      options.neighborhood = "127.76.8.3,127.76.8.4";
+      options.neighborhood = first + "," + second;
       options.bind = options.node_name = address;
       options.heartbeat_port = 24292;
       options.rules = std::move(rules);
@@ -194,16 +198,17 @@ TEST_SUITE("embed.node_misuse") {
         uv_run(program.loop.get(), UV_RUN_ONCE);
       REQUIRE(condition());
     };
-    Node one(program.loop.get(), member("127.76.8.3", three_a_year));
-    Node two(program.loop.get(), member("127.76.8.4", "domain: gateway\n" + three_a_year));
+    Node one(program.loop.get(), member(first, three_a_year));
+    Node two(program.loop.get(), member(second, "domain: gateway\n" + three_a_year));
     REQUIRE_FALSE(one.start());
     REQUIRE_FALSE(two.start());
     const auto differ = [](const Node& node) { return !node.peers().empty() && node.peers()[0].other_rules; };
     run_until([&] { return differ(one) && differ(two); });
     REQUIRE(one.status().advice.size() == 1);
-    CHECK(one.status().advice[0].starts_with("1 peer(s) have other rules than this node: 127.76.8.4."));
+    CHECK(one.status().advice[0].starts_with("1 peer(s) have other rules than this node: " + second + "."));
     run_until([&] { return lines.size() == 2; });
-    CHECK(lines[0].starts_with("peers have other rules than this node: 127.76.8."));
+    const std::string warning = "peers have other rules than this node: ";
+    CHECK((lines[0].starts_with(warning + first) || lines[0].starts_with(warning + second)));
 
     CHECK_FALSE(two.replace_rules(three_a_year));
     run_until([&] { return !differ(one) && !differ(two); });

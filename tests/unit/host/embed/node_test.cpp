@@ -11,6 +11,8 @@
 #include <utility>
 #include <vector>
 
+#include "own_address.hpp"
+
 namespace starling::embed {
 namespace {
 
@@ -240,15 +242,15 @@ TEST_SUITE("embed.node") {
 
   TEST_CASE("who decides much in one turn of the loop tells peers and hears them meanwhile") {
     CallersLoop callers;
-    const auto beside = [](const char* address) {
+    const auto beside = [](const std::string& address) {
       NodeOptions options = alone();
-      options.neighborhood = "127.76.8.1,127.76.8.2";
+      options.neighborhood = own_address(0) + "," + own_address(1);
       options.bind = options.node_name = address;
       options.heartbeat_port = 24291;
       return options;
     };
-    Node one(&callers.loop, beside("127.76.8.1"));
-    Node two(&callers.loop, beside("127.76.8.2"));
+    Node one(&callers.loop, beside(own_address(0)));
+    Node two(&callers.loop, beside(own_address(1)));
     REQUIRE_FALSE(one.start());
     REQUIRE_FALSE(two.start());
     const auto together = [&] {
