@@ -8,7 +8,7 @@
 
 namespace starling {
 
-/// Address 0, 1 or 2 of this process, so that tests in parallel do not meet. Even one program runs twice at
+/// Address 0 or 1 of this process, so that tests in parallel do not meet. Even one program runs twice at
 /// once, with the real clock and with a slow one.
 inline std::string own_address(unsigned number = 0) {
   const auto pid = static_cast<unsigned>(getpid());  // Linux keeps it below 2^22
