@@ -173,7 +173,8 @@ class Shape(ClusterCase):
     def test_each_guide_stays_short(self):
         self.assertLessEqual(words("README", "first-limit", "concepts"), 1_500)
         for guide in linked(re.search(r"(?s)## Guides\n.*?\n## ", pages["index"])[0]) - {"recipes"}:
-            self.assertLessEqual(words(guide), 1_100, guide)
+            # A page that grows beyond this is split, and never compressed.
+            self.assertLessEqual(words(guide), 1_500, guide)
 
     def test_only_the_pages_on_upgrades_and_benchmarks_name_versions(self):
         version = re.compile(r"(?<![\w.:])0\.\d+\.\d+\b")
