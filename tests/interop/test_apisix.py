@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
-"""The Lua of scripts/gateways/apisix/route.yaml, each function in its phase of a plain nginx. This is no test of APISIX."""
+"""The Lua and the guard of scripts/gateways/apisix/route.yaml, each in its phase of a plain nginx. This is no test of APISIX."""
+
+import json
 
 from app_server import app_port
 from gateways import (
@@ -25,7 +27,9 @@ try:
 except ImportError:
     skip("expected python3-yaml, found none; run scripts/interop --install --only apisix")
 
-# As APISIX's ai-proxy: it marks the request, and Lua writes the answer. So nginx has no variables $upstream_*.
+route_text = (gateways / "apisix/route.yaml").read_text(encoding="utf-8")
+
+# As APISIX's ai-proxy: it marks the request, and Lua writes the answer, for any method. So nginx has no variables $upstream_*.
 ai_proxy = """
     rewrite_by_lua_block { ngx.ctx.api_ctx = { bypass_nginx_upstream = true } }
     content_by_lua_block {
@@ -46,16 +50,28 @@ def phases(owner):
                    for plugin in owner["plugins"].values())
 
 
+def guard(route):
+    """As APISIX's fault-injection: it aborts if all conditions of one entry hold. `~~` searches a variable for a PCRE pattern."""
+    abort = route["plugins"].get("fault-injection", {}).get("abort")
+    if not abort:
+        return ""
+    assert {operator for entry in abort["vars"] for _, operator, _ in entry} == {"~~"}, abort
+    entries = (" and ".join(f'ngx.re.find(ngx.var.{name} or "", [=[{pattern}]=], "jo")' for name, _, pattern in entry)
+               for entry in abort["vars"])
+    return f"rewrite_by_lua_block {{ if {' or '.join(entries)} then ngx.exit({abort['http_status']}) end }}"
+
+
 class Apisix(GatewayCase):
     def start_proxy(self, node_address, listen, scratch, variant):
         self.addCleanup(Vendor(self.subnet.host(9)).close)
         copied("apisix/starling.lua", scratch / "starling.lua",
                {"/run/starling/http.sock": str(self.socket_path()), "timeout_ms = 1000": "timeout_ms = 10000"})
-        file = yaml.safe_load((gateways / "apisix/route.yaml").read_text(encoding="utf-8"))
+        file = yaml.safe_load(route_text.replace("read_request = false", "read_request = true") if variant == "reads" else route_text)
         login = key_auth if variant == "key-auth" else ""
         routes = "".join(f"location {route['uri'].rstrip('*')} {{ {login} {phases(route)} proxy_pass http://{self.subnet.host(9)}:{app_port}/; }}"
                          for route in file["routes"][1:])
         routes += f"location /ai-proxy {{ {phases(file['routes'][2])} {ai_proxy} }}"
+        routes += f"location /forward-auth/ {{ {guard(file['routes'][0])} content_by_lua_block {{ ngx.say('passed') }} }}"
         (scratch / "site.conf").write_text(f"""
             lua_package_path "{scratch}/?.lua;{gateways}/apisix/?.lua;;";
             server {{ listen {listen}:8000; {"" if variant == "dropped" else phases(file["global_rules"][0])} {routes} }}""")
@@ -80,6 +96,43 @@ class Apisix(GatewayCase):
         with self.client() as client:
             self.assertEqual(client.request("POST", "/ai-proxy", "alice", body="{}").status, 200)
         wait_equal("the tokens", lambda: sum(each["used"] for each in node.counters(principal="alice")), 150)
+
+    def test_a_call_that_ai_proxy_makes_costs_its_tokens_by_any_method(self):
+        node = self.node(1, config=self.rules(rules(at_once=1)), **self.settings_beside()).wait_ready()
+        self.gateway(node)
+        for method in ("PUT", "GET", "DELETE"):
+            with self.subTest(method), self.client() as client:
+                self.assertEqual(client.request(method, "/ai-proxy", method, body="{}").status, 200)
+                wait_equal("the tokens", lambda key=method: sum(each["used"] for each in node.counters(principal=key)), 150)
+
+    def test_the_limit_of_a_model_holds_for_any_method_only_behind_ai_proxy(self):
+        closed = "rules: [{name: closed, match: {model: large}, limits: [{requests: 0, per: 1m}]}]"
+        self.gateway(self.node(1, config=self.rules(closed), **self.settings_beside()).wait_ready(), variant="reads")
+
+        def status(method, target, model):
+            with self.client() as client:
+                return client.request(method, target, "alice", body=json.dumps({"model": model})).status
+
+        for method in ("POST", "PUT", "GET"):
+            self.assertEqual([status(method, "/ai-proxy", model) for model in ("small", "large")], [200, 429], method)
+        self.assertEqual([status(method, "/v1/responses", "large") for method in ("GET", "POST")], [200, 429])
+
+    def test_the_route_without_code_refuses_what_forward_auth_cannot_send(self):
+        """APISIX's HTTP client fails on a control character other than the tab, and `allow_degradation` then passes the request."""
+        self.gateway(self.beside(3))
+        forwarded = yaml.safe_load(route_text)["routes"][0]["plugins"]["forward-auth"]["request_headers"]
+
+        def status(path, headers):
+            with self.client() as client:
+                return client.send("GET", f"/forward-auth/{path}", None, headers).status
+
+        for byte in range(1, 256):  # nginx itself refuses the byte 0
+            expected = 400 if byte == 0x7F or (byte < 0x20 and chr(byte) != "\t") else 200
+            self.assertEqual(status(f"a%{byte:02X}b", {}), expected, f"the byte {byte} in the path")
+            if chr(byte) not in "\r\n":  # these would end the header
+                for name in forwarded:
+                    self.assertEqual(status("a", {name: f"a{chr(byte)}b"}), expected, f"the byte {byte} in {name}")
+        self.assertEqual(status("a?text=two%0Alines", {}), 200)  # the query is sent as it came
 
     def test_both_routes_count_by_the_consumer(self):
         self.gateway(self.beside(3), variant="key-auth")
