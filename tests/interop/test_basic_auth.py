@@ -232,6 +232,51 @@ class GatewaysCheckPasswords(Case):
 
         self.within_one_window(check)
 
+    def test_guesses_with_a_shortened_scheme_stop_in_haproxy(self):
+        """Before 3.4, HAProxy's login takes any beginning of the word for Basic."""
+        haproxy, schemes = self.gateway_names.index("haproxy"), ("B", "ba", "BAS", "Basi")
+
+        def check():
+            source = next(self.sources)
+            for number in range(amount):
+                self.assertEqual(self.status(haproxy, source, "/", basic("wrong", schemes[number % 4])), 401)
+            self.wait_for_failures(source, amount)
+            self.assertEqual({self.status(haproxy, source, "/", basic(password, each)) for each in schemes}, {429})
+            self.assertEqual(self.status(haproxy, source, "/", "Bearer expired"), 401)
+
+        self.within_one_window(check)
+
+
+class SiteWithFurtherKeys(Case):
+    """Before the steps, nginx already sends the key of docs/crawlers.md."""
+
+    application_class, gateway_names = PrivateFiles, ("nginx", "nginx")
+
+    def write_login_rule(self):
+        super().write_login_rule()
+        self.text += "  - {name: crawler, match: {agent: GPTBot}, limits: [{requests: 0, per: 1m}]}\n"
+
+    def site_edits(self):
+        edits = super().site_edits()
+        stock = printed("website", connecting, "nginx").splitlines()[0]
+        step = re.search(r"Add `(\S+)` to the site's `starling_limit`", section("basic-auth", sending))
+        self.assertTrue(step, "expected a step that adds a key to the site's directive, found none")
+        self.assertEqual(stock.replace(";", f" {step[1]};"), edits["site.conf"][stock].strip())
+        edits["site.conf"][stock] = stock.replace(";", f" agent=$http_user_agent {step[1]};")
+        return edits
+
+    def test_the_step_for_nginx_keeps_the_other_keys(self):
+        source = next(self.sources)
+        with Client(self.addresses[0], gateway_port, source) as client:
+            self.assertEqual(client.get("/", User_Agent="GPTBot").status, 429)
+
+        def check():
+            source = next(self.sources)
+            self.assertEqual(self.status(0, source, "/", basic("wrong")), 401)
+            self.wait_for_failures(source, 1)
+
+        self.within_one_window(check)
+
 
 class Radicale(Case):
     """By the steps of docs/website.md for another application. It takes its passwords at `/`, and has no form to post."""
@@ -241,6 +286,11 @@ class Radicale(Case):
     def send(self, number, source, method, path, typed, body=None):
         with Client(self.addresses[number % 2], gateway_port, source) as client:
             return client.send(method, path, body, {"Authorization": basic(typed)}).status
+
+    def test_with_the_printed_settings_a_wrong_password_gets_its_401_without_a_wait(self):
+        source = next(self.sources)
+        self.assertEqual({self.send(each, source, "GET", "/", f"wrong-{each}") for each in range(6)}, {401})
+        self.assertEqual(self.application.waits(), [])
 
     def test_a_calendar_is_synchronized_and_guessers_stop(self):
         source, calendar = next(self.sources), f"/{user}/meetings/"

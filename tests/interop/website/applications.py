@@ -2,6 +2,7 @@
 
 import os
 import pwd
+import re
 import shutil
 import subprocess
 
@@ -10,6 +11,8 @@ from gateways.case import backend_port
 from gateways.process import program
 from harness import patience, request
 from python_packages import python_with
+
+from .proxies import section
 
 user, password = "ann", "correct-horse-7"
 
@@ -100,7 +103,18 @@ class Gitea(Application):
 
 
 class Radicale(Application):
+    """Its delays are switched off as docs/basic-auth.md says. It logs each wait, so that no test has to measure times."""
+
     form_path = "/.web/"
+    launcher = """
+import runpy, sys, time
+sleep = time.sleep
+time.sleep = lambda seconds: (seconds > 0 and print("waits for", seconds, file=sys.stderr, flush=True), sleep(seconds))
+runpy.run_module("radicale", run_name="__main__")
+"""
+
+    def waits(self):
+        return re.findall(r"waits for (\S+)", (self.case.directory / "application.log").read_text(encoding="utf-8"))
 
     def prepare(self):
         (self.folder / "users").write_text(f"{user}:{password}\n", encoding="utf-8")
@@ -110,10 +124,13 @@ class Radicale(Application):
             "auth-type": "htpasswd",
             "auth-htpasswd-filename": self.folder / "users",
             "auth-htpasswd-encryption": "plain",
-            "auth-delay": 0,  # the default takes a second for each guess
         }
+        advice = section("basic-auth", "1. Check the application").partition("In Radicale's `[auth]`")[2]
+        delays = re.findall(r"`(\w+)`", advice.partition("\n\n")[0])
+        config = self.folder / "config"
+        config.write_text("[auth]\n" + "".join(f"{each} = 0\n" for each in delays), encoding="utf-8")
         flags = [f"--{name}={value}" for name, value in settings.items()]
-        return [python_with("radicale"), "-m", "radicale", *flags]
+        return [python_with("radicale"), "-c", self.launcher, f"--config={config}", *flags]
 
 
 class JupyterLab(Application):
