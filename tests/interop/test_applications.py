@@ -479,6 +479,14 @@ import { limit } from "./starling_express.mjs";
 app.use(limit("http://127.0.0.1:8080", async (request) => JSON.parse(request.get("X-User"))));
 """
 
+    def test_a_mounted_middleware_sends_the_whole_path(self):
+        rule = '{name: items, match: {path: [/api/, "/api/items/*"], user: "*"}, ignore_case: [path], by: [user], limits: [{requests: 3, per: year}]}'
+        self.cluster(1, config=self.rules(f"rules: [{rule}]"))
+        mounted = blocks("js")[0].replace("app.use(", 'app.use(["/api", "/shop"], ')
+        app = self.app(lines=mounted + "app.use((request, response) => response.end());")
+        targets = ("/api/items/1?a=b", "/API/items/2", "/api", "/api/items/3", "/shop/items/3")
+        self.assertEqual([ask(app, target=each).status for each in targets], [200, 200, 200, 429, 200])
+
     def test_an_abandoned_call_ends_even_if_its_handler_never_answers(self):
         node = self.node_with("at_once: 1, lease: 1h")
         hurry = "const later = setTimeout; globalThis.setTimeout = (run, ms, ...rest) => later(run, ms === 30000 ? 1 : ms, ...rest);"
