@@ -29,6 +29,7 @@ from product import (
 from promql import scan
 
 grid_width = 24
+tolerance = 2**-20  # a power of two, so that its multiples are exact floats
 units = {"none", "short", "reqps", "pps", "Bps", "bytes", "s", "percentunit", "bool"}  # of Grafana's, those that are used
 units |= {"suffix:/s", "suffix: per hour", "suffix: cores"}
 units |= {f"suffix: {each}/s" for each in ("calls", "connections", "counters", "errors", "flushes", "handshakes", "lines", "lookups", "tokens")}
@@ -199,11 +200,13 @@ class Figures(unittest.TestCase):
     def assert_shows(self, title, changes, value, labels="{}"):
         series = {"starling_ready{}": "1+0x40", 'starling_node_info{node="gw1"}': "1+0x40", 'starling_rule_learning{rule="a"}': "0+0x40",
                   'starling_verdicts_total{result="allowed"}': "0+150x40", **changes}
+        # promtool compares exactly, but the last digits of a rate differ between its versions.
+        query = f"round({written_out(panel_named(title)['targets'][0]['expr'])}, {tolerance})"
+        samples = [] if value is None else [{"labels": labels, "value": round(value / tolerance) * tolerance}]
         test = {"interval": "15s",
                 "input_series": [{"series": name.replace("{", '{job="starling", instance="a", '), "values": values}
                                  for name, values in series.items()],
-                "promql_expr_test": [{"expr": written_out(panel_named(title)["targets"][0]["expr"]), "eval_time": "10m",
-                                      "exp_samples": [] if value is None else [{"labels": labels, "value": value}]}]}
+                "promql_expr_test": [{"expr": query, "eval_time": "10m", "exp_samples": samples}]}
         with tempfile.TemporaryDirectory(prefix="starling-dashboard-") as folder:
             path = pathlib.Path(folder) / "figures.yaml"
             path.write_text(json.dumps({"tests": [test]}), encoding="utf-8")
