@@ -100,7 +100,7 @@ void ClaimExchange::send_question(wire::Claim& question, std::size_t voter, bool
   const auto send = [&](const Voters::Voter& to, OriginId relay_to) {
     question.recipient = to.origin;
     question.relay_to = relay_to;
-    gossip_.outbox().send(question, to.sync, Purpose::claim, effects);
+    gossip_.outbox().send(question, voters_.address_of(to), Purpose::claim, effects);
   };
   send(voters_.all()[voter], {});
   if (const Voters::Voter* relay = voters_.relay_for(voter, is_repeated, now))
@@ -113,7 +113,7 @@ void ClaimExchange::pass_on(const wire::Claim& message, Instant now, Effects& ef
   wire::Claim copy = message;
   copy.relayed_from = std::exchange(copy.sender, self());
   copy.recipient = std::exchange(copy.relay_to, {});
-  gossip_.outbox().send(copy, to->sync, Purpose::claim_answer, effects);
+  gossip_.outbox().send(copy, voters_.address_of(*to), Purpose::claim_answer, effects);
 }
 
 void ClaimExchange::on_message(const wire::Claim& message, const Peer& from, const ClusterState& around,

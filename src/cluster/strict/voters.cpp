@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/check.hpp"
+
 namespace starling {
 
 bool Voters::refresh() {
@@ -17,7 +19,6 @@ bool Voters::refresh() {
     const bool is_known = known != before.end() && known->origin == origin;
     if (is_known) moved.push_back(all_.size());
     Voter& voter = all_.emplace_back(is_known ? *known : Voter{.origin = origin});
-    voter.sync = peer.sync;
     voter.can_relay = peer.can(wire::Feature::relayed_claims);
     if (voter.is_silent) ++silent_count_;
   }
@@ -85,6 +86,12 @@ bool Voters::remind(std::size_t index, Instant now) {
 const Voters::Voter* Voters::find(OriginId origin) const {
   const auto found = std::ranges::lower_bound(all_, origin, {}, &Voter::origin);
   return found == all_.end() || found->origin != origin ? nullptr : &*found;
+}
+
+const Endpoint& Voters::address_of(const Voter& voter) const {
+  const Peer* peer = membership_.find(voter.origin);
+  STARLING_CHECK(peer != nullptr);  // Voters are live peers, and the membership forgets only others.
+  return peer->sync;
 }
 
 const Voters::Voter* Voters::relay_for(std::size_t index, bool is_repeated, Instant now) {

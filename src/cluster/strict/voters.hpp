@@ -23,7 +23,6 @@ class Voters {
  public:
   struct Voter {
     OriginId origin;
-    Endpoint sync;
     bool is_silent = false;
     bool has_answered = false;
     Instant owes_since = never;   ///< the first question after its last answer
@@ -54,6 +53,9 @@ class Voters {
   std::optional<std::size_t> on_answer(OriginId origin, OriginId from, Duration took, Instant now);
   /// Null if it is no voter.
   const Voter* find(OriginId origin) const;
+  /// Where the voter receives claims now. A live peer can move to another of its addresses at any time, so
+  /// only the membership has the address. Call `refresh` first.
+  const Endpoint& address_of(const Voter& voter) const;
   /// Through whom a question should go too; null if the direct way is enough.
   const Voter* relay_for(std::size_t index, bool is_repeated, Instant now);
 

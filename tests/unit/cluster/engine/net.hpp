@@ -35,6 +35,7 @@ struct Net {
     Port via;
     Endpoint to;
     std::vector<std::byte> bytes;
+    std::optional<Address> source = {};  ///< empty: the address of its side
   };
 
   std::deque<Side> sides;  // a deque: engines keep no reference, but tests do
@@ -87,8 +88,8 @@ struct Net {
 
   void hand_over(const Datagram& datagram, std::size_t to) {
     const std::uint16_t port = datagram.via == Port::sync ? 4290 : 4291;
-    (void)sides[to].engine->on_datagram(Endpoint{sides[datagram.from].address.address, port}, datagram.via,
-                                        datagram.bytes, now, wall(), sides[to]);
+    const Endpoint from{datagram.source.value_or(sides[datagram.from].address.address), port};
+    (void)sides[to].engine->on_datagram(from, datagram.via, datagram.bytes, now, wall(), sides[to]);
   }
 
   void deliver() {

@@ -2,6 +2,44 @@
 #include "strict_net.hpp"
 
 namespace starling {
+namespace {
+
+/// Three nodes that DNS lists by two addresses each, 10.0.0.n and 10.0.1.n, like hosts with IPv4 and IPv6.
+/// They have met at the first ones.
+struct TwoNetworks : StrictNet {
+  static constexpr std::size_t network_byte = 14;
+  bool is_first_broken = false;
+
+  explicit TwoNetworks(RuleSet set) : StrictNet(std::move(set), {.nodes = 3}) {
+    alter = [this](Datagram& datagram, std::size_t) {
+      const std::uint8_t network = datagram.to.address.bytes[network_byte];
+      datagram.source = sides[datagram.from].address.address;
+      datagram.source->bytes[network_byte] = network;
+      if (network == 0 && is_first_broken) datagram.bytes.clear();
+    };
+
+    std::vector<Endpoint> listed;
+    for (const Side& side : sides) {
+      listed.push_back(side.address);
+      listed.emplace_back(side.address).address.bytes[network_byte] = 1;
+    }
+    for (Side& side : sides) side.engine->on_resolved(listed, now, side);
+    run(4s);
+  }
+
+  /// Returns when all peers have moved. None of them has been dead meanwhile.
+  void break_first_network() {
+    const std::uint64_t changes = engine(0).membership().live_changes();
+    is_first_broken = true;
+    run(3s);
+    for (const Side& side : sides)
+      for (const auto& [origin, peer] : side.engine->membership().peers())
+        REQUIRE(peer.sync.address.bytes[network_byte] == 1);
+    REQUIRE(engine(0).membership().live_changes() == changes);
+  }
+};
+
+}  // namespace
 
 TEST_SUITE("strict.voters") {
   TEST_CASE("claims go around a broken link, and only while it is broken") {
@@ -28,6 +66,45 @@ TEST_SUITE("strict.voters") {
     CHECK(net.claims(0, 1).size() == 10);
     net.is_lost = {};
     CHECK(net.run_until([&] { return net.counts().silent_peers == 0; }) <= 102ms);
+  }
+
+  TEST_CASE("claims and their answers follow a live peer to another address") {
+    TwoNetworks net(strict_sliding(5));
+    REQUIRE(net.request("alice").allowed);
+    net.break_first_network();
+
+    for (std::size_t i = 0; i < 15; ++i) net.offer("bob", 1, i % 3);
+    net.run(1s);
+    CHECK(net.total(net.sides[0], "bob") == 5);
+    CHECK(net.counts().silent_peers == 0);
+    CHECK(net.counts().passed_unproved == 0);
+  }
+
+  TEST_CASE("relayed claims follow a live peer to another address") {
+    TwoNetworks net(strict_sliding(1000));
+    REQUIRE(net.request("alice").allowed);
+    net.break_first_network();
+
+    net.is_lost = [](const auto& packet) {
+      return packet.kind == wire::Kind::claim && packet.from + packet.to == 1;
+    };
+    net.packets.clear();
+    CHECK(net.request("bob").waited < 100ms);
+    CHECK_FALSE(net.claims(2, 1).empty());
+    CHECK(net.counts().silent_peers == 0);
+  }
+
+  TEST_CASE("a peer that fell silent at its old address is heard at its new one") {
+    RuleSet rules = strict_sliding(1000);
+    rules.rules[0].when_isolated = WhenIsolated::deny;
+    TwoNetworks net(rules);
+    net.is_first_broken = true;
+    REQUIRE_FALSE(net.request("alice").allowed);
+    REQUIRE(net.counts().silent_peers == 2);
+
+    net.break_first_network();
+    CHECK(net.counts().silent_peers == 0);
+    CHECK(net.request("alice").allowed);
   }
 
   TEST_CASE("a slow node reminds a peer three times before it takes it for silent") {
