@@ -187,6 +187,21 @@ TEST_SUITE("top.top_scans") {
     CHECK(view.rows.at(0).used == 500);
   }
 
+  TEST_CASE("a monitor that asks once each time gets the rows of the last scan") {
+    for (const int interval_s : {15, 60, 115}) {
+      CAPTURE(interval_s);
+      WatchedNode net(20'000);
+      net.ask(net.node(), "heavy", 500);
+      REQUIRE(net.top({}).rows.empty());
+
+      net.run_for(std::chrono::seconds(interval_s));
+      const TopView view = net.top({});
+      CHECK_FALSE(view.complete);
+      REQUIRE_FALSE(view.rows.empty());
+      CHECK(view.rows.front().used == 500);
+    }
+  }
+
   TEST_CASE("one scan by usage serves both lists of the status page") {
     WatchedNode net(20'000);
     net.top({.by = TopQuery::By::usage});
