@@ -18,6 +18,7 @@ TEST_SUITE("rules_file.pattern_advice") {
                                                  {"path", "/product/{id}", "write \"/product/*\""},
                                                  {"path", "/users/:id/x", "write \"/users/*/x\""},
                                                  {"method", "POST|PUT", "[POST, PUT]"},
+                                                 {"method", "POST, PUT", "the list [POST, PUT]"},
                                                  {"method", "post", "write POST"},
                                                  {"method", "!OPTIONS", "list the methods"}}) {
       const auto warnings = warnings_of(
@@ -32,6 +33,31 @@ TEST_SUITE("rules_file.pattern_advice") {
     for (const char* text : {"auth0|42", "10.0.*", "/.well-known/*", "/v1/models:list", "/", "", "/index.*"})
       CHECK(pattern_advice(Matcher::read("path", text)) == "");
     CHECK(pattern_advice(Matcher::read("route", "/product/{id}")) == "");
+  }
+
+  TEST_CASE("several addresses in one text get a warning, in a rule and in an override") {
+    for (const char* text :
+         {"10.0.0.0/8,172.16.0.0/12", "192.0.2.1, 192.0.2.2", "192.0.2.1-192.0.2.9", "2001:db8::/32 ::1"}) {
+      const auto warnings =
+          warnings_of(fmt::format("rules: [{{name: a, match: {{client_ip: '{0}'}}, at_once: 1}},"
+                                  " {{name: b, match: {{ip: '*'}}, at_once: 1, overrides: [{{match: {{ip: "
+                                  "'{0}'}}, unlimited: true}}]}}]",
+                                  text));
+      CAPTURE(text);
+      REQUIRE(warnings.size() == 2);
+      for (const std::string& warning : warnings)
+        CHECK_MESSAGE(warning.find("is one text, and matches no address; write a list") != std::string::npos,
+                      warning);
+    }
+  }
+
+  TEST_CASE("a text that only looks like a list gets none under other keys") {
+    for (const char* match :
+         {"version: 1.2.3.4-1", "auth_method: 'pwd,otp'", "forwarded_for: '192.0.2.1, 10.0.0.1'",
+          "client_ip: [10.0.0.0/8, 172.16.0.0/12]", "method: [POST, PUT]"}) {
+      CAPTURE(match);
+      CHECK(warnings_of(fmt::format("rules: [{{name: a, match: {{{}}}, at_once: 1}}]", match)).empty());
+    }
   }
 
   TEST_CASE("JSON may write a character as two escapes") {
