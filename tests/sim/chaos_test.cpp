@@ -85,6 +85,21 @@ TEST_SUITE("sim.chaos") {
     CHECK(run_chaos({.seed = 160'891}).failure == "");
   }
 
+  TEST_CASE("strict rules, buckets and bans keep their promises in all scenes") {
+    for (std::uint64_t seed = strict_seed_min; seed < strict_seed_min + 100; ++seed)
+      CHECK(run_chaos({.seed = seed}).failure == "");
+  }
+
+  TEST_CASE("claims follow a peer that forged heartbeats have moved to another address") {
+    for (const std::uint64_t seed : {1'000'002'338U, 1'000'003'368U})
+      CHECK(run_chaos({.seed = seed}).failure == "");
+  }
+
+  TEST_CASE("full tables under strict rules stay within their documented bounds") {
+    for (const std::uint64_t seed : {1'000'003'232U, 1'000'003'257U, 1'000'003'752U})
+      CHECK(run_chaos({.seed = seed}).failure == "");
+  }
+
   TEST_CASE("a run is repeated bit for bit by its seed") {
     for (std::uint64_t seed = 41; seed < 41 + scenes_count; ++seed) {
       const ChaosReport once = run_chaos({.seed = seed});

@@ -22,6 +22,8 @@ namespace starling::sim {
 using NodeIndex = std::size_t;
 using Link = std::pair<NodeIndex, NodeIndex>;  ///< from, to
 
+enum class Family : std::uint8_t { ipv4, ipv6 };
+
 struct LinkOptions {
   Duration delay = std::chrono::microseconds(500);  ///< one way
   Duration jitter{};       ///< additional delay from 0 to this, uniform; a large value reorders datagrams

@@ -18,6 +18,10 @@ constexpr std::size_t remembered_max = 512;
 constexpr double remembered_share = 0.25;
 constexpr Duration replay_delay_max = milliseconds(5);
 
+Family family_of(const Endpoint& endpoint) {
+  return endpoint.address.is_v4() ? Family::ipv4 : Family::ipv6;
+}
+
 /// A hash of a range of bytes.
 template <class Bytes>
 std::uint64_t trace_word_of(const Bytes& bytes) {
@@ -26,9 +30,11 @@ std::uint64_t trace_word_of(const Bytes& bytes) {
 
 }  // namespace
 
-Address Simulation::address_of(NodeIndex node) {
-  return Address::v4(10, static_cast<std::uint8_t>(node >> 16), static_cast<std::uint8_t>(node >> 8),
-                     static_cast<std::uint8_t>(node));
+Address Simulation::address_of(NodeIndex node, Family family) {
+  Address address = Address::v4(10, static_cast<std::uint8_t>(node >> 16),
+                                static_cast<std::uint8_t>(node >> 8), static_cast<std::uint8_t>(node));
+  if (family == Family::ipv6) address.bytes[0] = 0xfd;  // a unique local address with the same end
+  return address;
 }
 
 std::uint16_t Simulation::port_number(Port port) {
@@ -38,7 +44,8 @@ std::uint16_t Simulation::port_number(Port port) {
 std::optional<NodeIndex> Simulation::node_at(const Endpoint& endpoint) const {
   const auto& bytes = endpoint.address.bytes;
   const NodeIndex node = (NodeIndex{bytes[13]} << 16) | (NodeIndex{bytes[14]} << 8) | bytes[15];
-  if (node >= nodes_.size() || endpoint.address != address_of(node)) return std::nullopt;
+  const Family family = options_.is_dual_stack ? family_of(endpoint) : Family::ipv4;
+  if (node >= nodes_.size() || endpoint.address != address_of(node, family)) return std::nullopt;
   return node;
 }
 
@@ -54,7 +61,7 @@ void Simulation::send(NodeIndex index, Port via, const Endpoint& to, std::span<c
   if (options_.check_every_step) fail_check(nodes_[index].strangers->on_sent(to.address, via, bytes, now_));
   if (!target || to.port != port_number(via)) return;
   Datagram& datagram = outgoing_;
-  datagram.from = Endpoint{address_of(index), port_number(via)};
+  datagram.from = Endpoint{address_of(index, family_of(to)), port_number(via)};
   datagram.to = *target;
   datagram.port = via;
   datagram.from_estranged = nodes_[index].is_estranged;

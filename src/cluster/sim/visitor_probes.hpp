@@ -1,0 +1,54 @@
+/// Checks after the faults that each rule of `visitors.hpp` gives a caller what the manual promises: exactly
+/// the limit of a strict window, the burst and the rate of a bucket, and a ban that all nodes end in time.
+///
+/// It tries a new caller, and after a rest also one that has lived through the faults.
+#pragma once
+
+#include <optional>
+#include <vector>
+
+#include "sim/visitors.hpp"
+
+namespace starling::sim {
+
+class VisitorProbes {
+ public:
+  /// Both must outlive this.
+  VisitorProbes(Simulation& simulation, Visitors& visitors) : simulation_(simulation), visitors_(visitors) {}
+
+  /// Call when all views agree. A failure goes to `Visitors::fail`.
+  void run();
+
+ private:
+  /// What the requests of the last volley have got.
+  struct Tally {
+    std::vector<WallTime> passed_at;
+    Hits unproved = 0;
+    std::optional<WallTime> banned_at;
+
+    Hits passed() const { return passed_at.size(); }
+  };
+
+  void probe_rule(std::size_t index);
+  bool misses_broken_address();
+  void probe_limit(const Visitor& visitor);
+  void probe_window(const Visitor& visitor);
+  void probe_bucket(const Visitor& visitor);
+  void probe_ban(const Visitor& visitor);
+  void probe_end_of_ban(const Visitor& visitor, WallTime ends_at);
+
+  /// Sends `count` requests at one moment, to `only` or to all nodes in turn. Returns when all are decided.
+  void volley(const Visitor& visitor, Hits count, std::optional<NodeIndex> only);
+  /// How many requests beyond the limit a volley has.
+  Hits surplus_of(const Rule& rule) const;
+  bool is_banned(NodeIndex node, const Visitor& visitor);
+  void idle(Duration time) { simulation_.run_until(simulation_.now() + time); }
+  bool has_regions() { return simulation_.network().regions().nodes_each != 0; }
+  const Rule& rule_of(const Visitor& visitor) const { return visitors_.rules()[visitor.rule]; }
+
+  Simulation& simulation_;
+  Visitors& visitors_;
+  Tally tally_;
+};
+
+}  // namespace starling::sim

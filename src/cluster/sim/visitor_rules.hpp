@@ -1,0 +1,26 @@
+/// Draws the strict rules, token buckets and bans of a run of `chaos.hpp`.
+#pragma once
+
+#include <initializer_list>
+#include <string>
+
+#include "base/random.hpp"
+#include "rules/rules.hpp"
+
+namespace starling::sim {
+
+template <class T>
+T pick(Random& random, std::initializer_list<T> choices) {
+  return *(choices.begin() + random.below(choices.size()));
+}
+
+/// Draws only combinations that a rules file accepts. The rule has one limit, and matches a key with the
+/// rule's own name, so no other rule sees its callers.
+Rule draw_visitor_rule(Random& random, std::size_t number);
+
+/// The hits that a rested caller may send at once.
+Hits size_of(const Rule& rule);
+/// For the story of a run.
+std::string text_of(const Rule& rule);
+
+}  // namespace starling::sim
