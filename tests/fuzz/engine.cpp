@@ -125,7 +125,10 @@ class Program {
       const std::uint8_t what = input_.byte();
       Side& side = world_.sides[(what >> 5U) % sides_count];
       take(what & 31U, side);
-      for (Side& each : world_.sides) world_.check(each);
+      for (Side& each : world_.sides) {
+        take_decided(each);
+        world_.check(each);
+      }
     }
     for (Side& side : world_.sides) world_.tick(side);
   }
@@ -180,8 +183,18 @@ class Program {
         return forge(side, true);
       case 26:
         return replace_keys(side);
+      case 27:
+      case 28:
+        return decide(side, MayWait::no);
       default:
-        return decide(side);
+        return decide(side, MayWait::yes);
+    }
+  }
+
+  static void take_decided(Side& side) {
+    while (const auto late = side.engine->take_decided()) {
+      ++side.decided_count;
+      check_decision(late->decision(), late->rules());
     }
   }
 
@@ -364,7 +377,7 @@ class Program {
     world_.hand_over(side, from, input_.flag() ? Port::sync : Port::heartbeat, bytes);
   }
 
-  void decide(Side& side) {
+  void decide(Side& side, MayWait may_wait) {
     const std::uint8_t how = input_.byte();
     std::string own;
     if ((how & 64U) != 0) own = input_.text(20);
@@ -377,9 +390,14 @@ class Program {
     const Request request{.domain = "",
                           .descriptors = std::span(both).first(1 + (how >> 5U & 1U)),
                           .hits = (how & 128U) != 0 ? input_.number() : 1};
-    const Decision decision = side.engine->decide(request, world_.now, side.wall());
-    ++side.decided_count;
-    check_decision(decision, side.engine->rules());
+    const CountedDecision decision =
+        side.engine->decide(request, world_.now, side.wall(), BeginsCall::yes, may_wait);
+    if (decision.waiting == 0) {
+      ++side.decided_count;
+      check_decision(decision, side.engine->rules());
+    } else if ((how & 2U) != 0 && input_.flag()) {
+      REQUIRE_THAT(side.engine->withdraw(decision.waiting));
+    }
   }
 
   struct Forger {

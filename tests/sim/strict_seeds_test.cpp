@@ -11,12 +11,15 @@ namespace {
 
 enum class Trouble : std::uint8_t { none, restarts, joins, kill, pause, partition };
 
+/// Options whose promises differ from those of a plain strict limit.
+enum class Option : std::uint8_t { none, quota_mode, reported_costs };
+
 template <class T>
 T one_of(Random& random, std::initializer_list<T> choices) {
   return *(choices.begin() + random.below(choices.size()));
 }
 
-SimulationOptions draw_cluster(std::uint64_t seed, Random& random) {
+SimulationOptions draw_cluster(std::uint64_t seed, Option option, Random& random) {
   const std::size_t nodes = seed % 200 == 0 ? one_of(random, {30U, 60U, 100U}) : 2 + random.below(7);
   const auto limit = one_of<Hits>(random, {1, 2, 5, 20, 100, 400});
   SimulationOptions options =
@@ -26,24 +29,29 @@ SimulationOptions draw_cluster(std::uint64_t seed, Random& random) {
   rule.admission = Admission::strict;
   rule.when_isolated = one_of(random, {WhenIsolated::local, WhenIsolated::local, WhenIsolated::deny});
   if (random.chance(0.25)) rule.algorithm = Algorithm::sliding_window;
+  // Reports and hits in a spent alternative count without a proof. Only in a fixed window can the judge tell
+  // what they justify.
+  if (option != Option::none) rule.algorithm = Algorithm::fixed_window;
+  rule.quota_mode = option == Option::quota_mode;
   Rule of_all = rule;
   of_all.name = "all";
   of_all.by.emplace();
   of_all.limits = {{.requests = 3 * limit, .window_s = 3}};
-  if (random.chance(0.2)) {
+  if (option == Option::none && random.chance(0.2)) {
     rule.at_once = 1 + random.below(limit);
     rule.lease_s = 60;
   }
   options.rules.rules = {rule};
-  if (random.chance(0.3)) options.rules.rules.push_back(of_all);
+  if (rule.quota_mode || random.chance(0.3)) options.rules.rules.push_back(of_all);
   return options;
 }
 
 class StrictRun {
  public:
-  explicit StrictRun(std::uint64_t seed)
+  explicit StrictRun(std::uint64_t seed, Option option = Option::none)
       : random_(seed),
-        options_(draw_cluster(seed, random_)),
+        option_(option),
+        options_(draw_cluster(seed, option, random_)),
         trouble_(static_cast<Trouble>(random_.below(6))),
         simulation_(options_),
         judge_(simulation_, promise()) {}
@@ -63,6 +71,7 @@ class StrictRun {
     const Instant end = simulation_.now() + length;
     const auto cost_max = one_of<Hits>(random_, {1, 1, 7});
     for (int burst = 0; burst < 24; ++burst) plan_burst(cost_max);
+    if (option_ == Option::reported_costs) plan_reports();
     pass(random_.jittered(seconds(1), 1.0));
     make_trouble(first_count);
     simulation_.run_until(std::max(end, simulation_.now()) + seconds(2));
@@ -82,7 +91,8 @@ class StrictRun {
     const bool needs_all = rule().when_isolated == WhenIsolated::deny;
     return {.groups_count = trouble_ >= Trouble::pause && !needs_all ? 2U : 1U,
             .denies_only_at_limit = trouble_ <= Trouble::joins,
-            .slides = rule().algorithm == Algorithm::sliding_window};
+            .slides = rule().algorithm == Algorithm::sliding_window,
+            .has_alternatives = rule().quota_mode};
   }
   void pass(Duration time) { simulation_.run_until(simulation_.now() + time); }
   void list(std::size_t count) {
@@ -101,6 +111,15 @@ class StrictRun {
     for (Hits left = 1 + random_.below(most); left > 0; --left)
       simulation_.at(begin + random_.jittered(half, 1.0), [=, this] {
         judge_.ask((first + random_.below(width)) % options_.nodes, caller, 1 + random_.below(cost_max));
+      });
+  }
+
+  void plan_reports() {
+    for (int report = 0; report < 24; ++report)
+      simulation_.at(simulation_.now() + random_.jittered(length / 2, 1.0), [this] {
+        const NodeIndex node = random_.below(options_.nodes);
+        const Hits cost = 1 + random_.below(rule().limits[0].requests / 4 + 1);
+        judge_.report(node, std::to_string(random_.below(4)), cost);
       });
   }
 
@@ -152,11 +171,22 @@ class StrictRun {
   }
 
   Random random_;
+  Option option_;
   SimulationOptions options_;
   Trouble trouble_;
   Simulation simulation_;
   StrictJudge judge_;
 };
+
+void run_drawn(const char* usual_seeds, Option option) {
+  const char* const wanted = std::getenv("STRICT_SEEDS");  // NOLINT(concurrency-mt-unsafe): one thread
+  const std::string seeds = wanted == nullptr ? usual_seeds : wanted;
+  const std::uint64_t last = std::stoull(seeds.substr(seeds.find(':') + 1));
+  for (std::uint64_t seed = std::stoull(seeds); seed <= last; ++seed) {
+    const std::string failure = StrictRun(seed, option).run();
+    CHECK_MESSAGE(failure.empty(), "seed ", seed, ": ", failure);
+  }
+}
 
 }  // namespace
 
@@ -191,13 +221,15 @@ TEST_SUITE("sim.strict") {
   }
 
   TEST_CASE("drawn runs keep the promises of strict admission") {
-    const char* const wanted = std::getenv("STRICT_SEEDS");  // NOLINT(concurrency-mt-unsafe): one thread
-    const std::string seeds = wanted == nullptr ? "1:399" : wanted;
-    const std::uint64_t last = std::stoull(seeds.substr(seeds.find(':') + 1));
-    for (std::uint64_t seed = std::stoull(seeds); seed <= last; ++seed) {
-      const std::string failure = StrictRun(seed).run();
-      CHECK_MESSAGE(failure.empty(), "seed ", seed, ": ", failure);
-    }
+    run_drawn("1:399", Option::none);
+  }
+
+  TEST_CASE("under `quota_mode`, a request passes exactly while one alternative has room") {
+    run_drawn("1:99", Option::quota_mode);
+  }
+
+  TEST_CASE("reported costs never wait, and checks beside them keep the limit") {
+    run_drawn("1:99", Option::reported_costs);
   }
 }
 

@@ -40,6 +40,20 @@ TEST_SUITE("strict.claim_exchange") {
     CHECK(net.request("alice").waited == 2ms);
   }
 
+  TEST_CASE("answers that arrive after the window's end grant nothing") {
+    // The grant of a sliding window outlives it, but these answers were not compared with the new window's
+    // hits.
+    StrictNet net(strict_sliding(1000, 1), {.delay = 20ms});
+    net.run_until([&] { return Window::at(net.wall(), 1).remaining_ms(net.wall()) == 10; });
+    const CountedDecision offered = net.offer("alice");
+    net.run(60ms);
+    CHECK(net.counts().waiting == 1);
+    CHECK(net.counts().allowances == 0);
+
+    CHECK(net.await(offered).allowed);
+    CHECK(net.claims(0, 1).back().stakes.at(0).window_id == Window::at(net.wall(), 1).id);
+  }
+
   TEST_CASE("an open claim keeps its answers when a node joins, and asks that node at once") {
     StrictNet net(strict_sliding(1000), {.nodes = 3});
     net.lose(wire::Kind::claim, 2);
