@@ -16,19 +16,10 @@
 
 #include "strict/allowances.hpp"
 #include "strict/voters.hpp"
+#include "strict/wants.hpp"
 #include "usage/token_bucket.hpp"
 
 namespace starling {
-
-/// What is claimed in one counter.
-struct Want {
-  Account account;
-  Hits hits = 0;
-  bool needs_all = false;  ///< `when_isolated: deny`: nothing is granted while a node is missing
-  bool has_rival =
-      false;  ///< a peer claims the counter under another limit, so no grant may outlast the claim
-  Hits known = 0;  ///< of a bucket: its hits in both windows when the attempt began
-};
 
 class ClaimExchange {
  public:

@@ -3,6 +3,38 @@
 #include <algorithm>
 
 namespace starling {
+namespace {
+
+/// More attempts would let a queue build up under overload.
+constexpr std::uint32_t recheck_attempts_max = 6;
+
+bool can_fall(const Account& account, const Usage& usage) {
+  return account.kind == LimitKind::at_once || usage.has_refunds();
+}
+
+}  // namespace
+
+bool may_find_room(const Needs& needs, const Usage& usage, const ClaimExchange& claims,
+                   std::uint64_t claim_id, const ClusterState& around) {
+  const std::uint32_t attempts_count = claims.attempts_count(claim_id);
+  if (attempts_count >= recheck_attempts_max) return false;
+
+  return std::ranges::any_of(needs, [&](const Want& need) {
+    // The first attempt lets peers keep allowances, and does not make them publish.
+    return (attempts_count == 1 && can_fall(need.account, usage)) ||
+           claims.shows_room(claim_id, need, around);
+  });
+}
+
+bool Rechecks::allows(const Needs& needs, const Usage& usage, Instant now) const {
+  return std::ranges::all_of(
+      needs, [&](const Want& need) { return allows(need.account, can_fall(need.account, usage), now); });
+}
+
+void Rechecks::pause(const Needs& needs, const Usage& usage, const ClusterState& around) {
+  for (const Want& need : needs)
+    on_in_vain(need.account, can_fall(need.account, usage), around.nodes_count, around.now);
+}
 
 bool Rechecks::allows(const Account& account, bool expects_falls, Instant now) const {
   const auto rule = rules_.find(account.counter.label.rule().value);

@@ -1,4 +1,4 @@
-/// Decides whether a request that the known counts deny is worth a claim.
+/// Decides whether a request that the known counts deny is worth a claim, which is then a *recheck*.
 ///
 /// A refund or the end of a call at another node may be on its way. So a strict limit asks before it denies.
 /// But most denials are right, and a spent caller may send thousands. Asking is free while it finds room.
@@ -11,7 +11,7 @@
 #include <cstdint>
 
 #include "base/time.hpp"
-#include "usage/account.hpp"
+#include "strict/claim_exchange.hpp"
 
 namespace starling {
 
@@ -23,7 +23,17 @@ class Rechecks {
   /// For a whole rule, while nothing is known to lower counts.
   static constexpr Duration unexpected_pause = std::chrono::seconds(1);
 
-  /// `expects_falls`: the account counts calls, or hits have been given back in this cluster.
+  /// Between the attempts of a recheck. A lease may have come back to a third node, which tells the lender
+  /// with its next flush.
+  static constexpr Duration attempt_pause = std::chrono::milliseconds(1);
+
+  /// False if a pause runs for one of these limits.
+  bool allows(const Needs& needs, const Usage& usage, Instant now) const;
+  /// Call when a recheck has found no room.
+  void pause(const Needs& needs, const Usage& usage, const ClusterState& around);
+
+  /// The same for one limit. `expects_falls`: the account counts calls, or hits have been given back in this
+  /// cluster.
   bool allows(const Account& account, bool expects_falls, Instant now) const;
   void on_in_vain(const Account& account, bool expects_falls, std::uint32_t nodes_count, Instant now);
   void sweep(Instant now);
@@ -40,5 +50,9 @@ class Rechecks {
   absl::flat_hash_map<CounterKey, Instant> callers_;  // paused until then
   absl::flat_hash_map<std::uint32_t, OfRule> rules_;  // by tag
 };
+
+/// True if a recheck that has found no room so far is worth another attempt of its claim.
+bool may_find_room(const Needs& needs, const Usage& usage, const ClaimExchange& claims,
+                   std::uint64_t claim_id, const ClusterState& around);
 
 }  // namespace starling

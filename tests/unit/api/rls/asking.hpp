@@ -73,10 +73,10 @@ inline std::string as_json(const Asked& asked, bool camel_case) {
   return whole.dump();
 }
 
-enum class Verdict : std::uint8_t { unknown, ok, over_limit };
+enum class RlsVerdict : std::uint8_t { unknown, ok, over_limit };
 
 struct ToldStatus {
-  Verdict code = Verdict::unknown;
+  RlsVerdict code = RlsVerdict::unknown;
   bool has_limit = false;
   std::uint64_t requests_per_unit = 0;
   std::uint64_t unit = 0;
@@ -89,7 +89,7 @@ struct ToldStatus {
 struct Told {
   std::string error;    ///< empty if there is an answer
   bool failed = false;  ///< an error of the node, not of the request
-  Verdict overall = Verdict::unknown;
+  RlsVerdict overall = RlsVerdict::unknown;
   std::vector<ToldStatus> statuses;
   std::vector<std::pair<std::string, std::string>> headers;
   friend bool operator==(const Told&, const Told&) = default;
@@ -135,7 +135,7 @@ inline std::vector<WireField> fields_of(std::string_view message) {
 inline ToldStatus told_status(std::string_view message) {
   ToldStatus status;
   for (const WireField& field : fields_of(message)) {
-    if (field.field == 1) status.code = static_cast<Verdict>(field.number);
+    if (field.field == 1) status.code = static_cast<RlsVerdict>(field.number);
     if (field.field == 3) status.remaining = field.number;
     if (field.field == 4)
       for (const WireField& inner : fields_of(field.bytes)) status.reset_s = inner.number;
@@ -155,7 +155,7 @@ inline Told told_by_protobuf(const grpc::CallStatus& status, std::string_view re
     return {.error = std::string(status.message), .failed = status.code == grpc::Code::unavailable};
   Told told;
   for (const WireField& field : fields_of(reply)) {
-    if (field.field == 1) told.overall = static_cast<Verdict>(field.number);
+    if (field.field == 1) told.overall = static_cast<RlsVerdict>(field.number);
     if (field.field == 2) told.statuses.push_back(told_status(field.bytes));
     if (field.field != 3) continue;
     const auto pair = fields_of(field.bytes);
@@ -165,8 +165,8 @@ inline Told told_by_protobuf(const grpc::CallStatus& status, std::string_view re
   return told;
 }
 
-inline Verdict verdict_of(const nlohmann::json& code) {
-  return code == "OK" ? Verdict::ok : code == "OVER_LIMIT" ? Verdict::over_limit : Verdict::unknown;
+inline RlsVerdict verdict_of(const nlohmann::json& code) {
+  return code == "OK" ? RlsVerdict::ok : code == "OVER_LIMIT" ? RlsVerdict::over_limit : RlsVerdict::unknown;
 }
 
 inline Told told_by_json(int status, std::string_view body) {
@@ -174,7 +174,7 @@ inline Told told_by_json(int status, std::string_view body) {
   if (status != 200 && status != 429)
     return {.error = document.at("message").get<std::string>(), .failed = status == 500};
   Told told{.overall = verdict_of(document.at("overallCode"))};
-  CHECK((status == 429) == (told.overall == Verdict::over_limit));
+  CHECK((status == 429) == (told.overall == RlsVerdict::over_limit));
   const std::vector<std::string> units{"", "SECOND", "MINUTE", "HOUR", "DAY", "MONTH", "YEAR", "WEEK"};
   for (const auto& one : document.value("statuses", nlohmann::json::array())) {
     ToldStatus& to = told.statuses.emplace_back();

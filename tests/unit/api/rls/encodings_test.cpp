@@ -27,16 +27,16 @@ Asked draw(Random& random) {
 /// True if the answer denies.
 bool check_answer(const Asked& asked, const Told& told) {
   REQUIRE(told.statuses.size() == asked.descriptors.size());
-  REQUIRE(told.overall != Verdict::unknown);
+  REQUIRE(told.overall != RlsVerdict::unknown);
   bool over = false;
   for (const ToldStatus& status : told.statuses) {
-    REQUIRE(status.code != Verdict::unknown);
-    over = over || status.code == Verdict::over_limit;
-    REQUIRE((status.has_limit || status.code == Verdict::ok));
+    REQUIRE(status.code != RlsVerdict::unknown);
+    over = over || status.code == RlsVerdict::over_limit;
+    REQUIRE((status.has_limit || status.code == RlsVerdict::ok));
     REQUIRE(status.has_limit == (status.reset_s > 0));
     REQUIRE((!status.has_limit || status.remaining <= status.requests_per_unit));
   }
-  REQUIRE(over == (told.overall == Verdict::over_limit));
+  REQUIRE(over == (told.overall == RlsVerdict::over_limit));
   bool retry = false;
   for (const auto& [name, value] : told.headers) retry = retry || name == "retry-after";
   if (retry) REQUIRE(over);  // not if the request can never pass

@@ -52,10 +52,10 @@ TEST_SUITE("rls.semantics") {
     both.descriptors[1].hits = 4;
     for (int i = 0; i < 3; ++i) {
       const Told told = gateway.ask(both);
-      CHECK(told.overall == Verdict::over_limit);
-      CHECK(told.statuses[0].code == Verdict::ok);
+      CHECK(told.overall == RlsVerdict::over_limit);
+      CHECK(told.statuses[0].code == RlsVerdict::ok);
       CHECK(told.statuses[0].remaining == 3);
-      CHECK(told.statuses[1].code == Verdict::over_limit);
+      CHECK(told.statuses[1].code == RlsVerdict::over_limit);
     }
     CHECK(gateway.ask_one(one("user", "a")).remaining == 2);
   }
@@ -64,19 +64,19 @@ TEST_SUITE("rls.semantics") {
     Gateway gateway(rules());
     gateway.set_wall(WallTime(std::chrono::milliseconds(60'000 * 7 + 59'999)));
     const ToldStatus first = gateway.ask_one(one("user", "a"));
-    CHECK(first == ToldStatus{Verdict::ok, true, 3, 2, "user", 2, 1});
+    CHECK(first == ToldStatus{RlsVerdict::ok, true, 3, 2, "user", 2, 1});
     gateway.set_wall(WallTime(std::chrono::milliseconds(60'000 * 8)));
-    CHECK(gateway.ask_one(one("user", "a")) == ToldStatus{Verdict::ok, true, 3, 2, "user", 2, 60});
+    CHECK(gateway.ask_one(one("user", "a")) == ToldStatus{RlsVerdict::ok, true, 3, 2, "user", 2, 60});
     CHECK(gateway.ask_one(one("user", "a")).remaining == 1);
     CHECK(gateway.ask_one(one("user", "a")).remaining == 0);
     gateway.set_wall(WallTime(std::chrono::milliseconds(60'000 * 8 + 1)));
-    CHECK(gateway.ask_one(one("user", "a")) == ToldStatus{Verdict::over_limit, true, 3, 2, "user", 0, 60});
+    CHECK(gateway.ask_one(one("user", "a")) == ToldStatus{RlsVerdict::over_limit, true, 3, 2, "user", 0, 60});
   }
 
   TEST_CASE("a window without a unit is told as UNKNOWN with its requests as they are") {
     Gateway gateway(rules());
     const ToldStatus told = gateway.ask_one(one("odd", "a"));
-    CHECK(told == ToldStatus{Verdict::ok, true, 3, 0, "odd", 2, 7});
+    CHECK(told == ToldStatus{RlsVerdict::ok, true, 3, 0, "odd", 2, 7});
   }
 
   TEST_CASE("of several limits what denies is told, else what has the least left") {
@@ -84,30 +84,30 @@ TEST_SUITE("rls.semantics") {
     CHECK(gateway.ask_one(one("both", "a")).requests_per_unit == 2);
     gateway.ask_one(one("both", "a"));
     const ToldStatus denied = gateway.ask_one(one("both", "a"));
-    CHECK(denied.code == Verdict::over_limit);
+    CHECK(denied.code == RlsVerdict::over_limit);
     CHECK(denied.unit == 2);
     gateway.set_wall(WallTime(std::chrono::milliseconds(1'000'003'000 + 60'000)));
     gateway.ask_one(one("both", "a"));
     gateway.ask_one(one("both", "a"));
     gateway.set_wall(WallTime(std::chrono::milliseconds(1'000'003'000 + 120'000)));
     const ToldStatus last = gateway.ask_one(one("both", "a"));
-    CHECK(last == ToldStatus{Verdict::ok, true, 5, 3, "both", 0, last.reset_s});
+    CHECK(last == ToldStatus{RlsVerdict::ok, true, 5, 3, "both", 0, last.reset_s});
     CHECK(gateway.ask_one(one("both", "a")).unit == 3);
   }
 
   TEST_CASE("no rule: OK without a limit; unlimited: OK with all that can be told, and without a limit") {
     Gateway gateway(rules());
-    CHECK(gateway.ask_one(one("nobody", "x")) == ToldStatus{Verdict::ok});
-    CHECK(gateway.ask_one(one("free", "x")) == ToldStatus{.code = Verdict::ok, .remaining = all});
-    CHECK(gateway.ask_one({.descriptors = {{}}}) == ToldStatus{Verdict::ok});
+    CHECK(gateway.ask_one(one("nobody", "x")) == ToldStatus{RlsVerdict::ok});
+    CHECK(gateway.ask_one(one("free", "x")) == ToldStatus{.code = RlsVerdict::ok, .remaining = all});
+    CHECK(gateway.ask_one({.descriptors = {{}}}) == ToldStatus{RlsVerdict::ok});
   }
 
   TEST_CASE("a limit that learns is told and never denies (the reference's shadow mode)") {
     Gateway gateway(rules(), HeaderFamilies());
     CHECK(gateway.ask(one("trial", "a")).headers.empty());
     const Told told = gateway.ask(one("trial", "a"));
-    CHECK(told.overall == Verdict::ok);
-    CHECK(told.statuses[0] == ToldStatus{Verdict::ok, true, 1, 2, "trial", 0, told.statuses[0].reset_s});
+    CHECK(told.overall == RlsVerdict::ok);
+    CHECK(told.statuses[0] == ToldStatus{RlsVerdict::ok, true, 1, 2, "trial", 0, told.statuses[0].reset_s});
     CHECK(told.headers == decltype(told.headers){{"starling-learning", "true"}});
   }
 
@@ -118,8 +118,8 @@ TEST_SUITE("rls.semantics") {
     asked.hits = 2;
     CHECK(gateway.ask_one(asked).remaining == 0);
     asked.descriptors[0].hits = 0;
-    CHECK(gateway.ask_one(asked).code == Verdict::over_limit);  // 1 more would not pass
-    CHECK(gateway.ask_one(one("user", "a")).code == Verdict::over_limit);
+    CHECK(gateway.ask_one(asked).code == RlsVerdict::over_limit);  // 1 more would not pass
+    CHECK(gateway.ask_one(one("user", "a")).code == RlsVerdict::over_limit);
     Asked dear = one("user", "b");
     dear.descriptors[0].hits = 3;
     CHECK(gateway.ask_one(dear).remaining == 0);
@@ -131,8 +131,8 @@ TEST_SUITE("rls.semantics") {
     CHECK(gateway.ask_one(one("user", "d")).remaining == 2);
     Asked absurd = one("user", "e");
     absurd.descriptors[0].hits = ~std::uint64_t{0};
-    CHECK(gateway.ask_one(absurd).code == Verdict::over_limit);
-    CHECK(gateway.ask_one(one("user", "e")).code == Verdict::over_limit);  // it is counted
+    CHECK(gateway.ask_one(absurd).code == RlsVerdict::over_limit);
+    CHECK(gateway.ask_one(one("user", "e")).code == RlsVerdict::over_limit);  // it is counted
   }
 
   TEST_CASE("a limit that the request brings replaces the rules', with a counter of its own") {
@@ -140,10 +140,10 @@ TEST_SUITE("rls.semantics") {
     Asked brought = one("user", "a");
     brought.descriptors[0].limit = AskedLimit{.requests_per_unit = 5, .unit = 3};
     const ToldStatus told = gateway.ask_one(brought);
-    CHECK(told == ToldStatus{Verdict::ok, true, 5, 3, "", 4, told.reset_s});
+    CHECK(told == ToldStatus{RlsVerdict::ok, true, 5, 3, "", 4, told.reset_s});
     CHECK(gateway.ask_one(one("user", "a")).remaining == 2);
     brought.descriptors[0].limit = AskedLimit{.requests_per_unit = 0, .unit = 1};
-    CHECK(gateway.ask_one(brought).code == Verdict::over_limit);
+    CHECK(gateway.ask_one(brought).code == RlsVerdict::over_limit);
     for (const std::uint32_t unit : {0U, 8U}) {
       brought.descriptors[0].limit = AskedLimit{.requests_per_unit = 5, .unit = unit};
       CHECK(gateway.ask(brought).error.starts_with("descriptors[0].limit.unit: expected SECOND (1), "));
@@ -154,9 +154,9 @@ TEST_SUITE("rls.semantics") {
     Gateway gateway(rules());
     Asked asked = one("user", "a");
     asked.domain = "elsewhere";
-    CHECK(gateway.ask_one(asked) == ToldStatus{Verdict::ok});
+    CHECK(gateway.ask_one(asked) == ToldStatus{RlsVerdict::ok});
     asked.descriptors[0].limit = AskedLimit{.requests_per_unit = 0, .unit = 1};
-    CHECK(gateway.ask_one(asked) == ToldStatus{Verdict::ok});
+    CHECK(gateway.ask_one(asked) == ToldStatus{RlsVerdict::ok});
   }
 
   TEST_CASE("without a domain or descriptors there is no answer, but the request's error") {
@@ -173,7 +173,7 @@ TEST_SUITE("rls.semantics") {
     Gateway gateway(rules());
     gateway.set_override({runtime_limits("user", {{"user", "a"}}, {{7, 60}}), live_learning("odd", true)});
     CHECK(gateway.ask_one(one("user", "a")).requests_per_unit == 7);
-    for (int i = 0; i < 5; ++i) CHECK(gateway.ask_one(one("odd", "a")).code == Verdict::ok);
+    for (int i = 0; i < 5; ++i) CHECK(gateway.ask_one(one("odd", "a")).code == RlsVerdict::ok);
   }
 
   TEST_CASE("what two descriptors lead to is told for both") {

@@ -279,7 +279,7 @@ TEST_SUITE("engine.flood") {
     };
     std::size_t waiting = 0;
     while (waits("keys", std::to_string(waiting))) ++waiting;
-    CHECK(waiting == WaitingRoom::requests_max);
+    CHECK(waiting == WaitingBounds::requests_max);
     CHECK(waits("login", "alice"));
   }
 

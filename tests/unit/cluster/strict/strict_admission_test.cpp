@@ -39,7 +39,7 @@ TEST_SUITE("strict.strict_admission") {
     const std::string caller(8000, 'a');
     for (int i = 0; i < 5000; ++i) net.offer(caller);
     CHECK(net.counts().waiting > 4000);
-    CHECK(net.counts().waiting <= WaitingRoom::bytes_max / caller.size());
+    CHECK(net.counts().waiting <= WaitingBounds::bytes_max / caller.size());
   }
 
   TEST_CASE("rules take turns for the places in a claim") {
@@ -87,9 +87,9 @@ TEST_SUITE("strict.strict_admission") {
 
   TEST_CASE("the refills of one turn are bounded") {
     StrictNet net(strict_sliding(1000), {.egress_bytes_per_s = 1U << 30U});
-    net.count_callers(StrictAdmission::waiting_max + 100, 1);
+    net.count_callers(Refills::planned_max + 100, 1);
     net.run(2ms);
-    CHECK(net.counts().allowances == StrictAdmission::waiting_max);
+    CHECK(net.counts().allowances == Refills::planned_max);
   }
 
   TEST_CASE("hits that were far from the old limit are sent when the limit changes") {

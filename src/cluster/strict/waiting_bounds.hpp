@@ -9,7 +9,7 @@
 
 namespace starling {
 
-class WaitingRoom {
+class WaitingBounds {
  public:
   static constexpr std::size_t requests_max = 20'000;
   static constexpr std::size_t bytes_max = std::size_t{32} << 20U;
