@@ -17,6 +17,7 @@
 /// - `HeartbeatExchange` sends heartbeats, and passes received ones to the parts that they concern.
 /// - `RuntimeOverrides` keeps and exchanges what operators change.
 /// - `StrictAdmission` asks the peers before a request passes a strict limit.
+/// - `Expiry` removes what has ended.
 /// - `TopBoard` finds the callers with the most hits.
 /// - `Roster` has all callers of calendar limits, and a `LogExchange` shares it.
 /// - `SecretCallers` finds callers by their fingerprints, with the clues that another `LogExchange` shares.
@@ -45,6 +46,9 @@
 #include "engine/disturbances.hpp"
 #include "engine/engine_admin.hpp"
 #include "engine/engine_saver.hpp"
+#include "engine/engine_tallies.hpp"
+#include "engine/expiry.hpp"
+#include "engine/full_table_notice.hpp"
 #include "engine/heartbeat_exchange.hpp"
 #include "engine/lifecycle.hpp"
 #include "engine/live_origins.hpp"
@@ -223,14 +227,27 @@ class Engine {
   RulesExchange& rules_exchange() { return rules_exchange_; }
 
  private:
+  CountedDecision decide_and_count(const Request& request, AppliedLimits& applied, const ClusterState& around,
+                                   BeginsCall begins);
+  void note_running(Instant now);
+  void prefetch(const AppliedLimits& applied);
+
   Result<void> dispatch(const Endpoint& from, wire::Kind kind, std::size_t bytes_count, Instant now,
                         WallTime wall, Effects& effects);
-  void on_rules();
+  void settle_reports(Instant now, WallTime wall);
+
+  void send_heartbeats(Instant now, WallTime wall, Effects& effects);
+  void decide_waiting(Instant now, WallTime wall, Effects& effects);
+  void exchange_records(Instant now, Effects& effects);
+  void catch_up_with_time(Instant now, WallTime wall);
   void update_state(Instant now, WallTime wall, Effects& effects);
+
+  void set_wall(WallTime wall) {
+    store_.set_wall(wall);
+    wall_ = wall;
+  }
+  void on_rules();
   void note_keys(const wire::KeyRing& keys);
-  CountedDecision conclude(const Request& request, AppliedLimits& applied, const ClusterState& around,
-                           BeginsCall begins);
-  void settle(Instant now, WallTime wall);
 
   EngineOptions options_;
   KeyedHash hash_;
@@ -260,16 +277,15 @@ class Engine {
   Disturbances disturbances_{membership_, counters_, limiter_.doubt()};
   LiveOrigins live_origins_;
   TableUpkeep upkeep_;
+  Expiry expiry_;
   HeartbeatExchange heartbeats_;
   WallTime wall_{};  // of the last input
   EngineAdmin admin_;
   EngineSaver saver_;
-  EngineCounts counts_;  // only what the engine itself counts; `counts()` adds the rest
-  Instant next_expiry_check_{};
+  EngineTallies tallies_;
+  FullTableNotice full_table_{tallies_, counters_};
+  KeysView keys_;
   Instant ticked_at_{};
-  Instant table_full_noticed_{};
-  std::uint64_t counters_refused_reported_ = 0;
-  bool table_full_ = false;
   bool has_unannounced_rules_ = false;
 };
 

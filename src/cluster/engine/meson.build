@@ -6,6 +6,7 @@ engine_lib = static_library('starling_engine', overrides_sources, callers_source
   'engine.cpp',
   'engine_admin.cpp',
   'engine_saver.cpp',
+  'expiry.cpp',
   'heartbeat_exchange.cpp',
   'lifecycle.cpp',
   'live_origins.cpp',
