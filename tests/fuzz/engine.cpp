@@ -60,6 +60,10 @@ rules:
     limits: [{requests: 10, per: 10s}]
     algorithm: sliding_window
     when_isolated: deny
+  - name: rolling
+    match: {path: "*"}
+    limits: [{requests: 8, per: 2s}]
+    algorithm: rolling_window
 )",
     R"(
 rules:

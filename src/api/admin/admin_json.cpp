@@ -70,6 +70,16 @@ Json unmatched_document(const UnmatchedTotals& totals) {
   return document;
 }
 
+/// Null on a node without rolling windows.
+Json slices_document(const EngineCounts& counts) {
+  if (!counts.memory.has_slices) return nullptr;
+  return {{"used", counts.table.slices},
+          {"max", counts.table.counters_max},
+          {"fill_percent", static_cast<int>(100 * counts.table.slices_fill)},
+          {"fullest_rule", counts.slices_rule},
+          {"refused", counts.table.slices_refused}};
+}
+
 Json overrides_document(const OverrideCounts& overrides) {
   return {{"used", overrides.used},
           {"max", overrides.max},
@@ -266,6 +276,7 @@ Json status_document(const NodeStatus& status, const std::vector<FrontEndStatus>
                           {"full_bytes", status.counts.memory.full_table_bytes(table.counters_max)},
                           {"marks", table.marks},
                           {"marks_max", table.marks_max}};
+  document["slices"] = slices_document(status.counts);
   const SavedCounts& saved = status.saved;
   document["saved"] = saved.directory.empty()
                           ? Json(nullptr)

@@ -70,7 +70,8 @@ std::string SuggestionText::candidates() const {
          fmt::format("{} ({})", text_of(each, "callers"), percent(number_of(each, "callers"), "callers")),
          fmt::format("{} {} ({})", amount(each, "denied"), name(unit_),
                      percent(number_of(each, "denied"), "total"))});
-  return render_table({"LIMIT", "CALLERS DENIED", "DENIED"}, rows, paint_);
+  const std::string bound = flag_of(document_, "rolling") ? " AT LEAST" : "";
+  return render_table({"LIMIT", "CALLERS DENIED" + bound, "DENIED" + bound}, rows, paint_);
 }
 
 std::string SuggestionText::largest() const {
@@ -95,7 +96,11 @@ std::string SuggestionText::caveats() const {
     out += fmt::format(
         "Callers whose own limit this node does not know have reached that of the rule {} time(s).\n",
         text_of(limit_, "limit_unknown"));
-  if (flag_of(document_, "sliding"))
+  if (flag_of(document_, "rolling"))
+    out +=
+        "These figures are of fixed windows, and the rule's rolling window denies more. A span across two "
+        "windows can hold\ntwice as much, so a limit that denies nobody may have to be twice as high.\n";
+  else if (flag_of(document_, "sliding"))
     out += "These figures are of fixed windows. The rule's sliding window denies somewhat more.\n";
   if (flag_of(limit_, "incomplete"))
     out +=

@@ -32,6 +32,7 @@ class OpenCalls {
   struct Place {
     Account account;
     Hits hits = 0;
+    WallTime counted_at;  ///< a rolling window takes their refund out of this slice
     Instant until;
     bool is_overflow = false;  ///< they are in `OverflowCounts`, where no other node can give them back
     bool is_brief = false;     ///< as in `OpenPlace`

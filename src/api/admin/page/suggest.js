@@ -31,14 +31,15 @@ function candidatesOf({ candidates, limit }, unit) {
     el("tbody", {}, ...candidates.map((each) => cells("td", [(each.limit === limit ? "now: " : "") + amount(each.limit, unit), whole(each.callers), usedAmount(each.denied, unit)]))));
 }
 
-function suggestionOf(found, { unit, sliding }) {
+function suggestionOf(found, { unit, sliding, rolling }) {
   const title = el("h3", {}, `${amount(found.limit, unit)} ${unit} per ${found.per}`);
   if (found.samples === 0) return el("div", {}, title, el("p", { class: "empty" }, `No window with a caller has ended yet. The next figures come in ${duration(found.next_in_s * 1000)}.`));
   const notes = [`${counted(found.callers, "caller")} in ${duration(found.watched_s * 1000)}. The bars count a caller once for each window.`];
   if (found.cut_off > 0) notes.push(`An enforced limit cut the figures off ${counted(found.cut_off, "time")}, so callers may want more.`);
   if (found.limit_unknown > 0) notes.push(`Callers whose own limit this node does not know reached that of the rule ${counted(found.limit_unknown, "time")}.`);
   if (found.incomplete) notes.push("Some counters were gone before they were read, so callers are missing.");
-  if (sliding) notes.push("A sliding window may deny more than these fixed ones.");
+  if (rolling) notes.push("A rolling window denies more than these fixed ones. A limit that denies nobody may have to be twice as high.");
+  else if (sliding) notes.push("A sliding window may deny more than these fixed ones.");
   const figures = el("dl", { class: "quantiles" });
   putPairs(figures, [["Median", found.median], ["p99", found.p99], ["p99.9", found.p999], ["Most", found.most]].map(([name, used]) => [name, usedAmount(used, unit)]));
   const largest = found.largest.slice(0, largestShownMax).map((each) => el("tr", {}, el("td", {}, named(callerText(each), 80)), el("td", { class: "number" }, usedAmount(each.used, unit))));
