@@ -64,6 +64,11 @@ rules:
     match: {path: "*"}
     limits: [{requests: 8, per: 2s}]
     algorithm: rolling_window
+  - name: pool
+    match: {path: "*"}
+    at_once: 2
+    lease: 3s
+    queue: 2s
 )",
     R"(
 rules:
@@ -197,7 +202,7 @@ class Program {
 
   static void take_decided(Side& side) {
     while (const auto late = side.engine->take_decided()) {
-      ++side.decided_count;
+      if (late->decision().ticket == 0) ++side.decided_count;
       check_decision(late->decision(), late->rules());
     }
   }
@@ -381,6 +386,14 @@ class Program {
     world_.hand_over(side, from, input_.flag() ? Port::sync : Port::heartbeat, bytes);
   }
 
+  /// None, a new one, a recent one, or any number.
+  std::uint64_t draw_ticket(const Side& side) {
+    const std::uint8_t how = input_.byte();
+    if (how < 64) return 0;
+    if (how < 128) return new_ticket;
+    return how < 240 ? ms_since_epoch(side.wall()) - 20 * std::uint64_t{how - 128U} : input_.number();
+  }
+
   void decide(Side& side, MayWait may_wait) {
     const std::uint8_t how = input_.byte();
     std::string own;
@@ -393,11 +406,13 @@ class Program {
     const std::array both{descriptor, Descriptor{.entries = entries, .limit = {}, .hits = {}}};
     const Request request{.domain = "",
                           .descriptors = std::span(both).first(1 + (how >> 5U & 1U)),
-                          .hits = (how & 128U) != 0 ? input_.number() : 1};
+                          .hits = (how & 128U) != 0 ? input_.number() : 1,
+                          .delay_ms_max = may_wait == MayWait::yes ? 30'000U : 0U,
+                          .ticket = may_wait == MayWait::yes ? draw_ticket(side) : 0};
     const CountedDecision decision =
         side.engine->decide(request, world_.now, side.wall(), BeginsCall::yes, may_wait);
     if (decision.waiting == 0) {
-      ++side.decided_count;
+      if (decision.ticket == 0) ++side.decided_count;
       check_decision(decision, side.engine->rules());
     } else if ((how & 2U) != 0 && input_.flag()) {
       REQUIRE_THAT(side.engine->withdraw(decision.waiting));

@@ -218,6 +218,12 @@ Json peers_document(const NodeStatus& status) {
           {"peers", std::move(peers)}};
 }
 
+Json queues_document(const NodeStatus& status) {
+  const QueueCounts& queues = status.counts.queues;
+  if (queues.pauses_ms == 0) return nullptr;
+  return {{"waiting", status.queued_count}, {"requests", queues.requests}, {"waited_ms", queues.pauses_ms}};
+}
+
 Json status_document(const NodeStatus& status, const std::vector<FrontEndStatus>& front_ends) {
   Json settings = Json::array();
   for (const SettingView& setting : status.settings)
@@ -297,6 +303,7 @@ Json status_document(const NodeStatus& status, const std::vector<FrontEndStatus>
                            {"per_s", status.figures.decisions_per_s},
                            {"denied_per_s", status.figures.denied_per_s},
                            {"unmatched", unmatched_document(status.unmatched_totals)}};
+  document["queues"] = queues_document(status);
   document["overrides"] = overrides_document(status.counts.overrides);
   document["tls"] = tls_document(status);
   document["xds"] = xds_document(status.xds);

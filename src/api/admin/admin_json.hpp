@@ -27,6 +27,8 @@ Json digest_or_null(std::uint64_t digest);
 Json peers_document(const NodeStatus& status);
 /// Everything in `/v1/status` except the rules, which `short_rules.hpp` adds.
 Json status_document(const NodeStatus& status, const std::vector<FrontEndStatus>& front_ends);
+/// Null until a request has waited in a `queue`.
+Json queues_document(const NodeStatus& status);
 /// The advice for the operator: a code, `to_do` or `note`, and a text for each.
 Json advice_document(const std::vector<Advice>& advices);
 Json counters_document(const NodeStatus& status, const std::vector<CounterView>& counters);

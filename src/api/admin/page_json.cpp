@@ -7,6 +7,7 @@
 #include <numeric>
 #include <starling/version.hpp>
 
+#include "admin/admin_json.hpp"
 #include "admin/counters_api.hpp"
 #include "admin/nodes_json.hpp"
 #include "admin/top_json.hpp"
@@ -123,6 +124,7 @@ Json page_document(const PageView& view, std::string_view page) {
       {"used", counts.counters_used}, {"max", counts.counters_max}, {"fill", counts.table.fill}};
   document["overrides"] = {
       {"used", counts.overrides.used}, {"max", counts.overrides.max}, {"blocks", counts.overrides.blocks()}};
+  document["queues"] = queues_document(status);
   document["reloads"] = status.reloads.ok;
   document["history"] = Json::array();
   for (const RatePoint& point : view.history)

@@ -50,7 +50,8 @@ class CheckApi final : public http::Handler {
   const DecisionWriter& writer() const { return writer_; }
 
  private:
-  void check(const http::RequestView& request, const Asker& asker, http::Response& response);
+  /// Returns false if the request has to wait in a queue, and to ask again.
+  bool check(const http::RequestView& request, const Asker& asker, http::Response& response);
   NodeAnswer decide(const http::CheckQuery& query, const Asker& asker);
   /// Sets `waiting` as `CheckService::decide_or_wait` does.
   Decision ask_node(const Request& request, const Asker& asker, std::uint64_t& waiting);

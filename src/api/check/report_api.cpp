@@ -16,7 +16,10 @@ constexpr std::string_view report_failed_text = "the report could not be counted
 }  // namespace
 
 void ReportApi::on_request(const http::RequestView& request, http::Response& response) {
-  writer_.answers().add_status_of(response, [&] { route(request, response); });
+  writer_.answers().add_status_of(response, [&] {
+    route(request, response);
+    return true;
+  });
 }
 
 void ReportApi::route(const http::RequestView& request, http::Response& response) {

@@ -20,9 +20,10 @@ class StatusCounts {
       ++counts_[static_cast<std::size_t>(status - status_min)];
   }
   /// Calls `write`, which fills `response`, and counts its status. A deferred response has no status yet.
+  /// `write` returns false if the response only tells the gateway to ask again.
   void add_status_of(const http::Response& response, const auto& write) {
     try {
-      write();
+      if (!write()) return;
     } catch (...) {
       add(500);  // the server responds with 500 to an exception
       throw;

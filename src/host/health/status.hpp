@@ -153,6 +153,7 @@ struct NodeStatus {
   bool is_waking = false;                      ///< it has just stood still for seconds
   bool only_learns = false;                    ///< all rules with limits are in learning mode
   wire::NodeFigures figures;                   ///< rates are those of the last second
+  std::uint64_t queued_count = 0;  ///< about how many requests have waited in queues in that second
   std::optional<SampledRequest> last_request;  ///< of a gateway
 
   const Incidents::View& operator[](Incident incident) const {

@@ -35,6 +35,7 @@ function putFacts(page, status) {
     ["Decisions", `${whole(decisions.allowed)} allowed, ${whole(decisions.denied)} denied`],
     ["Overrides", `${whole(page.overrides.used - page.overrides.blocks)} of ${whole(page.overrides.max)}${page.overrides.blocks > 0 ? `, and ${counted(page.overrides.blocks, "block")}` : ""}`],
   ];
+  if (page.queues) pairs.push(["Waiting in queues", `about ${whole(page.queues.waiting)} now, ${whole(page.queues.requests)} since the start`]);
   for (const frontEnd of page.front_ends) pairs.push([`Front end ${frontEnd.name}`, frontEndText(frontEnd)]);
   for (const [words, count] of [["Limits not enforced, counter table full", decisions.uncounted], ["Too many limits, only some checked", decisions.truncated], ["Failed decisions", decisions.failed], ["Requests without a matching rule", decisions.unmatched], ["UDP socket errors", datagrams.socket_errors]])
     if (count > 0) pairs.push([words, whole(count)]);

@@ -18,6 +18,15 @@ std::string skew_text(std::int64_t skew_ms) {
   return fmt::format("{} {}", time_text(std::abs(skew_ms)), skew_ms < 0 ? "behind" : "ahead of");
 }
 
+std::string tolerance_text(const NodeStatus& status) {
+  const double span_s = static_cast<double>(status.counts.span_ms_smallest) / 1000;
+  const bool is_for_queue =
+      status.counts.span_ms_smallest == queue_span_ms && status.rules != nullptr &&
+      std::ranges::any_of(status.rules->rules, [](const Rule& rule) { return rule.queue_s > 0; });
+  return is_for_queue ? fmt::format("the {} s that the order of a `queue` allows", span_s / 10)
+                      : fmt::format("a tenth of the smallest window ({} s)", span_s);
+}
+
 void advise_on_clocks(const NodeStatus& status, AlivePeers peers, AdviceList& out) {
   const auto span_ms = static_cast<std::int64_t>(status.counts.span_ms_smallest);
   SomeOf skewed;
@@ -34,12 +43,11 @@ void advise_on_clocks(const NodeStatus& status, AlivePeers peers, AdviceList& ou
   std::sort(most.begin(), most.end());
   const std::size_t nodes_count = peers.size() + 1;
   const bool is_odd = 2 * most.size() > nodes_count;
-  out.add("clock_skew",
-          "{}, more than a tenth of the smallest window ({} s). Check time synchronisation (NTP) {}.",
+  out.add("clock_skew", "{}, more than {}. Check time synchronisation (NTP) {}.",
           is_odd ? fmt::format("This node's clock is {} {}", skew_text(-most[most.size() / 2]),
                                of_the_others(most.size(), peers.size()))
                  : "The clock " + skewed.text(),
-          static_cast<double>(span_ms) / 1000,
+          tolerance_text(status),
           is_odd                             ? "on this machine"
           : 2 * skewed.count() < nodes_count ? "there"
                                              : "there and here");

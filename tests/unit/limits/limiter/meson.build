@@ -15,6 +15,7 @@ unit_sources = files(
   'limiter_several_test.cpp',
   'limiter_test.cpp',
   'lists_and_case_test.cpp',
+  'queue_test.cpp',
   'reported_costs_test.cpp',
   'rule_tallies_test.cpp',
   'spinnaker_semantics_test.cpp',

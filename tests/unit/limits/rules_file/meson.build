@@ -9,6 +9,7 @@ unit_sources = files(
   'config_file_text_test.cpp',
   'network_reader_test.cpp',
   'pattern_advice_test.cpp',
+  'queue_check_test.cpp',
   'prices_reader_test.cpp',
   'replacement_check_test.cpp',
   'sent_reader_test.cpp',
