@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <memory>
 #include <string>
 #include <utility>
 #include <vector>
@@ -10,6 +11,7 @@
 #include "admin/admin_json.hpp"
 #include "admin/caller_json.hpp"
 #include "admin/json_body.hpp"
+#include "admin/sliced_answer.hpp"
 #include "base/shown_text.hpp"
 #include "rules/matching.hpp"
 
@@ -28,31 +30,53 @@ const Rule* banning_rule(const RuleSet& set, std::string_view name) {
   return rule == set.rules.end() || rule->ban_s.empty() ? nullptr : &*rule;
 }
 
-BanAnswer list_bans(AdminService& service, std::string_view raw, http::QueryScratch& scratch) {
+class BansAnswer final : public SlicedList {
+ public:
+  explicit BansAnswer(TopView view)
+      : SlicedList("bans", view.rows.size(),
+                   {{"complete", view.complete},
+                    {"cut", view.rows.size() == top_rows_max},
+                    {"unnamed", view.unnamed},
+                    {"asking", view.asking}}),
+        rows_(std::move(view.rows)) {}
+
+ private:
+  Json take_row(std::size_t index) override {
+    const TopRow& row = rows_[index];
+    return {{"rule", row.rule},
+            {"principal", row.named ? Json(row.principal) : Json(nullptr)},
+            {"key", fmt::format("{:016x}", row.key.value)},
+            {"step", row.ban_step},
+            {"ends_in_s", row.used}};
+  }
+
+  std::vector<TopRow> rows_;
+};
+
+tl::expected<TopQuery, std::string> read_bans_query(const RuleSet& rules, std::string_view raw,
+                                                    http::QueryScratch& scratch) {
   const auto parameters = http::parse_query(raw, scratch);
-  if (!parameters) return ban_refusal(400, parameters.error());
+  if (!parameters) return tl::unexpected(std::string(parameters.error()));
+
   TopQuery query{.rule = {}, .by = TopQuery::By::ban};
   for (const Entry& each : *parameters) {
     if (each.key != "rule")
-      return ban_refusal(400, fmt::format("query: expected rule, found {}", in_quotes(each.key)));
-    if (banning_rule(*service.rules(), each.value) == nullptr)
-      return ban_refusal(
-          400, fmt::format("rule: expected the name of a rule with `ban`, found {}", in_quotes(each.value)));
+      return tl::unexpected(fmt::format("query: expected rule, found {}", in_quotes(each.key)));
+    if (banning_rule(rules, each.value) == nullptr)
+      return tl::unexpected(
+          fmt::format("rule: expected the name of a rule with `ban`, found {}", in_quotes(each.value)));
     query.rule = each.value;
   }
-  const TopView view = service.top(query);
-  Json bans = Json::array();
-  for (const TopRow& row : view.rows)
-    bans.push_back({{"rule", row.rule},
-                    {"principal", row.named ? Json(row.principal) : Json(nullptr)},
-                    {"key", fmt::format("{:016x}", row.key.value)},
-                    {"step", row.ban_step},
-                    {"ends_in_s", row.used}});
-  return Json{{"bans", std::move(bans)},
-              {"complete", view.complete},
-              {"cut", view.rows.size() == top_rows_max},
-              {"unnamed", view.unnamed},
-              {"asking", view.asking}};
+  return query;
+}
+
+void list_bans(AdminService& service, std::string_view raw, http::QueryScratch& scratch,
+               http::Response& response) {
+  const auto query = read_bans_query(*service.rules(), raw, scratch);
+  if (query)
+    respond_in_slices(service, std::make_shared<BansAnswer>(service.top(*query)), response);
+  else
+    response.set_message(400, query.error());
 }
 
 BanAnswer lift_all_bans(AdminService& service, std::uint32_t rule, const std::string& by,
@@ -142,7 +166,9 @@ void BansApi::on_request(const http::RequestView& request, http::Response& respo
     response.set_message(403, *refusal);
     return;
   }
-  const BanAnswer answer = reads ? list_bans(service_, request.query, scratch_) : lift_ban(service_, request);
+  if (reads) return list_bans(service_, request.query, scratch_, response);
+
+  const BanAnswer answer = lift_ban(service_, request);
   if (answer) return set_document(response, *answer);
   response.set_message(answer.error().first, answer.error().second);
 }

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <memory>
 #include <utility>
 
 #include "admin/admin_json.hpp"
@@ -14,6 +15,7 @@
 #include "admin/override_doubts.hpp"
 #include "admin/override_json.hpp"
 #include "admin/override_warnings.hpp"
+#include "admin/sliced_answer.hpp"
 #include "base/shown_text.hpp"
 
 namespace starling::admin {
@@ -74,6 +76,38 @@ const OverrideView* block_to_keep(const OverrideChange& change, const OverrideVi
   return nullptr;
 }
 
+/// One page of overrides. It keeps the rules by which their reach is described, so a reload does not change
+/// it.
+class OverridesAnswer final : public SlicedList {
+ public:
+  OverridesAnswer(const AdminService& service, std::vector<OverrideView> views, Json rest)
+      : SlicedList("overrides", views.size(), std::move(rest)),
+        rules_(service.rules()),
+        views_(std::move(views)),
+        related_(related_to(views_, service)),
+        reach_(*rules_, related_, service.gets_client_ip()) {}
+
+ private:
+  static std::vector<OverrideView> related_to(const std::vector<OverrideView>& views,
+                                              const AdminService& service) {
+    std::vector<OverrideView> related;
+    for (const OverrideView& view : views)
+      for (OverrideView& other : service.overrides_related_to(view.what)) related.push_back(std::move(other));
+    return related;
+  }
+
+  Json take_row(std::size_t index) override {
+    // Each override is freed in its own slice, because freeing a whole page at once takes long too.
+    const OverrideView view = std::move(views_[index]);
+    return override_entry_document(view, reach_);
+  }
+
+  std::shared_ptr<const RuleSet> rules_;
+  std::vector<OverrideView> views_;
+  std::vector<OverrideView> related_;
+  OverrideReach reach_;
+};
+
 }  // namespace
 
 std::size_t OverridesApi::body_bytes_max(const http::RequestView& request) const {
@@ -119,21 +153,15 @@ void OverridesApi::list(const http::RequestView& request, http::Response& respon
     response.set_message(400, asked.error());
     return;
   }
-  const std::optional<OverridePage> page = service_.overrides(*asked);
+  std::optional<OverridePage> page = service_.overrides(*asked);
   if (!page) {
     response.set_message(400,
                          "after: expected the `next` of a recent page, found another value; list the "
                          "overrides again from the first page");
     return;
   }
-  std::vector<OverrideView> related;
-  for (const OverrideView& view : page->overrides)
-    for (OverrideView& other : service_.overrides_related_to(view.what)) related.push_back(std::move(other));
-  const auto rules = service_.rules();
-  const OverrideReach reach(*rules, related, service_.gets_client_ip());
-  Json listed = Json::array();
-  for (const OverrideView& view : page->overrides) listed.push_back(override_entry_document(view, reach));
-  Json document = {{"overrides", std::move(listed)}};
+
+  Json document = Json::object();
   if (constexpr auto blocking = RuntimeOverride::Kind::blocking;
       !asked->caller.empty() && asked->kind.value_or(blocking) == blocking) {
     const auto exact = std::ranges::find_if(
@@ -145,7 +173,10 @@ void OverridesApi::list(const http::RequestView& request, http::Response& respon
   }
   if (page->more > 0) document["more"] = page->more;
   if (page->next != 0) document["next"] = fmt::format("{:016x}", page->next);
-  set_document(response, document);
+
+  respond_in_slices(
+      service_, std::make_shared<OverridesAnswer>(service_, std::move(page->overrides), std::move(document)),
+      response);
 }
 
 void OverridesApi::set(const http::RequestView& request, http::Response& response) {

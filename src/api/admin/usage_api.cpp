@@ -12,6 +12,7 @@
 #include <utility>
 
 #include "admin/admin_json.hpp"
+#include "admin/sliced_answer.hpp"
 #include "base/amount_text.hpp"
 #include "base/format.hpp"
 #include "base/json_text.hpp"
@@ -228,12 +229,11 @@ void refuse_usage(UsageRefusal refusal, const UsageQuery& query, http::Response&
 }
 
 /// Reads the rows of one page, writes them as text, and makes the response. It can stop after any row.
-class UsageAnswer final : public SlicedJob, public http::LateResponse {
+class UsageAnswer final : public SlicedAnswer {
  public:
   UsageAnswer(AdminService& service, UsageQuery query) : service_(service), query_(std::move(query)) {}
 
-  /// Returns true if the answer is in `response`, and false if the slice was over before.
-  bool answer(Slice& slice, http::Response& response) {
+  bool answer(Slice& slice, http::Response& response) override {
     if (!has_rows_) {
       auto page = service_.usage(query_, slice, std::move(page_));
       if (!page) {
@@ -257,15 +257,6 @@ class UsageAnswer final : public SlicedJob, public http::LateResponse {
     return true;
   }
 
-  bool work(Slice& slice) override {
-    http::Response response;
-    if (!answer(slice, response)) return false;
-    take_(response);
-    return true;
-  }
-
-  void deliver_to(std::function<void(http::Response&)> take) override { take_ = std::move(take); }
-
  private:
   static constexpr std::size_t usual_row_bytes = 340;
 
@@ -287,7 +278,6 @@ class UsageAnswer final : public SlicedJob, public http::LateResponse {
   std::size_t written_count_ = 0;
   std::string rows_text_;
   PeriodTexts period_texts_;
-  std::function<void(http::Response&)> take_;
 };
 
 }  // namespace
@@ -329,14 +319,7 @@ void answer_usage(AdminService& service, std::string_view raw, http::QueryScratc
     return;
   }
 
-  const auto job = std::make_shared<UsageAnswer>(service, *query);
-  Slice first = service.first_slice();
-  if (job->answer(first, response)) return;
-  if (service.run_in_slices(job)) return response.defer(job);
-
-  // Too many pages wait already. Each of them holds its rows, so this one is finished at once.
-  Slice rest = Slice::endless();
-  job->answer(rest, response);
+  respond_in_slices(service, std::make_shared<UsageAnswer>(service, *query), response);
 }
 
 }  // namespace starling::admin
