@@ -17,6 +17,8 @@ unit_sources = files(
   'lists_and_case_test.cpp',
   'queue_test.cpp',
   'reported_costs_test.cpp',
+  'rule_changes_test.cpp',
   'rule_tallies_test.cpp',
   'spinnaker_semantics_test.cpp',
 )
+unit_args = ['-DSTARLING_RULES_SCHEMA="@0@"'.format(meson.project_source_root() / 'protocol/rules.schema.json')]
