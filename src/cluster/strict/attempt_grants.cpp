@@ -42,7 +42,7 @@ bool AttemptGrants::is_about(const Needs& needs) const {
   });
 }
 
-void AttemptGrants::keep_only(const Wants& still_needed) {
+void AttemptGrants::lower_wants_to(const Wants& still_needed) {
   for (std::size_t i = 0; i < wants_.size(); ++i) {
     Want& want = wants_[i];
     const auto needed = still_needed.find(key_of_want(want));

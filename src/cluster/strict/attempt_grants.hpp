@@ -18,7 +18,7 @@ class AttemptGrants {
 
   /// Lowers the claim's wants to what its requests still need. What was granted for these requests, and was
   /// not enough, goes back into the claim. There, no later claim can take it.
-  void keep_only(const Wants& still_needed);
+  void lower_wants_to(const Wants& still_needed);
 
  private:
   std::vector<Want>& wants_;  // of the claim, sorted by `strict_key`
