@@ -224,14 +224,16 @@ void advise_on_effects(const NodeStatus& status, AdviceList& out) {
 std::string headline_of(const NodeStatus& status, const std::vector<Advice>& advice) {
   constexpr std::size_t rules_named_max = 3;
   std::multimap<std::uint64_t, std::string, std::greater<>> facts;  // by their denials
-  const auto state = [&](const CallerSample::Sums& sums, const std::string& who, bool is_spent = false) {
+  const auto state = [&](const CallerSample::Sums& sums, const std::string& who, std::string_view checks,
+                         bool is_spent = false) {
     if (is_spent || sums.denies_much() || (sums.denials > 0 && has_lost_service(status)))
-      facts.emplace(sums.denials, fmt::format(" {} {} % of checks.", who, 100 * sums.denials / sums.checks));
+      facts.emplace(sums.denials,
+                    fmt::format(" {} {} % of {}.", who, 100 * sums.denials / sums.checks, checks));
   };
   SomeOf off;
-  state(status.blocked, "Blocks deny");
+  state(status.blocked, "Blocks deny", "checks");
   for (const RuleEffect& each : status.effects) {
-    state(each.recent, fmt::format("Rule {} denies", shown(each.rule)), each.is_spent);
+    state(each.recent, fmt::format("Rule {} denies", shown(each.rule)), "its checks", each.is_spent);
     if (each.switched == RuleEffect::Switch::off || each.switched == RuleEffect::Switch::trial)
       off.add([&] { return shown(each.rule); });
   }
