@@ -145,23 +145,14 @@ class EditedLimiter {
     keys_ = edited;
     set_ = *set;
     world_.replace_rules(set_);
+    resolve_renamings();
     return key;
   }
 
   /// A new override replaces the one with its subject, or only removes it.
   void change_override() {
     const RuntimeOverride drawn = draw_runtime_override(random_);
-    const auto has_its_subject = [&](const auto& item) {
-      const RuntimeOverride& each = item.second;
-      return std::tie(each.kind, each.rule, each.principal, each.match) ==
-             std::tie(drawn.kind, drawn.rule, drawn.principal, drawn.match);
-    };
-    if (const auto same = std::ranges::find_if(overrides_, has_its_subject); same != overrides_.end()) {
-      world_.limiter.changes().remove_override(same->first);
-      overrides_.erase(same);
-      if (random_.chance(0.5)) return;
-    }
-    overrides_[world_.limiter.changes().add_override(drawn)] = drawn;
+    if (remove_with_subject_of(drawn) == 0 || random_.chance(0.5)) add(drawn);
   }
 
   void compare_with_fresh_limiter() {
@@ -179,6 +170,36 @@ class EditedLimiter {
   }
 
  private:
+  void add(const RuntimeOverride& what) { overrides_[world_.limiter.changes().add_override(what)] = what; }
+
+  /// A renamed rule has two names, and either may be in an override.
+  bool have_one_subject(const RuntimeOverride& one, const RuntimeOverride& other) const {
+    const auto has_both = [&](const Rule& rule) {
+      return rule.is_named(one.rule) && rule.is_named(other.rule);
+    };
+    return std::tie(one.kind, one.principal, one.match) ==
+               std::tie(other.kind, other.principal, other.match) &&
+           (one.rule == other.rule || std::ranges::any_of(set_.rules, has_both));
+  }
+
+  std::size_t remove_with_subject_of(const RuntimeOverride& what) {
+    return std::erase_if(overrides_, [&](const auto& item) {
+      if (!have_one_subject(item.second, what)) return false;
+      world_.limiter.changes().remove_override(item.first);
+      return true;
+    });
+  }
+
+  /// As the engine does after a reload, this keeps one of two overrides that now have the same subject.
+  void resolve_renamings() {
+    for (const auto& item : std::map(overrides_)) {
+      const auto is_rival = [&](const auto& other) { return have_one_subject(other.second, item.second); };
+      if (std::ranges::count_if(overrides_, is_rival) < 2) continue;
+      remove_with_subject_of(item.second);
+      add(item.second);
+    }
+  }
+
   static std::tuple<bool, bool, bool, std::vector<Limit>> index_of(LimiterWorld& world, std::uint32_t rule) {
     const RuleIndex& index = world.limiter.index();
     const OverrideSummary none;
