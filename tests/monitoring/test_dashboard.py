@@ -241,6 +241,14 @@ class Figures(unittest.TestCase):
             self.assert_shows("Alerts", {alert: "1+0x40"}, number, '{alertname="StarlingX"}')
             self.assertEqual(displayed(panel_named("Alerts"), number), (severity, color))
 
+    def test_a_queue_shows_its_waiters_and_their_mean_wait(self):
+        # Two requests a second wait 3 s each, so six wait at any time.
+        seconds, requests = (f'starling_queue_{name}_total{{domain="d", rule="gpu"}}' for name in ("wait_seconds", "requests"))
+        busy, idle = {seconds: "0+90x40", requests: "0+30x40"}, {seconds: "90+0x40", requests: "30+0x40"}
+        self.assert_shows("Waiting in queues", busy, 6, '{domain="d", rule="gpu"}')
+        self.assert_shows("Wait in queues", busy, 3, '{domain="d", rule="gpu"}')
+        self.assert_shows("Wait in queues", idle, None)
+
     def test_what_is_switched_off_has_no_line(self):
         for title, metric, off, on in (("TLS: certificate", "starling_tls_certificate_expiry_timestamp_seconds{}", 0, 607),
                                        ("Counts on disk", "starling_saved_counts_age_seconds{}", -1, 7)):

@@ -384,6 +384,21 @@ groups:
             The node drops {{ printf "%.1f" $value }} counters/s that its peers send, so callers can exceed their limits. Next: Set
             the same `STARLING_MAX_COUNTERS` on all nodes, and raise it.
           runbook: k8s/runbook.md#starlingcountersrefused
+      - alert: StarlingSlicesAlmostFull
+        # The room empties by half whenever a window ends, so the peaks count. Scrapes can miss every peak, but no refusal.
+        expr: >-
+          max_over_time(starling_slices_fill_ratio{job=~"starling.*"}[15m]) > 0.85
+          or increase(starling_slices_refused_total{job=~"starling.*"}[15m]) > 0
+        for: 20m
+        labels: {severity: warning}
+        annotations:
+          summary: Starling node {{ $labels.pod }} ({{ $labels.instance }}) is running out of room for the slices of rolling windows
+          description: >-
+            The room was more than 85% full, or has refused slices. A hit without a slice counts for up to twice `per`, so callers can
+            be denied below their limit. Next: `{{ with $labels.namespace }}kubectl -n {{ . }} exec {{ $labels.pod }} -c starling --
+            {{ end }}starling status` names the rule that takes the most. If its callers are real, raise `STARLING_MAX_COUNTERS` and
+            the memory limit on all nodes (docs/sizing.md). If they are invented, limit them by their address too.
+          runbook: k8s/runbook.md#starlingslicesalmostfull
       - alert: StarlingDecisionsTruncated
         expr: rate(starling_truncated_decisions_total{job=~"starling.*"}[10m]) > 0
         for: 5m

@@ -70,6 +70,8 @@ SHARES = [("text", None), ("orange", 0.2), ("red", 0.5)]  # no denials may also 
 READY = "(sum(starling_ready{}) or vector(0))"
 REQUESTS = total("starling_verdicts_total{}")
 RULE_LEGEND = "{{domain}} {{rule}}"
+QUEUE_SECONDS = by_rule('starling_queue_wait_seconds_total{rule=~"$rule"}')
+QUEUE_REQUESTS = by_rule('starling_queue_requests_total{rule=~"$rule"}')
 ENFORCEMENT = [
     ("no node ready", "red", f"{READY} == 0"),
     ("learning on", "orange", 'max(starling_advice{code="only_learning"}) or min(starling_rule_learning{}) == 1'),
@@ -197,6 +199,11 @@ ROWS = [
               ("sum by (result) (rate(starling_costs_total{}[rate]))", "{{result}}"),
               ("sum(rate(starling_estimated_costs_total{}[rate]))", "estimated"),
               ("sum(rate(starling_unpriced_costs_total{}[rate]))", "unpriced")),
+        graph("Waiting in queues", "About how many requests wait for a free slot under each rule with `queue`, at all gateways together.",
+              "short", (QUEUE_SECONDS, RULE_LEGEND), empty="none has waited"),
+        graph("Wait in queues", "Mean wait of the requests that found no free slot. If it nears the rule's `queue`, requests are denied: "
+              "add slots, or send less.", "s",
+              (f"{QUEUE_SECONDS} / ({QUEUE_REQUESTS} > 0)", RULE_LEGEND), empty="none has waited"),
         graph("Strict limits", "Requests under `admission: strict`: all, those that waited for the peers, and those that were decided "
               "without a proof.", "reqps",
               ("sum(rate(starling_strict_decisions_total{}[rate]))", "decided"),
@@ -304,6 +311,12 @@ ROWS = [
               ("max(starling_counters_numbers{})", "numbers")),
         graph("Memory of a full table", "An estimate for each node. It grows with --max-counters, and with the nodes that count for "
               "one caller.", "bytes", ("max(starling_counters_full_bytes{})", "memory")),
+        graph("Room of slices used", "Slices hold the times of hits under rolling windows. Their room is as large as --max-counters. "
+              "The line falls whenever a window ends, so read its peaks.", "percentunit",
+              (f"max {NODE} (starling_slices_fill_ratio{{}})", NODE_LEGEND)),
+        graph("Slices held and refused", "None should be refused. A hit without a slice counts for up to twice its window, so callers "
+              "can be denied below their limit.", "short",
+              ("max(starling_slices{})", "held"), ("sum(increase(starling_slices_refused_total{}[rate]))", "refused")),
         graph("Marks of ended calls", "They keep a lease from counting twice. None should be evicted.", "short",
               ("max(starling_call_marks{})", "marks"), ("sum(increase(starling_call_marks_evicted_total{}[rate]))", "evicted")),
     ]),

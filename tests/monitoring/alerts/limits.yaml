@@ -91,6 +91,38 @@ tests:
     promql_expr_test:
       - {expr: *firing, eval_time: 9m, exp_samples: []}
       - {expr: *firing, eval_time: 18m, exp_samples: []}
+  - name: StarlingSlicesAlmostFull fires before a refusal, although the room empties with each window
+    interval: 1m
+    input_series:
+      - {series: 'up{job="starling", namespace="gw", pod="a", instance="a:9090"}', values: '1+0x120'}
+      - {series: 'starling_ready{job="starling", namespace="gw", pod="a", instance="a:9090"}', values: '1+0x120'}
+      - {series: 'starling_slices_fill_ratio{job="starling", namespace="gw", pod="a", instance="a:9090"}', values: '0.9 0.45+0.05x9 0.45+0.05x9 0.45+0.05x9'}
+      - {series: 'starling_slices_refused_total{job="starling", namespace="gw", pod="a", instance="a:9090"}', values: '0+0x30'}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 19m, exp_samples: []}
+      - {expr: *firing, eval_time: 22m, exp_samples: [{labels: '{alertname="StarlingSlicesAlmostFull"}', value: 1}]}
+  - name: StarlingSlicesAlmostFull fires when slices are refused between the scrapes
+    interval: 1m
+    input_series:
+      - {series: 'up{job="starling", namespace="gw", pod="a", instance="a:9090"}', values: '1+0x120'}
+      - {series: 'starling_ready{job="starling", namespace="gw", pod="a", instance="a:9090"}', values: '1+0x120'}
+      - {series: 'starling_slices_fill_ratio{job="starling", namespace="gw", pod="a", instance="a:9090"}', values: '0.6+0x30'}
+      - {series: 'starling_slices_refused_total{job="starling", namespace="gw", pod="a", instance="a:9090"}', values: '0+500x30'}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 19m, exp_samples: []}
+      - {expr: *firing, eval_time: 22m, exp_samples: [{labels: '{alertname="StarlingSlicesAlmostFull"}', value: 1}]}
+  - name: StarlingSlicesAlmostFull stays silent at eight tenths, and after one short flood
+    interval: 1m
+    input_series:
+      - {series: 'up{job="starling", namespace="gw", pod="a", instance="a:9090"}', values: '1+0x120'}
+      - {series: 'starling_ready{job="starling", namespace="gw", pod="a", instance="a:9090"}', values: '1+0x120'}
+      - {series: 'starling_slices_fill_ratio{job="starling", namespace="gw", pod="a", instance="a:9090"}', values: '0.8+0x3 1 1 0.8+0x40'}
+      - {series: 'starling_slices_refused_total{job="starling", namespace="gw", pod="a", instance="a:9090"}', values: '0+0x3 900 1800+0x41'}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 10m, exp_samples: []}
+      - {expr: *firing, eval_time: 22m, exp_samples: []}
+      - {expr: *firing, eval_time: 25m, exp_samples: []}
+      - {expr: *firing, eval_time: 40m, exp_samples: []}
   - name: StarlingCountersRefused fires when only counters of peers find no room
     interval: 1m
     input_series:
