@@ -16,14 +16,15 @@ import time
 from collections.abc import Callable, Iterator
 from typing import Any, NamedTuple
 
+from bench import packet_loss
 from bench.book import version_of
 from bench.figures import figure, no_worse, table
-from bench.looking import send_checks
 from bench.nodes import Node, http_port
+from bench.probes import send_checks
 from bench.processes import BenchError
-from cluster.network import Unavailable, own_loopback, run
+from cluster.network import Unavailable, own_loopback
 
-programs = (("ip", "iproute2"), ("nft", "nftables"))
+programs = packet_loss.programs
 # Only windows of an hour or more are saved, and these are unlikely to end during a run.
 windows = ("300d", "301d", "302d", "303d")
 state_interval_s = 5
@@ -118,12 +119,6 @@ class Cluster:
                 node.kill()
 
 
-def _lose_packets(percent: int) -> None:
-    """Nodes gossip by UDP. The checks and the questions of this benchmark lose nothing."""
-    chain = f"type filter hook input priority 0; meta l4proto udp numgen random mod 100 < {percent} drop;"
-    run("nft", "-f", "-", text=f"table ip loss {{ chain input {{ {chain} }}; }}\n")
-
-
 def measure(options: argparse.Namespace, folder: pathlib.Path, progress: Callable[[str], None]) -> dict[str, Any]:
     if not options.released:
         raise BenchError("expected --released with the program of a release, found none")
@@ -140,7 +135,7 @@ def measure(options: argparse.Namespace, folder: pathlib.Path, progress: Callabl
                 progress(f"crash: {title}, filling the table")
                 cluster.crash(options.released[-1])
                 if case.loss_pct:
-                    _lose_packets(case.loss_pct)
+                    packet_loss.lose_share(case.loss_pct)
                 for number, (name, binary) in itertools.product(range(rounds), binaries.items()):
                     progress(f"crash: {title}, round {number + 1} of {rounds}, {name}")
                     measured[title][name].append(cluster.restart(binary))

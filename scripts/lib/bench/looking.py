@@ -1,4 +1,5 @@
-"""`scripts/bench looking`: how long a check waits while a node reads its whole table.
+"""`scripts/bench looking`: how long a check waits while a node reads its whole table. plans.py adds a reload and
+listings beside many plans.
 
 With --released, the program of a release is measured too, which takes twice as long.
 """
@@ -16,9 +17,11 @@ import time
 from collections.abc import Callable, Iterable
 from typing import Any
 
+from bench import plans
 from bench.book import version_of
 from bench.figures import between, figure, no_worse, quantile, spread, table
 from bench.nodes import Node, http_port, network
+from bench.probes import loop_ms, probe, send_checks, wait_s_max
 from bench.processes import BenchError
 
 # Only windows of an hour or more are saved, and this one is unlikely to end during a run.
@@ -33,30 +36,13 @@ durations = {
 }
 recent_callers = 65_536
 page_poll_s = 2
-probe = "customer=probe&hits=0"
-wait_s_max = 300
 Measured = dict[str, dict[str, float]]
-
-
-def send_checks(line: socket.socket, queries: list[str]) -> None:
-    line.sendall("".join(f"GET /v1/check?{query} HTTP/1.1\r\nHost: bench\r\n\r\n" for query in queries).encode())
-    answers = b""
-    while answers.count(b"\r\n\r\n") < len(queries):
-        more = line.recv(1 << 20)
-        if not more:
-            raise BenchError("expected answers to checks, found a closed connection")
-        answers += more
 
 
 def count_callers(node: Node, count: int, key: str = "customer") -> None:
     with socket.create_connection((node.address, http_port), wait_s_max) as line:
         for first in range(0, count, 1000):
             send_checks(line, [f"{key}={key}-{number}" for number in range(first, min(first + 1000, count))])
-
-
-def loop_ms(node: Node) -> float:
-    """The CPU time of the event loop. A busy machine lengthens it far less than the time on the clock."""
-    return int(pathlib.Path(f"/proc/{node.pid()}/schedstat").read_text(encoding="ascii").split()[0]) / 1e6
 
 
 def _waits_during(node: Node, work: Callable[[], object]) -> dict[str, float]:
@@ -186,11 +172,10 @@ class Site:
             raise BenchError(f"expected {self._callers_count} rows of usage, found {count}: {done.stderr.strip()}")
 
 
-def measure(options: argparse.Namespace, folder: pathlib.Path, progress: Callable[[str], None]) -> dict[str, Any]:
-    binaries = {"ours": options.build_dir / "src/app/starling"}
-    if options.released:
-        binaries["released"] = options.released[-1]
-    sizes, rounds = ((10_000,), 1) if options.quick else ((100_000, 1_000_000), 3)
+def _measure_counters(
+    binaries: dict[str, pathlib.Path], is_quick: bool, folder: pathlib.Path, progress: Callable[[str], None]
+) -> dict[str, Any]:
+    sizes, rounds = ((10_000,), 1) if is_quick else ((100_000, 1_000_000), 3)
 
     cases: dict[str, dict[str, list[Measured]]] = {}
     for size in sizes:
@@ -201,11 +186,22 @@ def measure(options: argparse.Namespace, folder: pathlib.Path, progress: Callabl
             for number in range(rounds):
                 for name, binary in binaries.items():
                     progress(f"looking: {size:,} {kind} callers, round {number + 1} of {rounds}, {name}")
-                    runs[name].append(site.run(binary, kind == "monthly", options.quick))
-    return {"released": version_of(binaries["released"]) if options.released else None, "cases": cases}
+                    runs[name].append(site.run(binary, kind == "monthly", is_quick))
+    return cases
 
 
-def summarize(raw: dict[str, Any]) -> dict[str, Any]:
+def measure(options: argparse.Namespace, folder: pathlib.Path, progress: Callable[[str], None]) -> dict[str, Any]:
+    binaries = {"ours": options.build_dir / "src/app/starling"}
+    if options.released:
+        binaries["released"] = options.released[-1]
+    raw: dict[str, Any] = {"released": version_of(binaries["released"]) if options.released else None}
+    if not options.only:
+        raw["cases"] = _measure_counters(binaries, options.quick, folder, progress)
+    raw["plans"] = plans.measure(binaries, options.quick, folder, progress)
+    return raw
+
+
+def _summarize_counters(raw: dict[str, Any]) -> dict[str, Any]:
     def values(case: str, name: str, situation: str, key: str) -> list[float]:
         return [run[situation][key] for run in raw["cases"][case].get(name, []) if situation in run]
 
@@ -238,3 +234,14 @@ its calendar counters once. The page is open for eight seconds, and its cores in
 file. Beside a release, the goal is its median plus the noise, which is the range of its rounds and that of ours.
 """
     return {"figures": figures, "tables": {"looking": waits}, "text": waits + "\n\n" + table(figures) + text}
+
+
+def summarize(raw: dict[str, Any]) -> dict[str, Any]:
+    parts = [_summarize_counters(raw)] if "cases" in raw else []
+    if "plans" in raw:
+        parts.append(plans.summarize(raw["plans"], raw["released"]))
+    return {
+        "figures": [made for part in parts for made in part["figures"]],
+        "tables": {name: lines for part in parts for name, lines in part["tables"].items()},
+        "text": "\n".join(part["text"] for part in parts),
+    }

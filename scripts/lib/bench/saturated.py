@@ -13,8 +13,9 @@ from collections.abc import Callable, Iterator
 from typing import Any
 
 from bench.figures import between, figure, spread, table
-from bench.looking import Site, count_callers, loop_ms, windows
+from bench.looking import Site, count_callers, windows
 from bench.nodes import Node, http_port
+from bench.probes import loop_ms
 from bench.processes import BenchError
 from launch.process import Process
 
