@@ -20,6 +20,7 @@ from unittest import mock
 
 from harness import binary, main, patience, shared  # noqa: F401
 from bench import book, cluster, core, crowd, figures, front_step, idle, latency, logins, memory, million, stalls, steps, swarm
+from bench import plans, queues, slots, windows
 from bench.nodes import Nodes
 from bench.processes import BenchError
 
@@ -163,6 +164,33 @@ class Steps(unittest.TestCase):
         self.assertEqual(met([0.7, 0.8, 0.8], [0.3, 0.4, 0.4]), [False])
         self.assertEqual(met([0.5], [0.4]), [None])
 
+    def test_a_reload_and_a_listing_must_be_much_shorter_only_than_in_the_slow_release(self):
+        runs = {"ours": [plan_waits(2.0), plan_waits(2.0)], "released": [plan_waits(10), plan_waits(10)]}
+        for release, met in (("0.11.0", [None, False, True, None]), ("0.12.0", [True] * 4)):
+            found = plans.summarize({"plans": 1, "bans": 1, "runs": runs}, release)
+            self.assertEqual([made["met"] for made in found["figures"]], met)
+
+    def test_a_late_answer_is_in_no_span_that_ends_before_it(self):
+        passed = [windows.Answer(200, *times) for times in ((0, 0.1), (1, 1.1), (5.9, 7.1))]
+        self.assertEqual(windows.most_in_a_span(passed), 2)
+        self.assertEqual(windows.most_in_a_span([*passed, windows.Answer(200, 5.8, 5.9)]), 3)
+
+    def test_an_honest_caller_reaches_the_limit_and_never_exceeds_it(self):
+        spans = [windows.most_in_a_span([windows.Answer(200, at, at) for at in windows.honest_moments(seed, 72)]) for seed in range(24)]
+        self.assertEqual(max(spans), windows.limit)
+
+    def test_one_round_above_a_rolling_limit_misses_the_goal(self):
+        found = windows.summarize([window_round(20), window_round(21), window_round(20)])
+        self.assertEqual([made["met"] for made in found["figures"]], [False, True, True, None])
+
+    def test_a_tenth_call_raises_the_peak_and_not_the_busy_share(self):
+        changes = [(0.0, 1)] * 10 + [(3.0, -1)] * 10 + [(9.0, 1)]
+        self.assertEqual(slots.occupancy(changes, 2, 6), (10, 25))
+
+    def test_a_user_that_a_queue_denies_misses_the_goal_for_waits(self):
+        for served, is_met in ((90, True), (89, False)):
+            self.assertEqual([made["met"] for made in queues.summarize(queue_results(served))["figures"]], [is_met, True, True])
+
     def test_a_crash_must_end_much_sooner_only_than_in_the_slow_release(self):
         rounds = [{"seconds": seconds, "tables": 1} for seconds in (2.0, 2.1, 2.2)]
         found = steps.modules["crash"].summarize({"counters": 1, "cases": {"10 nodes": dict.fromkeys(("ours", "0.10.0", "0.11.0"), rounds)}})
@@ -286,6 +314,19 @@ def cluster_results(rate):
     return {"seconds": 4, "rate": rate, "sizes": {size: {"nodes": rounds(70), cluster.strict.rival: rounds(100)} for size in sizes}}
 
 
+def plan_waits(wait_ms):
+    return dict.fromkeys(("alone", "reload", "plans", "bans"), wait_ms)
+
+
+def window_round(most):
+    return {"nginx": dict.fromkeys(windows.algorithms, {"most": most, "most_with_unsent": 22, "honest_lost_pct": 1, "steady_pct": 99, "errors": 0})}
+
+
+def queue_results(served):
+    found = {"users": 90, "served": served, "median_s": 4, "longest_s": 5, "busy_pct": 99, "peak": 9}
+    return {"seconds": 90, "cases": {"3 nodes": {"two retries": found, "`queue`, module": found}}}
+
+
 def published_results():
     """Raw results for each run that docs/benchmarks.md shows, by the name under which a run keeps them."""
     shapes = {"50 x 1": 1000, "10 x 10": 2000}
@@ -306,7 +347,10 @@ def published_results():
         "strict": {case: {"strict": [1], "optimistic": [2], cluster.strict.rival: [3]} for case in cluster.strict.limits},
         "parallel": [{"nodes": 3, "limit": 5, "requests": 60, "passed": {"optimistic": [6], "strict": [5]}}],
         "gateways": {"nginx 1.22": {"no limit": {"cpu_us": [20]}, "module": asking, "module, Unix socket": asking, "files of 0.2.0": asking}},
-        "looking": {"released": None, "cases": {"100,000 plain": {"ours": [waits]}}},
+        "looking": {"released": None, "cases": {"100,000 plain": {"ours": [waits]}},
+                    "plans": {"plans": 100_000, "bans": 1000, "runs": {"ours": [plan_waits(7)]}}},
+        "windows": [window_round(20)],
+        "queue": queue_results(90),
     }
 
 
@@ -344,7 +388,7 @@ class Page(unittest.TestCase):
 
     def test_the_page_names_version_and_machine_of_each_step_and_no_commit(self):
         stated = self.conditions(self.old)
-        self.assertEqual(set(stated), {*steps.published, "cluster --rate 400"})
+        self.assertEqual(set(stated) - {"looking --only plans"}, {*steps.published, "cluster --rate 400"})
         for text in stated.values():
             self.assertRegex(text, r"Starling \d+\.\d+\.\d+.* The machine was ")
         self.assertNotRegex(self.old, r"\b[0-9a-f]{10}\b")
@@ -374,7 +418,8 @@ class Page(unittest.TestCase):
                     self.assertNotEqual(lines, old_lines)
                     self.assertEqual(lines.split("|")[1], old_lines.split("|")[1])
                 stated = "Starling 0.10.0, built with `-O2`. The machine was a machine, 2 cores."
-                self.assertEqual(self.conditions(new), self.conditions(self.old) | {step: stated})
+                kept = {other: text for other, text in self.conditions(self.old).items() if not other.startswith(f"{step} --only")}
+                self.assertEqual(self.conditions(new), kept | {step: stated})
 
     def test_the_figures_reach_their_cells(self):
         for name, row in (("idle", "100 peers uses | 50 % | alone: 25 % | `idle` |"),
@@ -425,6 +470,11 @@ class Book(unittest.TestCase):
         self.assertEqual(book.with_conditions(old, "a", "X."), "- The figures of `b`, `c` and `a` are from X.")
         with self.assertRaisesRegex(BenchError, "found 'a remark'"):
             book.with_conditions("a remark", "a", "X.")
+
+    def test_a_whole_step_replaces_the_conditions_of_its_parts_and_a_part_only_its_own(self):
+        both = book.with_conditions("- The figures of `a` are from X.", "a --only b", "Y.")
+        self.assertEqual(both, "- The figures of `a --only b` are from Y.\n- The figures of `a` are from X.")
+        self.assertEqual(book.with_conditions(both, "a", "Z."), "- The figures of `a` are from Z.")
 
     def test_the_version_is_that_of_the_measured_program(self):
         said = subprocess.run([binary(), "version", "-o", "json"], capture_output=True, text=True, check=True)
@@ -521,6 +571,11 @@ class Runs(unittest.TestCase):
                     self.assertTrue(0 < made["least"] <= made["median"] <= made["most"], made)
                 again = bench(name, "--quick", "--again", "--build-dir", build_dir(), "-o", "json")
                 self.assertEqual(json.loads(again.stdout), found)
+
+    def test_waits_are_measured_beside_a_whole_listing_of_plans_and_bans(self):
+        result = bench("looking", "--only", "plans", "--quick", "--build-dir", build_dir(), "-o", "json")
+        self.assertEqual(result.returncode, 0, result.stderr)
+        self.assertEqual(list(json.loads(result.stdout)["tables"]), ["looking, plans"])
 
     def test_logins_that_no_rule_counts_are_an_error(self):
         folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))

@@ -99,13 +99,15 @@ def _with_rows(old: str, step: str, rows: list[list[str]]) -> str:
 
 
 def with_conditions(old: str, step: str, new: str) -> str:
-    """Moves the step into the item with its new conditions. Steps with equal conditions share an item."""
+    """Moves the step into the item with its new conditions. Steps with equal conditions share an item. A whole step replaces
+    the runs of its parts."""
     steps: dict[str, list[str]] = {new: []}
     for line in old.splitlines():
         found = re.fullmatch(r"- The figures of (.*?) are from (.*)", line)
         if not found:
             raise BenchError(f"expected '- The figures of STEPS are from ...' in {page_path}, found '{line}'")
-        steps.setdefault(found[2], []).extend(name for name in re.findall(r"`(.*?)`", found[1]) if name != step)
+        steps.setdefault(found[2], []).extend(name for name in re.findall(r"`(.*?)`", found[1])
+                                              if step not in (name, name.partition(" --only")[0]))
     steps[new].append(step)
     return "\n".join(f"- The figures of {_listed(names)} are from {text}" for text, names in steps.items() if names)
 

@@ -8,7 +8,7 @@ import re
 import shutil
 import subprocess
 
-from bench.processes import BenchError
+from bench.proxies import build_module, find_envoy
 
 tree = pathlib.Path(__file__).resolve().parents[3]
 released = "9b64ce2"  # version 0.2.0
@@ -41,7 +41,7 @@ class Ways:
     def __init__(self, folder: pathlib.Path, address: str, build_dir: pathlib.Path) -> None:
         self._folder, self._address, self._build_dir = folder, address, build_dir
         self._count = 0
-        self._envoy = shutil.which(os.environ.get("STARLING_ENVOY", "envoy"), path=f"{os.environ.get('PATH', '')}:{build_dir}/interop/venv/bin")
+        self._envoy = find_envoy(build_dir)
         self._today = self._adapt(shutil.copytree(tree / "scripts/gateways", folder / "today"))
         archive = subprocess.run(["git", "-C", tree, "archive", "-o", folder / "old.tar", f"{released}:scripts/gateways"],
                                  capture_output=True, check=False)
@@ -69,10 +69,6 @@ class Ways:
         return [_program("nginx"), "-e", "stderr", "-p", self._folder, "-c", config]
 
     def of_nginx(self) -> list[Way]:
-        built = subprocess.run([tree / "scripts/build-nginx-module", "--dir", self._build_dir / "nginx"], capture_output=True, text=True,
-                               check=False)
-        if built.returncode != 0:
-            raise BenchError(built.stderr.strip()[-300:])
         site = (self._today / "nginx-module/site.conf").read_text(encoding="utf-8")
         site = site.replace("principal=$remote_addr", "principal=$http_x_api_key|$remote_addr")
         plain = re.sub(r"(?m)^ *starling_.*", "", site)
@@ -82,7 +78,7 @@ class Ways:
                  "`auth_request`": f"include {self._today}/nginx/site.conf;"}
         if self._released:
             sites[released_files] = f"include {self._released}/nginx/site.conf;"
-        load = f'load_module "{built.stdout.strip()}";'
+        load = f'load_module "{build_module(self._build_dir)}";'
         return [Way(f"nginx {_version(_program('nginx'))}", name, self.nginx_command(text, load if "module" in name else ""))
                 for name, text in sites.items()]
 

@@ -79,6 +79,7 @@ class Nodes:
         self._addresses = [f"{prefix}.{number}" for number in range(1, count + 2)]
         self._make = lambda address, **more: Node(binary, address, folder, ",".join(self._addresses), config, **settings, **more)
         self._count = count
+        self.spare_address = self._addresses[count]
         self.all = []
 
     def __enter__(self):
@@ -99,7 +100,7 @@ class Nodes:
 
     def join(self, **settings):
         """Starts one more node, at the address that the others expect."""
-        self.all.append(self._make(self._addresses[self._count], **settings))
+        self.all.append(self._make(self.spare_address, **settings))
         return self.all[-1]
 
     def part(self):

@@ -25,24 +25,29 @@ from bench import (
     million,
     overrides,
     parallel,
+    queues,
     rivals,
     saturated,
     stalls,
     strict,
     swarm,
     tls,
+    windows,
 )
 from bench.processes import BenchError, need
 
 modules = {"core": core, "frontends": front_step, "memory": memory, "latency": latency, "idle": idle, "swarm": swarm, "stalls": stalls, "tls": tls,
            "gateways": gateways, "rivals": rivals, "strict": strict, "cluster": cluster, "parallel": parallel, "million": million,
-           "overrides": overrides, "lists": lists, "looking": looking, "saturated": saturated, "crash": crash}
+           "overrides": overrides, "lists": lists, "looking": looking, "saturated": saturated, "crash": crash,
+           "windows": windows, "queue": queues}
 # The programs that each step needs from scripts/build; `core` builds more.
 node, load = "src/app/starling", "tests/load/starling-load"
 built = {"core": (), "frontends": (node, load, "tests/bench/bare_http", "tests/bench/bare_grpc"), "memory": (node,), "latency": (node, load, "tests/bench/count_delay"), "idle": (node,), "swarm": (node,), "stalls": (node, load), "tls": (node,),
          "gateways": (node,), "rivals": (node, load), "strict": (node, load), "cluster": (node, load), "parallel": (node,), "million": (),
-         "overrides": (node,), "lists": (node,), "looking": (node,), "saturated": (node, load), "crash": (node,)}
-published = ("rivals", "frontends", "tls", "latency", "memory", "idle", "cluster", "strict", "parallel", "gateways", "looking")
+         "overrides": (node,), "lists": (node,), "looking": (node,), "saturated": (node, load), "crash": (node,),
+         "windows": (node,), "queue": (node,)}
+published = ("rivals", "frontends", "tls", "latency", "memory", "idle", "cluster", "strict", "parallel", "gateways", "looking",
+             "windows", "queue")
 
 
 def check(names, build_dir):
@@ -71,14 +76,15 @@ def absent(options: argparse.Namespace) -> dict[str, str]:
 
 def label(name: str, options: argparse.Namespace) -> str:
     """The arguments that name a run, in reports and on the page."""
-    return cluster.label(options.rate) if name == "cluster" else name
+    if name == "cluster":
+        return cluster.label(options.rate)
+    return f"{name} --only {options.only}" if options.only else name
 
 
 def run(name, options, known, progress):
     """Returns {"about", "summary"} of a new measurement, or of the last run if `options.again`."""
-    part = f"-{options.only}" if options.only else ""
     stem = "-".join(word.lstrip("-") for word in label(name, options).split())
-    kept = options.build_dir / "bench" / f"{stem}{part}{'-quick' if options.quick else ''}.json"
+    kept = options.build_dir / "bench" / f"{stem}{'-quick' if options.quick else ''}.json"
     if options.again:
         try:
             found = json.loads(kept.read_text(encoding="utf-8"))
