@@ -95,6 +95,10 @@ TEST_SUITE("sim.chaos") {
       CHECK(run_chaos({.seed = seed}).failure == "");
   }
 
+  TEST_CASE("a heartbeat that an outsider sends back hides only a node that has never been heard") {
+    CHECK(run_chaos({.seed = 1'000'010'219}).failure == "");
+  }
+
   TEST_CASE("full tables under strict rules stay within their documented bounds") {
     for (const std::uint64_t seed : {1'000'003'232U, 1'000'003'257U, 1'000'003'752U})
       CHECK(run_chaos({.seed = seed}).failure == "");
