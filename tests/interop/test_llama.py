@@ -9,6 +9,7 @@ import json
 import math
 import os
 import pathlib
+import socket
 import subprocess
 import sys
 import tempfile
@@ -21,7 +22,7 @@ from envoy_proxy import EnvoyCase, gateway_port
 from gateways import Process, need
 from gateways.for_models import ByEnvoy, ByHaProxy, ByNginx
 from gateways.process import tree
-from harness import main, patience, request, skip, wait_equal, wait_until
+from harness import HTTP_PORT, main, patience, request, skip, wait_equal, wait_until
 
 llama_server, = need("llama", "llama-server")
 if not all(map(importlib.util.find_spec, ("openai", "anthropic", "gguf", "langchain_openai"))):
@@ -202,9 +203,10 @@ class Llama:
 
 class Nginx(Llama, ByNginx, EnvoyCase):
     options = ()
+    edits = ()
 
     def copy(self, substitutes):
-        return super().copy({**substitutes, **{f"{name} = false": f"{name} = true" for name in self.options}})
+        return super().copy({**substitutes, **dict(self.edits), **{f"{name} = false": f"{name} = true" for name in self.options}})
 
     def test_the_default_streams_of_langchain_are_exact_with_ask_usage(self):
         self.options = ("read_request", "ask_usage")
@@ -223,6 +225,45 @@ class Nginx(Llama, ByNginx, EnvoyCase):
         self.wait_used("sk-alice", "tokens", counted)
         self.assertEqual(self.nodes[0].metrics().sum("starling_estimated_costs_total"), 0)
         self.assertTrue(any(each.usage_metadata for each in model.stream(messages, stream_usage=True)))
+
+    def test_a_budget_beside_a_queue_is_exact_and_clients_that_leave_it_pay_nothing(self):
+        self.assert_only_served_calls_cost()
+
+    def test_clients_that_leave_a_queue_unnoticed_pay_nothing(self):
+        """As in Kong. nginx finds out only while it connects to the server."""
+        self.edits = {"lua_check_client_abort on": "lua_check_client_abort off"}
+        self.assert_only_served_calls_cost()
+
+    def assert_only_served_calls_cost(self):
+        self.options = ("read_request",)
+        access_log = self.directory / "access.log"
+        self.site_lines = f"access_log {access_log};"
+        self.start('''rules:
+          - {name: gpu, match: {}, at_once: 1, lease: 10m, queue: 5m}
+          - {name: tokens, match: {principal: "*"}, limits: [{tokens: 10M, per: year}], lease: 10m}''')
+        node, count = self.nodes[0], 6
+        lease = node.check(holds="the slot").headers["Starling-Lease"]
+
+        def wait_queued(expected):
+            wait_equal("the waiting requests", lambda: (node.status()["queues"] or {}).get("requests"), expected)
+
+        body = json.dumps({**chat, "messages": [{"role": "user", "content": "word " * 60_000}]})
+        head = f"POST /v1/chat/completions HTTP/1.1\r\nHost: a\r\nX-Api-Key: sk-bob\r\nContent-Length: {len(body)}\r\n\r\n"
+        for number in range(count):
+            with socket.create_connection((self.address, gateway_port)) as leaver:
+                leaver.sendall((head + body).encode())
+                wait_queued(number + 1)
+
+        create = self.sdks("sk-alice")[0].chat.completions.create
+        with concurrent.futures.ThreadPoolExecutor(count) as pool:
+            calls = [pool.submit(call) for call in [lambda: create(**chat), lambda: list(create(**chat, **with_usage))[-1]] * (count // 2)]
+            wait_queued(2 * count)
+            request(node.address, HTTP_PORT, f"/v1/report?starling-lease={lease}", "POST")
+            told = sum(call.result().usage.total_tokens for call in calls)
+        wait_equal("the requests whose clients have left", lambda: access_log.read_text().count('" 499 '), count)
+        wait_equal("the open calls", lambda: node.metrics().sum("starling_calls_open"), 0)
+        self.wait_used("sk-alice", "tokens", told)
+        self.wait_used("sk-bob", "tokens", 0)
 
 
 class HaProxy(Llama, ByHaProxy, EnvoyCase):
