@@ -116,6 +116,14 @@ test('usage',
   suite: 'integration',
   timeout: 240,
   is_parallel: true)
+test('rolling window',
+  python,
+  args: files('test_rolling_window.py'),
+  env: integration_env + {'STARLING_DYNAMIC': starling_dynamic.full_path()},
+  depends: [starling_exe, starling_dynamic],
+  suite: 'integration',
+  timeout: 240,
+  is_parallel: true)
 foreach part : ['Settings', 'Wires', 'Machines', 'Overload']
   test('breakages ' + part.to_lower(),
     python,
