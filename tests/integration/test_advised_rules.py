@@ -20,6 +20,7 @@ BAN, ALL, FAILURES, QUOTA = "ban: 1h", "count_denied: all", "count_statuses: [40
 PATIENT = "user=a&starling-wait=1h"
 SHARED, OWN = "limits: [{requests: 10, per: 1h, burst: 20}]", "limits: [{requests: 20, per: 2h}]"
 SHRINKS, SLIDING = "shrinks_with: shared", "algorithm: sliding_window"
+ROLLING = "algorithm: rolling_window"
 FAIR = "user=a&hits=14: ok; user=a: crowded; user=b: ok"
 
 
@@ -115,10 +116,22 @@ class AdvisedRules(ClusterCase):
         self.then(rule(limits("requests: 0, per: 1h")), "user=a: limit")
         self.advises(rule(limits("requests: 1000, per: 1s, burst: 1")), "raise `burst` to 10")
         self.then(rule(limits("requests: 1000, per: 1s, burst: 10")), "user=a&hits=10: ok; user=b&hits=11: cost")
-        self.advises(rule(limits("requests: 2, per: 1d, burst: 2")), "lower `burst`, or remove it and use `algorithm: sliding_window`")
-        self.advises(rule(limits("requests: 3, per: 24h, burst: 3")), "which can pass up to twice the limit within one `per`")
+        self.advises(rule(limits("requests: 2, per: 1d, burst: 2")), "lower `burst`, or remove it and use `algorithm: rolling_window`")
+        self.advises(rule(limits("requests: 3, per: 24h, burst: 3")), "with `admission: strict`, which keeps the limit in any span of one `per`")
         self.then(rule(limits("requests: 2, per: 1d, burst: 1")), "user=a: ok limit")
-        self.then(rule(limits("requests: 2, per: 1d"), "algorithm: sliding_window"), "user=a: ok ok limit")
+        self.then(rule(limits("requests: 2, per: 1d"), ROLLING, "admission: strict"), "user=a: ok ok limit")
+
+    def test_rolling_windows(self):
+        two, strict = limits("requests: 2, per: 1d"), "admission: strict"
+        self.advises(rule(BUCKET, ROLLING), "remove `burst`")
+        self.advises(rule(limits("requests: 2, per: day"), ROLLING), "write `1d`, `1w` or `30d`")
+        self.then(rule(two, ROLLING), "user=a: ok ok limit")
+        self.advises(rule(two, ROLLING, "admission: guarded"), "use `admission: strict`")
+        self.advises(rule(two, ROLLING, "when_isolated: share"), "add `admission: strict`")
+        self.then(rule(two, ROLLING, "when_isolated: share", strict), "user=a: ok ok limit")
+        self.advises(rule(two, ROLLING, ALL), "use `ban` instead of `count_denied`")
+        self.then(rule(two, ROLLING, "ban: 1d"), "user=a: ok ok banned banned; user=b: ok")
+        self.advises(shared(SHARED) + rule(OWN, ROLLING, SHRINKS), "write `algorithm: sliding_window` instead")
 
     def test_delays(self):
         self.advises(rule(DELAY.replace("burst: 1, ", "")), "`burst: 1` spaces all requests evenly")
