@@ -61,6 +61,8 @@ empty_when_well = {
     "Alerts": "shows only alerts that fire",
     "Counts on disk": "has no line without --state-dir; test_dashboard.py gives it one",
     "TLS: certificate": "has no line without TLS; test_dashboard.py gives it one",
+    "Waiting in queues": "has no line until a request waits; test_dashboard.py gives it one",
+    "Wait in queues": "the same",
     "Packets refused": "shows only reasons that occur",
     "UDP errors": "shows only reasons that occur",
     "Errors by reason": "shows only reasons that occur",
@@ -229,6 +231,7 @@ class Monitoring(Mounts, ClusterCase):
         self.assertIn(b"# TYPE starling_budget_unknown_callers gauge", self.nodes[0].get("/metrics").body)
         del expected["starling_budget_unknown_callers"]  # has no series while all limits are known
         del expected["starling_banned_callers"]  # nor this without a ban; test_incidents.py has some
+        del expected["starling_queue_requests_total"], expected["starling_queue_wait_seconds_total"]  # nor these until a request waits
         self.assertEqual(names, expected)
         for name, labels in METRICS.items():
             for label, allowed in labels.items():
