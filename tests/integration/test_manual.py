@@ -10,6 +10,7 @@ import os
 import pathlib
 import re
 import subprocess
+import textwrap
 
 from harness import ClusterCase, binary, long_window, main, wait_equal
 from harness.transcript import ShellTranscript, duration, repeat_if_window_ends, steps
@@ -158,6 +159,27 @@ class Examples(ClusterCase):
                 self.assertEqual(done.returncode, 0, f"{name}: {done.stderr}")
                 self.assertNotIn("warning", done.stdout + done.stderr, name)
                 self.assertNotIn("can never allow", done.stderr, name)
+
+    def test_the_page_on_logins_prints_the_shipped_rule(self):
+        self.assert_is_excerpt("logins", "scripts/gateways/website-rules.yaml")
+
+    def test_the_guide_to_envoy_prints_the_shipped_filter(self):
+        self.assert_is_excerpt("envoy", "scripts/gateways/envoy/ratelimit.yaml")
+
+    def assert_is_excerpt(self, name, path):
+        """The page's first YAML block is a run of the file's lines. Only the comments and the left margin differ."""
+
+        def without_comments(text):
+            return "".join(f"{line}\n" for line in re.sub(r" *#.*", "", text).splitlines() if line)
+
+        block = textwrap.dedent(without_comments(re.search(r"(?s)```yaml\n(.*?)```", pages[name])[1]))
+        shipped = without_comments((tree / path).read_text(encoding="utf-8"))
+        margin = re.search(rf"(?m)^( *){re.escape(block.splitlines()[0])}$", shipped)[1]
+        self.assertIn(textwrap.indent(block, margin), shipped)
+
+    def test_the_website_is_installed_by_the_tested_commands_of_the_first_guide(self):
+        commands = re.search(r"(?m)^    scripts/install-deps.*\n(?:    .*\n)+", pages["first-limit"])[0]
+        self.assertIn(commands, pages["website"])
 
     def test_no_shipped_rule_hides_another(self):
         paths = [path for folder in ("k8s", "scripts", "src") for path in (tree / folder).rglob("*rules.yaml")]

@@ -279,7 +279,7 @@ class SiteWithFurtherKeys(Case):
 
 
 class Radicale(Case):
-    """By the steps of docs/website.md for another application. It takes its passwords at `/`, and has no form to post."""
+    """By the steps of docs/logins.md for another application. It takes its passwords at `/`, and has no form to post."""
 
     application_class = applications.Radicale
 

@@ -17,7 +17,7 @@ from gateways import BACKEND, GATEWAY, GatewayCase, gateways, main, shipped, sit
 from gateways.case import backend_port, first_gateway_host, gateway_port
 from gateways.kong import RealKong, StandInKong, consumer, real_kong
 from harness import HTTP_PORT
-from test_features import table
+from test_features import table, untested
 
 by_attributes = MappingProxyType({"attributes": "principal=X-Api-Key|@client_ip,site=@host", "trusted_hops": "1"})
 with_password = next(site for site in sites.sites if site.name == "password")
@@ -225,7 +225,7 @@ class Go(Application, GatewayCase):
 class Table(unittest.TestCase):
     def test_each_way_is_run_or_says_that_it_is_not(self):
         ways = {each.row for each in globals().values() if isinstance(each, type) and issubclass(each, Points)}
-        self.assertEqual(ways - {None}, {row for row in table if not row.endswith("(not run)")})
+        self.assertEqual(ways - {None}, {row for row in table if not row.endswith(untested)})
 
 
 if __name__ == "__main__":

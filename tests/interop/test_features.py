@@ -19,6 +19,7 @@ from harness.burst import together
 from test_kong import yaml
 
 by_contract = {"survives", "stalls"}  # test_contract.py has this column
+untested = ("(not run)", "(partly run)")  # how the rows end that no test runs
 reported = ("count_statuses", "at_once", "tokens")
 by_attributes = MappingProxyType({"attributes": "principal=X-Api-Key|@client_ip", "trusted_hops": "1"})
 
@@ -128,6 +129,17 @@ class Way:
                 self.backend().end_stream()
         self.assertEqual(third.status, 429)
         wait_equal("a call after their end", lambda: self.post().status, 200)
+
+    def check_queue(self):
+        self.serve([{"name": "pool", "match": {"principal": "*"}, "at_once": 1, "lease": "10m", "queue": "5m"}])
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            first = pool.submit(self.post, X_Hold="1")
+            wait_equal("the calls at the service", self.backend().requests_count, 1)
+            second = pool.submit(self.post)
+            wait_until("the wait", lambda: second.done() or self.asked.metrics().sum("starling_queue_requests_total"))
+            served_meanwhile = self.backend().requests_count()
+            self.backend().end_stream()
+        self.assertEqual((served_meanwhile, first.result().status, second.result().status), (1, 200, 200))
 
     def check_tokens(self):
         self.serve(self.printed_rules("budgets", "tokens: 100k"))
@@ -263,7 +275,7 @@ class Traefik(Way, shipped.Traefik, GatewayCase):
 
 class Table(unittest.TestCase):
     def test_each_way_is_run_or_says_that_it_is_not(self):
-        self.assertEqual({row for row in table if not row.endswith("(not run)")}, {"middlewares", *(way.row for way in Way.__subclasses__())})
+        self.assertEqual({row for row in table if not row.endswith(untested)}, {"middlewares", *(way.row for way in Way.__subclasses__())})
 
     def test_each_feature_of_the_middlewares_has_a_test_with_the_applications(self):
         names = {"windows": "the_client_gets_the_headers", "buckets": "the_delay_rule", "delay": "the_delay_rule", "bans": "the_login_rule",

@@ -31,6 +31,7 @@ from gateways import (
     skip,
 )
 from gateways.case import backend_host, backend_port, first_gateway_host, gateway_port
+from gateways.printed import printed
 from gateways.process import program, tree
 from gateways.sites import handshake
 from harness import patience
@@ -48,9 +49,22 @@ networks = {"10.0.0": 16, "198.51.100": 32, "203.0.113": 48}  # each /24 of the 
 in_parallel, after_closing = "in parallel over three nodes", "after closing one"
 
 
+def failed_logins():
+    """Step 2 of docs/logins.md as a recipe: the page's rule with the line for a form, behind the lines of docs/website.md."""
+    page = (tree / "docs/logins.md").read_text(encoding="utf-8")
+    login = re.search(r"(?s)```yaml\n(.*?)```", page)[1].replace("per: 10m", f"per: {window}")
+    statuses = re.search(r"(?m)^\| an HTML form.*`(count_statuses.*)` \|", page)[1]
+    json_login, rows = (printed("logins", "2. Count only failed logins", each) for each in ("yaml", "text"))
+    check = printed("website", "2. Connect nginx", "nginx").splitlines()[0]
+    blocks = {"yaml": f"rules:\n{login}    {statuses}\n{json_login}",
+              "nginx": f"{check}\nlocation / {{ proxy_pass http://backend; }}\n", "text": rows}
+    return "".join(f"```{language}\n{text}```\n" for language, text in blocks.items())
+
+
 def read_recipes():
     """name of the test -> text of the recipe"""
     _, *parts = re.split(r"(?m)^## (.*)\n", (tree / "docs/recipes.md").read_text(encoding="utf-8"))
+    parts += ["Count only failed logins", failed_logins()]
     names = ["test_" + re.sub(r"\W+", "_", heading.lower()) for heading in parts[::2]]
     assert len(set(names)) == len(names), f"expected each heading once, found {parts[::2]}"
     return dict(zip(names, parts[1::2]))
@@ -298,16 +312,16 @@ class WithNginx(RecipeCase):
 
     @recipe
     def test_count_only_failed_logins(self):
-        self.start(3, more_rules=f'  - {{name: general, match: {{client_ip: "*"}}, limits: [{{requests: 40, per: {window}}}]}}\n')
+        self.start(3, more_rules=f'  - {{name: general, match: {{client_ip: "*"}}, limits: [{{requests: 100, per: {window}}}]}}\n')
         self.expect_printed()
         self.expect(*(f"POST {path}, wrong password  429" for path in ("//login", "/%6Cogin", "/a/../login", "/login/", "/login;a", "/login?hits=0")))
         # A right password refunds neither earlier failures nor the general rule.
-        self.expect("POST /login, from 203.0.113.1, wrong password  200×4",
+        self.expect("POST /login, from 203.0.113.1, wrong password  200×19",
                     "POST /login, from 203.0.113.1, right password  303×3",
                     "POST /login, from 203.0.113.1, wrong password  200 429",
-                    "POST /login, from 203.0.113.2, right password  303×40 429")
+                    "POST /login, from 203.0.113.2, right password  303×100 429")
         # One burst can come out right by luck.
-        self.expect(*(f"POST /login, from 198.51.100.{host}, wrong password, {in_parallel}  200×5 429×25" for host in range(1, 10)))
+        self.expect(*(f"POST /login, from 198.51.100.{host}, wrong password, {in_parallel}  200×20 429×25" for host in range(1, 10)))
 
     @recipe
     def test_plans_from_a_login_service(self):

@@ -293,7 +293,7 @@ class EnvoyRateLimit(Way, GatewayCase):
         wait_until("a span with the rule", lambda: self._visit(listen, sites[0].visits[0]) and b'"starling.rule":"' in self.backend().spans)
 
     def add_descriptors(self, host):
-        descriptors = yaml.safe_load(first_block(self.guide, "yaml"))["rate_limits"]
+        descriptors = yaml.safe_load(between(shipped(f"../../{self.guide}"), "```yaml\nrate_limits:\n", "```"))
         host["rate_limits"] = descriptors
         for route in host["routes"]:
             route.get("route", {}).get("rate_limits", []).extend(descriptors)

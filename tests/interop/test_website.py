@@ -1,5 +1,8 @@
 #!/usr/bin/env python3
-"""docs/website.md as printed: three nodes and two gateways before real applications, with Chromium as the visitor."""
+"""docs/website.md and docs/logins.md as printed: three nodes and two gateways before real applications.
+
+Chromium is the visitor.
+"""
 
 import collections
 import functools
@@ -7,9 +10,9 @@ import itertools
 import re
 import time
 
-from gateways import main, need, nginx_module, skip, wait_until
+from gateways import main, need, nginx_module, skip, wait_equal, wait_until
 from gateways.case import gateway_port
-from gateways.process import tree
+from gateways.printed import printed
 from harness.burst import together
 from harness.transcript import Transcript, repeat_if_window_ends
 from python_packages import python_with
@@ -17,8 +20,8 @@ from website import applications
 from website.applications import password
 from website.case import SiteCase, login_window_s, office_host
 from website.forgeries import forgeries
-from website.page import attempts_max, page, requests_per_minute, row_of
-from website.proxies import BALANCER, NOTHING
+from website.page import attempts_max, logins_page, requests_per_minute, row_of
+from website.proxies import BALANCER, NOTHING, section
 
 try:
     from website.visitors import Script, visit_in_turn
@@ -137,7 +140,9 @@ class SharedPath(Case):
 
     def write_login_rule(self):
         self.edit('path: "/login*"', row_of("MediaWiki").path_line)
-        self.edit("admission: strict", re.search(r"`(count_statuses.*?)`", page)[1] + "\n    admission: strict")
+        self.edit(
+            "admission: strict", re.search(r"`(count_statuses: .*?)`", logins_page)[1] + "\n    admission: strict"
+        )
 
     def site_edits(self):
         return {
@@ -206,8 +211,7 @@ class Commands(Case):
         self.gateway_names = ("nginx", "nginx")
         self.install(NOTHING)
         self.enforce()
-        recipes = (tree / "docs/recipes.md").read_text(encoding="utf-8")
-        line = re.search(r"(?m)^\| an HTML form.*`(count_statuses.*)` \|", recipes)[1]
+        line = re.search(r"(?m)^\| an HTML form.*`(count_statuses.*)` \|", logins_page)[1]
         self.reload("admission: strict", f"{line}\n    admission: strict")
         self.assertEqual(self.starling("config", "validate", self.rules(self.text)).stderr, "")
 
@@ -217,6 +221,89 @@ class Commands(Case):
             self.assertEqual(self.attempts(script, 2 * attempts_max), {200: attempts_max, 429: attempts_max})
 
         self.within_one_window(check)
+
+    def test_the_third_step_bans_a_guesser_from_the_login_only(self):
+        self.install(NOTHING)
+        line = printed("logins", "3. Ban addresses that keep guessing", "yaml")
+        self.edit("    by: [client_ip]  ", line + "    by: [client_ip]  ")
+        self.assertEqual(self.starling("config", "validate", self.rules(self.text)).stderr, "")
+        self.enforce()
+
+        source = next(self.sources)
+        script = self.script(source)
+
+        def is_banned():
+            script.log_in(self.addresses[0], "wrong")
+            return source in self.starling("ban", "list", "--server", self.nodes[1].address).stdout
+
+        wait_until("the ban", is_banned, 90)
+        denial = self.nodes[1].check(client_ip=source, method="POST", path="/login")
+        self.assertGreater(int(denial.headers["Retry-After"]), login_window_s)
+        self.assertEqual(self.attempts(self.script(source), 2, password), {429: 2})  # it has got the form
+        self.assertIn(self.script().log_in(self.addresses[0], password), redirects)
+
+
+class KilledNode:
+    """The section "When a node fails" of docs/accuracy.md. The node of the first gateway is killed."""
+
+    application_class = applications.Django
+    remedy = None  # how its row in the section's table begins
+    guesses_count = 50
+
+    def site_edits(self):
+        if not self.remedy:
+            return {}
+        row = re.search(rf"(?m)^\| {self.remedy}.*", section("accuracy", "When a node fails"))[0]
+        return self.edits_for(*(re.findall("`(.*?)`", cell) for cell in row.split(" | ")[1:3]))
+
+    def guesses_after_the_kill(self):
+        """How often each status comes at the first gateway, for an address that has used up its attempts."""
+        self.install(NOTHING)
+        self.enforce()
+        self.reload("per: 10m", "per: 300d")  # no window ends during the test
+        source, wrong = next(self.sources), self.application.wrong_password_status
+        script = self.script(source)
+        self.assertEqual(self.attempts(script, attempts_max + 2), {wrong: attempts_max, 429: 2})
+
+        # A killed node loses the hits that it has not sent.
+        def used_on(node):
+            return {each["rule"]: each["total"] for each in node.counters(client_ip=source, path="/login")}["login"]
+
+        wait_equal("the attempts on all nodes", lambda: list(map(used_on, self.nodes)), [attempts_max] * 3)
+        self.nodes[0].kill()
+        found = collections.Counter(script.log_in(self.addresses[0], "wrong") for _ in range(self.guesses_count))
+        self.assertEqual(script.log_in(self.addresses[1], "wrong"), 429, "the other gateway keeps limiting")
+        return found
+
+    def test_by_default_its_gateway_passes_all_guesses(self):
+        self.assertEqual(self.guesses_after_the_kill(), {self.application.wrong_password_status: self.guesses_count})
+
+    def test_with_a_backup_node_the_limit_holds(self):
+        self.remedy = "Ask a backup node"
+        self.assertEqual(self.guesses_after_the_kill(), {429: self.guesses_count})
+
+    def test_a_gateway_that_fails_closed_refuses_all_guesses(self):
+        self.remedy = "Fail closed"
+        self.assertEqual(self.guesses_after_the_kill(), {503: self.guesses_count})
+
+
+class KilledNodeOfNginx(KilledNode, Case):
+    gateway_names = ("nginx", "haproxy")
+
+    def edits_for(self, lines, _):
+        (line,) = lines
+        own, _, backup = (node.address for node in self.nodes)
+        shipped = {"starling_node": f"starling_node {own}:8080;", "starling_fail": "starling_fail open;"}
+        return {"site.conf": {shipped[line.split()[0]]: line.replace("127.0.0.1", own).replace("10.0.0.2", backup)}}
+
+
+class KilledNodeOfHaProxy(KilledNode, Case):
+    gateway_names = ("haproxy", "nginx")
+
+    def edits_for(self, _, markers):
+        # HAProxy turns to the backup after failed health checks, so it gets their shipped number again.
+        edits = {"10.0.0.2": self.nodes[2].address, "fall 100": "fall 2"}
+        return {"site.cfg": {f"{marker} ": "" for marker in markers} | edits}
 
 
 if __name__ == "__main__":

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The table of applications in docs/website.md, and its advice on rewrites, before the real applications.
+"""The table of applications in docs/logins.md, and the guides' advice on rewrites, before the real applications.
 
 test_website.py runs the rows of Django and Gitea.
 """
@@ -16,7 +16,7 @@ from website import applications, php_applications, unpacked
 from website.applications import password, user
 from website.case import SiteCase
 from website.page import Row, page, row_of, rows
-from website.proxies import NOTHING, blocks, connecting
+from website.proxies import NOTHING, blocks, connecting, for_a_website, section
 from website.tomcat import Tomcat
 
 try:
@@ -185,8 +185,8 @@ class Rewrites(Case):
         self.assert_all_entrances_are_limited()
 
     def test_the_remedies_of_the_page_count_a_login_that_is_rewritten_away(self):
-        for words in ("`path=$starling_path`", "`route { }`"):
-            self.assertIn(words, page)
+        self.assertIn("`path=$starling_path`", page)
+        self.assertIn("`route { }`", section("caddy", for_a_website))
         first_line = blocks("website", connecting, "nginx")[1]
         self.start_with(
             to_index["nginx"],

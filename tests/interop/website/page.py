@@ -1,4 +1,4 @@
-"""The figures of docs/website.md, and its table of applications."""
+"""The figures of docs/website.md, and the table of applications in docs/logins.md."""
 
 import dataclasses
 import json
@@ -7,6 +7,7 @@ import re
 from gateways.process import tree
 
 page = (tree / "docs/website.md").read_text(encoding="utf-8")
+logins_page = (tree / "docs/logins.md").read_text(encoding="utf-8")
 requests_per_minute = int(re.search(r"\| ([\d,]+) requests a minute", page)[1].replace(",", ""))
 attempts_max = int(re.search(r"\| (\d+) attempts in ten minutes", page)[1])
 
@@ -39,7 +40,7 @@ class Row:
 
 def rows():
     """By the text of their first column."""
-    table = re.search(r"(?m)^\| application \|.*\n.*\n((?:\|.*\n)+)", page)[1]
+    table = re.search(r"(?m)^\| application \|.*\n.*\n((?:\|.*\n)+)", logins_page)[1]
     cells = [line.split(" | ") for line in table.splitlines()]
     return {name.removeprefix("| "): Row(text) for name, text, _ in cells}
 

@@ -28,7 +28,8 @@ from harness import HTTP_PORT, request
 # What stands before a gateway. Each but the first is the heading of a section of docs/load-balancers.md.
 NOTHING, BALANCER, TCP_BALANCER, CDN = "", "X-Forwarded-For", "PROXY protocol", "A CDN before the balancer"
 balancer_host, cdn_host = 20, 21
-connecting = "2. Connect the gateway"
+connecting = "2. Connect nginx"  # in docs/website.md
+for_a_website = "Protect a website"  # in the guides of the other gateways
 
 # The site's own lines, which it also has without Starling.
 nginx_site = """proxy_set_header Host $http_host;
@@ -97,7 +98,7 @@ class Proxies:
         return Process([program("nginx"), "-p", scratch, "-e", "stderr", "-c", config], scratch.with_suffix(".log"))
 
     def haproxy(self, node, listen, scratch, edits):
-        arguments, lines = blocks("website", connecting, "haproxy")
+        arguments, lines = blocks("haproxy", for_a_website, "haproxy")
         spoe_edits = {"#address args client_ip=src": arguments, "processing 1s": "processing 10s"}
         self._edit_for_site(copied("haproxy/starling-spoe.conf", scratch / "starling-spoe.conf", spoe_edits), node)
         if self._front == TCP_BALANCER:
@@ -119,7 +120,7 @@ class Proxies:
         if self._front == TCP_BALANCER:
             edits["admin off"] = "admin off\n" + self._local(printed("load-balancers", TCP_BALANCER, "caddyfile"))
         edits |= {
-            "\tlog\n": "\tlog\n" + printed("website", connecting, "caddyfile"),
+            "\tlog\n": "\tlog\n" + printed("caddy", for_a_website, "caddyfile"),
             "bind 127.0.0.1": f"bind {listen}",
             "127.0.0.1:8079": f"{listen}:8079",
             "tcp4/127.0.0.1": f"tcp4/{listen}",
@@ -132,7 +133,7 @@ class Proxies:
 
     def traefik(self, node, listen, scratch, edits, file="traefik/dynamic.yaml"):
         flags = flags_at_the_top(file, listen)
-        edits["PathPrefix(`/`)"] = "PathPrefix(`/`) " + printed("website", connecting, "text").strip()
+        edits["PathPrefix(`/`)"] = "PathPrefix(`/`) " + printed("traefik", for_a_website, "text").strip()
         if self._front != NOTHING:
             code = code_in_row(TCP_BALANCER if self._front == TCP_BALANCER else BALANCER, "Traefik")
             flags += [self._local(each) for each in code if each.startswith("--")]
