@@ -54,7 +54,7 @@ class Recipe:
         return servers[self.language].replace("GUIDE", lines)
 
     def start_site(self, old="", new=""):
-        rules = re.sub("1h|day", "year", block("yaml")).replace("1000", "15")
+        rules = re.sub("1h|day", "300d", block("yaml")).replace("1000", "15")
         self.cluster(1, config=self.rules(rules), secret_keys="phone", address_keys="client_ip")
         self.site = self.app(lines=block(self.language).replace(old, new))
 
