@@ -34,6 +34,10 @@ from harness import HTTP_PORT, Answer, patience, request
 from harness.transcript import Transcript, repeat_if_window_ends
 
 
+def guide(heading, language="yaml"):
+    return printed("queue", heading, language)
+
+
 def queues_of(node):
     return node.status()["queues"] or {"waiting": 0, "requests": 0, "waited_ms": 0}
 
@@ -295,16 +299,25 @@ class NginxLua(Waits, NoticesLeavers, test_contract.NginxLua):
 
 class KongPlugin(Waits, test_contract.KongPlugin):
     unavailable = 500
-    wait_ms = None
+    more_config = ()
 
     def set_wait(self, wait_ms):
-        self.wait_ms = wait_ms
+        self.more_config = {"wait_ms": wait_ms}
 
     def plugin(self, name):
         plugin = super().plugin(name)
-        if self.wait_ms is not None:
-            plugin["config"]["wait_ms"] = self.wait_ms
+        plugin["config"].update(self.more_config)
         return plugin
+
+    @repeat_if_window_ends(60)
+    def test_its_own_limit_bounds_the_waiting_requests_as_the_guide_says(self):
+        self.more_config = test_apisix.yaml.safe_load(guide("Bound the waiting requests"))["config"]
+        self.start()
+        for _ in range(60):
+            self.send()
+        wait_queued(self.asked, 60)
+        self.assertEqual(self.status(), 429)
+        self.assertEqual(queues_of(self.asked)["requests"], 60)
 
 
 class KongPostFunction(Waits, test_contract.KongPostFunction):
@@ -390,10 +403,6 @@ class Express(DeniesAtOnce, test_contract.Express):
 
 class Go(DeniesAtOnce, test_contract.Go):
     pass
-
-
-def guide(heading, language="yaml"):
-    return printed("queue", heading, language)
 
 
 pool = guide("Share a pool of slots")
