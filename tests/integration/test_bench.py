@@ -189,7 +189,7 @@ class Steps(unittest.TestCase):
 
     def test_a_user_that_a_queue_denies_misses_the_goal_for_waits(self):
         for served, is_met in ((90, True), (89, False)):
-            self.assertEqual([made["met"] for made in queues.summarize(queue_results(served))["figures"]], [is_met, True, True])
+            self.assertEqual([made["met"] for made in queues.summarize(queue_results(served))["figures"]], [True, is_met, True])
 
     def test_a_crash_must_end_much_sooner_only_than_in_the_slow_release(self):
         rounds = [{"seconds": seconds, "tables": 1} for seconds in (2.0, 2.1, 2.2)]
@@ -319,12 +319,13 @@ def plan_waits(wait_ms):
 
 
 def window_round(most):
-    return {"nginx": dict.fromkeys(windows.algorithms, {"most": most, "most_with_unsent": 22, "honest_lost_pct": 1, "steady_pct": 99, "errors": 0})}
+    found = {"most": most, "most_with_unsent": 22, "honest_lost_pct": 1, "steady_pct": 99, "errors": 0}
+    return {"nginx": dict.fromkeys(windows.algorithms, found)}
 
 
 def queue_results(served):
-    found = {"users": 90, "served": served, "median_s": 4, "longest_s": 5, "busy_pct": 99, "peak": 9}
-    return {"seconds": 90, "cases": {"3 nodes": {"two retries": found, "`queue`, module": found}}}
+    found = {"users": 90, "waits_s": [5] * served, "busy_pct": 99, "peak": 9}
+    return {"seconds": 90, "cases": {"3 nodes": [{"two retries": found, "`queue`, module": found}]}}
 
 
 def published_results():

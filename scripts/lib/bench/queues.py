@@ -7,15 +7,16 @@ import argparse
 import asyncio
 import pathlib
 import socket
+import statistics
 import time
-from collections.abc import Callable, Coroutine
+from collections.abc import Callable
 from typing import Any, NamedTuple
 
 from bench import packet_loss
-from bench.figures import amount, figure, grid, table
+from bench.figures import amount, figure, grid, quantile, table
 from bench.nodes import Node, Nodes, http_port
 from bench.processes import BenchError
-from bench.proxies import Listens, Proxies
+from bench.proxies import Proxies
 from bench.slots import Pool, call_s, service, slots_count
 from cluster.network import Unavailable, own_loopback
 
@@ -23,7 +24,8 @@ programs = packet_loss.programs
 workers_count = 27
 queue_s = 15
 warm_s = 4  # until the batch fills slots and queue
-deaf_s = 1.5  # below the default of --join-timeout, after which a node decides alone
+deaf_s = 1.5
+joins_count = 10  # one proves little, because its course depends on when the next heartbeats are due
 service_address = "127.0.0.1"
 
 
@@ -51,7 +53,7 @@ cases = {
     "3 nodes": Case(3, retried | queued),
     "10 % packet loss": Case(3, queued, loss_pct=10),
     "10 nodes": Case(10, queued),
-    "a slow join": Case(3, queued, has_slow_join=True),
+    "slow joins": Case(3, queued, has_slow_join=True),
 }
 
 
@@ -63,39 +65,31 @@ class Trial:
         self._pools = [Pool(f"pool-{index}", way.path, way.tries) for index, way in enumerate(case.ways.values())]
         self._gateways = [proxies.start_nginx([node.address], with_lua=True) for node in nodes.all]
         self._late_gateway = proxies.start_nginx([nodes.spare_address], with_lua=True)
-        self._workers: list[asyncio.Task[None]] = []
 
     async def run(self, seconds: float) -> dict[str, Any]:
         async with service(service_address, self._pools):
-            self._start_workers(self._gateways[0], workers_count)
+            batch = [asyncio.create_task(pool.work(self._gateways[0])) for pool in self._pools * workers_count]
             await asyncio.sleep(warm_s)
             began = time.monotonic()
-            work: list[Coroutine[Any, Any, None]] = [
-                pool.send_users(self._gateways[1:], seconds) for pool in self._pools
-            ]
-            if self._case.has_slow_join:
-                work.append(self._join_slowly(seconds / 3))
-            await asyncio.gather(asyncio.sleep(seconds), *work)
-            for worker in self._workers:
+            users = (pool.send_users(self._gateways[1:], seconds) for pool in self._pools)
+            joins = [self._join_slowly()] if self._case.has_slow_join else []
+            await asyncio.gather(asyncio.sleep(seconds), *users, *joins)
+            for worker in batch:
                 if not worker.cancel():
                     worker.result()  # it has failed
-        return {
-            way: pool.results(began, began + seconds) for way, pool in zip(self._case.ways, self._pools, strict=True)
-        }
+        found = (pool.results(began, began + seconds) for pool in self._pools)
+        return dict(zip(self._case.ways, found, strict=True))
 
-    def _start_workers(self, gateway: Listens, count: int) -> None:
-        self._workers += [asyncio.create_task(pool.work(gateway)) for pool in self._pools for _ in range(count)]
-
-    async def _join_slowly(self, after_s: float) -> None:
-        """The new node hears no peer at first, so all slots look free. Its gateway has a worker for each."""
-        await asyncio.sleep(after_s)
+    async def _join_slowly(self) -> None:
+        """The new node hears no peer at first, so all slots look free. Its gateway gets a call for each."""
         packet_loss.lose_all_to(self._nodes.spare_address)
         node = self._nodes.join()
         await asyncio.to_thread(node.wait, "an open port", _accepts_checks, 60)
-        self._start_workers(self._late_gateway, slots_count)
+        calls = asyncio.gather(*(pool.call(self._late_gateway) for pool in self._pools * slots_count))
         await asyncio.sleep(deaf_s)
         packet_loss.heal()
-        await asyncio.to_thread(node.wait, "readiness", Node.ready, 60)
+        if failed := [status for status, _ in await calls if status != 200]:
+            raise BenchError(f"expected that all calls at a new node are served, found the statuses {failed}")
 
 
 def _accepts_checks(node: Node) -> bool:
@@ -103,7 +97,7 @@ def _accepts_checks(node: Node) -> bool:
         return True
 
 
-def _measure_case(build_dir: pathlib.Path, folder: pathlib.Path, case: Case, seconds: float) -> dict[str, Any]:
+def _run_trial(build_dir: pathlib.Path, folder: pathlib.Path, case: Case, seconds: float) -> dict[str, Any]:
     config = folder / "rules.yaml"
     rules = (
         f"  - {{name: pool-{index}, match: {{principal: pool-{index}}}, at_once: {slots_count}, lease: 5m, {way.option}}}\n"
@@ -121,40 +115,47 @@ def _measure_case(build_dir: pathlib.Path, folder: pathlib.Path, case: Case, sec
 
 
 def measure(options: argparse.Namespace, folder: pathlib.Path, progress: Callable[[str], None]) -> dict[str, Any]:
-    seconds = 6 if options.quick else 90
-    measured = {}
-    for title, case in cases.items():
-        progress(f"queue: {title}")
-        try:
-            measured[title] = _measure_case(options.build_dir, folder, case, seconds)
-        except Unavailable as problem:
-            raise BenchError(f"{problem}; run it as root, or by sudo") from None
+    seconds, joins = (6, 1) if options.quick else (90, joins_count)
+    measured: dict[str, list[Any]] = {title: [] for title in cases}
+    try:
+        for title, case in cases.items():
+            trials_count = joins if case.has_slow_join else 1
+            for number in range(trials_count):
+                progress(f"queue: {title}, trial {number + 1} of {trials_count}")
+                measured[title].append(_run_trial(options.build_dir, folder, case, seconds / trials_count))
+    except Unavailable as problem:
+        raise BenchError(f"{problem}; run it as root, or by sudo") from None
     return {"seconds": seconds, "cases": measured}
 
 
-def _figures_of(what: str, found: dict[str, Any], has_slow_join: bool) -> list[Any]:
-    peak = figure(f"{what}: most calls at once", "", [found["peak"]], at_most=slots_count)
-    if has_slow_join:  # its further workers make the queue longer
-        return [peak]
-    longest_s = found["longest_s"] if found["served"] == found["users"] else float("inf")
-    return [
-        figure(f"{what}: longest wait of a user", "s", [longest_s], at_most=7),
-        figure(f"{what}: slots busy", "%", [found["busy_pct"]], at_least=95),
-        peak,
-    ]
+def _summarize_way(title: str, way: str, trials: list[dict[str, Any]]) -> tuple[list[str], list[Any]]:
+    """Returns its row and its figures."""
+    users_count = sum(each["users"] for each in trials)
+    waits_s = [wait_s for each in trials for wait_s in each["waits_s"]]
+    busy_pct = statistics.mean(each["busy_pct"] for each in trials)
+    peaks = [each["peak"] for each in trials]
+
+    waits = [amount(quantile(waits_s, share)) if waits_s else "" for share in (0.5, 1)]
+    how_often = f", in {peaks.count(max(peaks))} of {len(peaks)}" if len(peaks) > 1 else ""
+    row = [title, way, f"{len(waits_s)} of {users_count}", *waits, amount(busy_pct), f"{max(peaks)}{how_often}"]
+    if way not in queued:
+        return row, []
+
+    figures = [figure(f"{title}, {way}: most calls at once", "", [max(peaks)], at_most=slots_count)]
+    if not cases[title].has_slow_join:  # the calls of the new gateway make the queue longer
+        longest_s = max(waits_s) if len(waits_s) == users_count else float("inf")
+        figures.append(figure(f"{title}, {way}: longest wait of a user", "s", [longest_s], at_most=7))
+        figures.append(figure(f"{title}, {way}: slots busy", "%", [busy_pct], at_least=95))
+    return row, figures
 
 
 def summarize(raw: dict[str, Any]) -> dict[str, Any]:
     figures, rows = [], []
-    for title, ways in raw["cases"].items():
-        for way, found in ways.items():
-            cells = (
-                "" if found[key] is None else amount(found[key])
-                for key in ("median_s", "longest_s", "busy_pct", "peak")
-            )
-            rows.append([title, way, f"{found['served']} of {found['users']}", *cells])
-            if way in queued:
-                figures += _figures_of(f"{title}, {way}", found, cases[title].has_slow_join)
+    for title, trials in raw["cases"].items():
+        for way in trials[0]:
+            row, own = _summarize_way(title, way, [trial[way] for trial in trials])
+            rows.append(row)
+            figures += own
     head = [
         "cluster",
         "who waits",

@@ -2,7 +2,6 @@
 depends on what the nodes believe."""
 
 import asyncio
-import collections
 import contextlib
 import itertools
 import random
@@ -10,7 +9,6 @@ import time
 from collections.abc import AsyncIterator, Sequence
 from typing import Any
 
-from bench.figures import quantile
 from bench.proxies import Listens, service_port, status_of
 
 slots_count = 9
@@ -29,12 +27,22 @@ class Pool:
         self._began_at: dict[int, float] = {}
         self._changes: list[tuple[float, int]] = []  # when a call began (1) or ended (-1)
         self._user_waits_s: list[float] = []
-        self._user_statuses: collections.Counter[int] = collections.Counter()
+        self._users_count = 0
+
+    async def call(self, gateway: Listens) -> tuple[int, float]:
+        """Returns the last status, and the time from the first try until the call began."""
+        number, arrived_at = next(self._numbers), time.monotonic()
+        for tries in itertools.count(1):
+            status = await status_of(gateway, f"{self._path}/{self.name}/{number}", self.name)
+            if status != 429 or tries == self._tries:
+                break
+            await asyncio.sleep(retry_s)
+        return status, self._began_at.pop(number, arrived_at) - arrived_at
 
     async def work(self, gateway: Listens) -> None:
         """One worker of a batch. It ends only when it is cancelled."""
         while True:
-            status, _ = await self._call(gateway)
+            status, _ = await self.call(gateway)
             if status != 200:
                 await asyncio.sleep(retry_s)
 
@@ -43,8 +51,8 @@ class Pool:
 
         async def user(arrives_s: float, gateway: Listens) -> None:
             await asyncio.sleep(arrives_s)
-            status, wait_s = await self._call(gateway)
-            self._user_statuses[status] += 1
+            status, wait_s = await self.call(gateway)
+            self._users_count += 1
             if status == 200:
                 self._user_waits_s.append(wait_s)
 
@@ -61,25 +69,7 @@ class Pool:
     def results(self, since: float, until: float) -> dict[str, Any]:
         """The two times bound only the busy share."""
         peak, busy_pct = occupancy(self._changes, since, until)
-        waits_s = self._user_waits_s
-        return {
-            "users": self._user_statuses.total(),
-            "served": len(waits_s),
-            "median_s": quantile(waits_s, 0.5) if waits_s else None,
-            "longest_s": max(waits_s, default=None),
-            "busy_pct": busy_pct,
-            "peak": peak,
-        }
-
-    async def _call(self, gateway: Listens) -> tuple[int, float]:
-        """Returns the last status, and the time from the first try until the call began."""
-        number, arrived_at = next(self._numbers), time.monotonic()
-        for tries in itertools.count(1):
-            status = await status_of(gateway, f"{self._path}/{self.name}/{number}", self.name)
-            if status != 429 or tries == self._tries:
-                break
-            await asyncio.sleep(retry_s)
-        return status, self._began_at.pop(number, arrived_at) - arrived_at
+        return {"users": self._users_count, "waits_s": self._user_waits_s, "busy_pct": busy_pct, "peak": peak}
 
 
 def occupancy(changes: list[tuple[float, int]], since: float, until: float) -> tuple[int, float]:
