@@ -206,6 +206,7 @@ void Membership::choose_address(Peer& peer, const Endpoint& from, Candidate& sou
   if (is_still_its_own && now - in_use->heard_at <= peers_.timeouts(peer).suspect) return;
 
   peer.heartbeat = from;
+  peers_.census().invalidate_if(source.tenant != peer.origin);
   source.tenant = peer.origin;
 }
 

@@ -31,6 +31,7 @@ Peer& PeerTable::add(const Endpoint& from, const wire::Heartbeat& heartbeat, Ins
 OriginId PeerTable::give_address_to(OriginId origin, Candidate& address, const Endpoint& at, Instant now,
                                     Effects& effects) {
   const OriginId former = std::exchange(address.tenant, origin);
+  census_.invalidate_if(former != origin);
   if (former == OriginId{} || former == origin) return {};
 
   // The other addresses of the former peer may belong to the new one too, so they are tried again now.
