@@ -99,6 +99,14 @@ TEST_SUITE("sim.chaos") {
     CHECK(run_chaos({.seed = 1'000'010'219}).failure == "");
   }
 
+  TEST_CASE("the count of lost peers is renewed when another node takes the second address of one") {
+    CHECK(run_chaos({.seed = 1'000'020'629}).failure == "");
+  }
+
+  TEST_CASE("forged heartbeats from a broken address leave a missing member, and nothing else") {
+    CHECK(run_chaos({.seed = 1'000'020'763}).failure == "");
+  }
+
   TEST_CASE("full tables under strict rules stay within their documented bounds") {
     for (const std::uint64_t seed : {1'000'003'232U, 1'000'003'257U, 1'000'003'752U})
       CHECK(run_chaos({.seed = seed}).failure == "");
