@@ -1,9 +1,23 @@
 #!/usr/bin/env python3
 """What is set through one node while the cluster runs holds on all of them, and outlives all but one. No disk is involved."""
 
+import http.client
+import itertools
 import json
+import os
+import signal
+import socket
+import struct
 
-from harness import ADMIN_PORT, ClusterCase, main, request, wait_equal, wait_until
+from harness import (
+    ADMIN_PORT,
+    ClusterCase,
+    main,
+    patience,
+    request,
+    wait_equal,
+    wait_until,
+)
 
 rule = "each"
 
@@ -148,6 +162,89 @@ class Overrides(ClusterCase):
             self.assertEqual(answer.status, 400, json.dumps(wanted))
             self.assertIn(b"expected", answer.body)
         self.assertEqual(self.overrides(node), [])
+
+
+class Listings(ClusterCase):
+    """A page is written in slices, so other things happen before it is complete."""
+
+    def setUp(self):
+        super().setUp()
+        (self.asked,) = self.cluster(1, config=self.one_rule(100), log_level="warn")
+        self.lasting = [f"p{number:04}" for number in range(1500)]  # more than a page
+        self.load(self.lasting)
+
+    @staticmethod
+    def subject(principal):
+        return {"kind": "limits", "rule": rule, "match": {"principal": principal}}
+
+    def load(self, principals, *flags):
+        limits = [{"requests": 7, "per": "year"}]
+        plans = [{**self.subject(each), "limits": limits} for each in principals]
+        path = self.rules(json.dumps(plans), "plans.json")
+        done = self.starling("override", "load", path, "--as", "billing", *flags, "--server", self.asked.address)
+        self.assertEqual(done.returncode, 0, done.stderr)
+
+    def reload(self, requests):
+        def limit():
+            return int(self.asked.check(principal="other", hits=0).headers["X-RateLimit-Limit"])
+
+        self.one_rule(requests)
+        self.asked.signal(signal.SIGHUP)
+        wait_equal("the new limit", limit, requests)
+
+    def send(self, *requests):
+        """Returns the connection. The node reads all these requests in one piece."""
+        line = socket.create_connection((self.asked.address, ADMIN_PORT), 20 * patience())
+        head = "{} HTTP/1.1\r\nHost: {}\r\nContent-Type: application/json\r\nContent-Length: {}\r\n\r\n"
+        texts = [head.format(start, self.asked.address, len(body)) + body for start, body in requests]
+        line.sendall("".join(texts).encode())
+        return line
+
+    def read_answer(self, stream):
+        self.assertIn(b" 200 ", stream.readline())
+        return json.loads(stream.read(int(http.client.parse_headers(stream)["Content-Length"])))
+
+    def test_a_listing_during_a_load_and_a_reload_loses_no_entry_that_was_there_throughout(self):
+        listed, target = [], "/v1/overrides"
+        for turn in itertools.count():
+            # The deletion follows the first slice of the page, and the reload races with the others.
+            doomed = self.subject(self.lasting.pop(-300 if turn else 500))
+            line = self.send((f"GET {target}", ""), ("DELETE /v1/overrides", json.dumps(doomed)))
+            with line, line.makefile("rb") as stream:
+                self.reload(101 + turn)
+                page = self.read_answer(stream)
+                self.read_answer(stream)
+            listed += [entry["match"]["principal"] for entry in page["overrides"]]
+            if "next" not in page:
+                break
+
+            # Entries come and go on both sides of the place where the next page begins.
+            self.lasting = self.lasting[100:]
+            self.load(self.lasting + [f"{each}-{turn}" for each in self.lasting[::5]], "--sync", "--force")
+            target = f"/v1/overrides?after={page['next']}"
+
+        self.assertGreater(turn, 0)
+        self.assertEqual(listed, sorted(set(listed)))
+        self.assertEqual(set(self.lasting) - set(listed), set())
+
+    def test_clients_that_leave_in_the_middle_of_a_page_leave_nothing_behind(self):
+        def files_count():
+            return len(os.listdir(f"/proc/{self.asked.pid()}/fd"))
+
+        def resident_kb_after(clients_count):
+            for number in range(clients_count):
+                with self.send(("GET /livez", ""), ("GET /v1/overrides", "")) as line:
+                    line.recv(4096)  # so the page is begun
+                    if number % 2:
+                        line.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))  # a reset
+                # One after the other, so that the peak of memory does not depend on the machine's speed.
+                wait_until("the end of the connection", lambda: files_count() <= idle_count)
+            return int(self.asked.process_status()["VmRSS"].split()[0])
+
+        idle_count = files_count()
+        before = resident_kb_after(10)
+        self.assert_memory_below(resident_kb_after(60) - before, 6000)  # the text of each page alone has 250 kB
+        self.assertEqual(len(self.asked.get("/v1/overrides").json()["overrides"]), 1000)
 
 
 if __name__ == "__main__":

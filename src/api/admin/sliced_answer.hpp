@@ -15,7 +15,7 @@
 
 namespace starling::admin {
 
-/// The client's connection owns it. So if the client leaves, the work ends and its memory is freed.
+/// The client's connection owns it. So if that is lost, the work ends and its memory is freed.
 class SlicedAnswer : public SlicedJob, public http::LateResponse {
  public:
   /// Returns true if the answer is in `response`, and false if the slice was over before.
