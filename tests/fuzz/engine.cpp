@@ -115,7 +115,8 @@ void check_decision(const Decision& decision, const RuleSet& set) {
     }
     REQUIRE_THAT(status.allowed == (status.denial == Denial::none));
     REQUIRE_THAT(status.remaining <= status.limit && status.reset_ms >= 1);
-    REQUIRE_THAT(status.window_s >= 1);
+    const bool has_at_once = status.rule_index != no_rule && set.rules[status.rule_index].at_once.has_value();
+    REQUIRE_THAT(status.window_s >= 1 || has_at_once);
   }
   REQUIRE_THAT(decision.allowed == !denies);
   REQUIRE_THAT(!decision.learned || decision.allowed);

@@ -163,6 +163,7 @@ class World {
     REQUIRE_THAT(datagram.size() <= wire::datagram_bytes_max);
     if (to == by.sender || to.address == by.sender.address) by.bytes_to_sender += datagram.size();
     REQUIRE_THAT(is_plain(datagram) != by.keys.seals());
+    if (datagram.size() == wire::header_bytes) return;  // the answer to a heartbeat with other keys
     const auto kind = observer_.open(datagram, via, now);
     REQUIRE_THAT(kind.has_value() && !observer_.is_repeated());  // no counter is ever used twice
     const auto sound = visit_message(observer_, *kind, [&](const auto& message) {
@@ -302,6 +303,7 @@ inline void World::check_totals(Side& side) {
       Hits sum = 0;
       for (const CounterView::Share& share : view.shares) sum = saturating_add(sum, share.hits);
       REQUIRE_THAT(sum == view.total);
+      if (view.window_s == 0) continue;  // calls in flight, which end
       if (view.window_id != now_s / view.window_s) continue;
       const auto key = std::tuple(view.rule, std::string(caller), view.window_s, view.window_id);
       if (const auto known = side.totals.find(key); known != side.totals.end())
