@@ -107,6 +107,10 @@ TEST_SUITE("sim.chaos") {
     CHECK(run_chaos({.seed = 1'000'020'763}).failure == "");
   }
 
+  TEST_CASE("beside a strict rule, each changed limit may publish the counts of other rules once") {
+    CHECK(run_chaos({.seed = 1'000'030'909}).failure == "");
+  }
+
   TEST_CASE("full tables under strict rules stay within their documented bounds") {
     for (const std::uint64_t seed : {1'000'003'232U, 1'000'003'257U, 1'000'003'752U})
       CHECK(run_chaos({.seed = seed}).failure == "");
