@@ -91,7 +91,7 @@ TEST_SUITE("sim.chaos") {
   }
 
   TEST_CASE("claims follow a peer that forged heartbeats have moved to another address") {
-    for (const std::uint64_t seed : {1'000'002'338U, 1'000'003'368U})
+    for (const std::uint64_t seed : {1'000'002'338U, 1'000'003'368U, 1'000'042'219U})
       CHECK(run_chaos({.seed = seed}).failure == "");
   }
 
@@ -112,7 +112,7 @@ TEST_SUITE("sim.chaos") {
   }
 
   TEST_CASE("full tables under strict rules stay within their documented bounds") {
-    for (const std::uint64_t seed : {1'000'003'232U, 1'000'003'257U, 1'000'003'752U})
+    for (const std::uint64_t seed : {1'000'003'232U, 1'000'003'257U, 1'000'003'752U, 1'000'041'339U})
       CHECK(run_chaos({.seed = seed}).failure == "");
   }
 
