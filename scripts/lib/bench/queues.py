@@ -6,6 +6,7 @@ It needs nginx-dev and nginx with Lua, and root for a network namespace of its o
 import argparse
 import asyncio
 import pathlib
+import random
 import socket
 import statistics
 import time
@@ -26,6 +27,7 @@ queue_s = 15
 warm_s = 4  # until the batch fills slots and queue
 deaf_s = 1.5
 joins_count = 10  # one proves little, because its course depends on when the next heartbeats are due
+greeting_pause_s = 5  # the longest between two heartbeats to a silent address
 service_address = "127.0.0.1"
 
 
@@ -82,6 +84,7 @@ class Trial:
 
     async def _join_slowly(self) -> None:
         """The new node hears no peer at first, so all slots look free. Its gateway gets a call for each."""
+        await asyncio.sleep(random.uniform(0, greeting_pause_s))
         packet_loss.lose_all_to(self._nodes.spare_address)
         node = self._nodes.join()
         await asyncio.to_thread(node.wait, "an open port", _accepts_checks, 60)
