@@ -24,6 +24,8 @@ constexpr std::int64_t silent_greetings_per_s_max = 100;
 /// This is just over half of `reply_interval_min`, so that every second heartbeat may be answered.
 constexpr Duration hurried_interval = std::chrono::milliseconds(26);
 constexpr std::uint32_t hurried_tries_max = 12;
+/// The hurried tries, and a heartbeat in each interval of the default `--join-timeout`.
+constexpr std::uint32_t joining_tries_max = hurried_tries_max + 10;
 constexpr std::uint32_t unanswered_count_max = 1000;
 
 }  // namespace
@@ -129,6 +131,10 @@ Duration HeartbeatSchedule::pause_after(const Endpoint& at, const Candidate& can
   if (candidate.is_own()) return second_address_interval;
   if (peer != nullptr && peer->live()) return peer->heartbeat == at ? interval : second_address_interval;
   if (candidate.unanswered_count <= Candidate::tries_before_backoff) return interval;
+
+  // A longer pause could outlast the join. After a short loss, this node would then be ready without any
+  // counts.
+  if (is_joining_ && candidate.in_dns && candidate.unanswered_count <= joining_tries_max) return interval;
 
   // The address is silent, so the pause doubles with each try.
   const std::uint32_t doublings = std::min(candidate.unanswered_count - Candidate::tries_before_backoff, 16U);

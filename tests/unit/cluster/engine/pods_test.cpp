@@ -180,6 +180,29 @@ TEST_SUITE("engine.pods") {
     CHECK(pods.pod(4).state() == EngineState::ready);
   }
 
+  TEST_CASE("a pod whose network comes up shortly before its join times out is ready with all counts") {
+    for (const Admission admission : {Admission::optimistic, Admission::strict}) {
+      CAPTURE(admission);
+      Pods pods(WhenIsolated::local, admission);
+      for (const int n : {1, 2, 3}) pods.start(n, {1, 2, 3});
+      pods.run(1);
+      REQUIRE(pods.ask(pods.side(1), "alice"));
+
+      bool is_cut = true;
+      pods.copies = [&](const Net::Datagram& datagram, std::size_t to) {
+        return is_cut && (datagram.from == 3 || to == 3) ? 0 : 1;
+      };
+      pods.start(4, {1, 2, 3, 4});
+      pods.run(1.6);
+      is_cut = false;
+      for (int step = 0; step < 100 && pods.pod(4).state() != EngineState::ready; ++step) pods.run(0.01);
+
+      CHECK(pods.pod(4).state() == EngineState::ready);
+      CHECK(pods.nodes(4) == 4);
+      CHECK(pods.total(pods.side(4), "alice") == 1);
+    }
+  }
+
   TEST_CASE("an empty node waits for a silent address no longer than the join takes") {
     Pods pods;
     pods.start_three();
