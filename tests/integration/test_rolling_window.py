@@ -235,6 +235,13 @@ class Room(RollingCase):
         self.assertNotRegex(self.command(node, "status"), "(?m)^slices")
         self.assertEqual(node.metrics().value("starling_slices"), 0)
 
+    def test_a_node_reserves_no_address_space_for_slices_at_its_start(self):
+        if self.is_sanitized():
+            self.skipTest("a sanitizer's shadow needs terabytes of addresses")
+        node = self.node(1, max_counters=10_000_000).wait_ready()
+        kilobytes = int(node.process_status()["VmSize"].split()[0])
+        self.assertLess(kilobytes, 8_000_000)  # with the rows of slices, it would be 11,000,000
+
     def test_operators_see_the_room_and_doctor_warns_before_a_slice_is_refused(self):
         node = self.node(1, config=self.path, max_counters="1000", log_level="info").wait_ready()
         self.hit_until(node, "a half full room", lambda: node.status()["slices"]["used"] >= 500)

@@ -23,8 +23,8 @@
 
 #include "base/ids.hpp"
 #include "base/random.hpp"
+#include "base/row_array.hpp"
 #include "base/time.hpp"
-#include "base/zeroed_array.hpp"
 #include "gossip/late_list.hpp"
 #include "gossip/rough_hits.hpp"
 
@@ -127,7 +127,7 @@ class PublishQueue {
 
   Options options_;
   Random& random_;
-  ZeroedArray<Item> items_;
+  RowArray<Item> items_;
   // These lists may name counters that were removed or promoted since; `items_` has the current state.
   std::vector<CounterRow> urgent_;
   std::deque<CounterRow> lazy_;

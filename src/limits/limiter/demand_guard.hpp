@@ -17,7 +17,7 @@
 
 #include <cstddef>
 
-#include "base/zeroed_array.hpp"
+#include "base/row_array.hpp"
 #include "counter/counter_table.hpp"
 #include "limiter/recent_hits.hpp"
 #include "usage/cluster_state.hpp"
@@ -64,7 +64,7 @@ class DemandGuard {
     return horizon_ != Duration{} && counter.value < rows_.size() && rows_[counter.value].is_followed();
   }
 
-  ZeroedArray<RecentHits> rows_;
+  RowArray<RecentHits> rows_;
   Duration horizon_{};  // after this time all peers know a hit; 0: no rule has needed this class
   double part_ = 1;
 };

@@ -27,7 +27,7 @@
 #include <cstdint>
 
 #include "base/ids.hpp"
-#include "base/zeroed_array.hpp"
+#include "base/row_array.hpp"
 #include "limiter/demand_guard.hpp"
 #include "usage/applied_limits.hpp"
 
@@ -118,7 +118,7 @@ class Guard {
     bool followed = false;
   };
 
-  ZeroedArray<Row> rows_;
+  RowArray<Row> rows_;
   DemandGuard by_demand_;
 };
 

@@ -9,7 +9,7 @@
 #include <cstdint>
 #include <cstdlib>
 
-#include "base/zeroed_array.hpp"
+#include "base/row_array.hpp"
 #include "usage/account.hpp"
 #include "usage/cluster_state.hpp"
 
@@ -52,7 +52,7 @@ class OpenHits {
 
   bool is_needed_ = false;
   absl::flat_hash_map<CounterKey, Hits> own_;  // bounded by the open calls
-  ZeroedArray<std::uint32_t> heard_at_s_;      // by row
+  RowArray<std::uint32_t> heard_at_s_;         // by row
 };
 
 }  // namespace starling
