@@ -337,7 +337,7 @@ class Guide(unittest.TestCase):
                                          {"rules.yaml": "rules: []\n"})
         self.assertEqual({each["metadata"]["namespace"] for each in documents}, {"gateways"})
         container = node_container(pod_of(of_kind(documents, "Deployment")[0]), "registry.example/starling")
-        self.assertEqual(container["image"], "registry.example/starling:0.11.0")
+        self.assertEqual(container["image"], "registry.example/starling:0.12.0")
         self.assertIn({"rules.yaml": "rules: []\n"}, [each["data"] for each in of_kind(documents, "ConfigMap")])
         self.assertEqual(len(of_kind(documents, "NetworkPolicy")), 1)
         volumes = pod_of(of_kind(documents, "Deployment")[0])["spec"]["volumes"]
