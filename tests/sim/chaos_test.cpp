@@ -111,6 +111,10 @@ TEST_SUITE("sim.chaos") {
     CHECK(run_chaos({.seed = 1'000'030'909}).failure == "");
   }
 
+  TEST_CASE("the fast heartbeats to a listed address are no amplification") {
+    CHECK(run_chaos({.seed = 1'000'052'963}).failure == "");
+  }
+
   TEST_CASE("full tables under strict rules stay within their documented bounds") {
     for (const std::uint64_t seed : {1'000'003'232U, 1'000'003'257U, 1'000'003'752U, 1'000'041'339U})
       CHECK(run_chaos({.seed = seed}).failure == "");

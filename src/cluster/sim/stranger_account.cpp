@@ -7,7 +7,10 @@
 namespace starling::sim {
 
 void StrangerAccount::on_listed(std::span<const Endpoint> listed) {
-  for (const Endpoint& endpoint : listed) accounts_[endpoint.address].vouched = true;
+  for (const Endpoint& endpoint : listed) {
+    Account& account = accounts_[endpoint.address];
+    account.listed = account.vouched = true;
+  }
 }
 
 void StrangerAccount::on_received(const Address& from, Port port, std::span<const std::byte> datagram,
@@ -38,7 +41,8 @@ std::string StrangerAccount::on_sent(const Address& to, Port port, std::span<con
   if (account.vouched) {
     account.asked_since = std::min(account.asked_since, now);
     const auto asked = static_cast<std::uint64_t>((now - account.asked_since) / own_accord_interval);
-    allowed += (2 + asked) * wire::datagram_bytes_max;
+    const std::uint64_t at_once = account.listed ? hurried_count_max : 2;
+    allowed += (at_once + asked) * wire::datagram_bytes_max;
   }
   if (account.bytes_out <= allowed) return {};
   return fmt::format(
