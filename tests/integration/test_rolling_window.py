@@ -1,7 +1,6 @@
 #!/usr/bin/env python3
 """Rolling windows on real nodes: the limit holds in any span, operators see the room of slices, and docs/windows.md is true."""
 
-import glob
 import itertools
 import json
 import os
@@ -9,8 +8,9 @@ import re
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-from harness import ClusterCase, binary, main, patience, wait_equal, wait_until
+from harness import ClusterCase, main, patience, wait_equal, wait_until
 from harness.case import tree
+from harness.clock import FakeClock
 from harness.outcome import in_suite_long
 from harness.transcript import Transcript, blocks
 
@@ -77,42 +77,22 @@ class SetClock(RollingCase):
 
     def setUp(self):
         super().setUp()
-        self.library = glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1")
-        if not self.library or self.is_sanitized():
-            self.skipTest("needs libfaketime, and no sanitizer")
-        self.addCleanup(self.remove_shared_memory)
-        self.pids = []
-
-    def remove_shared_memory(self):
-        """libfaketime does that only at an orderly end."""
-        for pid in self.pids:
-            for path in glob.glob(f"/dev/shm/*faketime_*_{pid}"):
-                os.remove(path)
-
-    def set_clock(self, moment):
-        os.replace(self.rules(f"{moment - time.time():+.0f}", "clock.new"), self.directory / "clock")
+        self.clock = FakeClock(self)
 
     def start(self, number, count, **settings):
-        beside = binary().replace("src/app/starling", "tests/integration/starling-dynamic")
         node = self.node(
             number,
-            program=os.environ.get("STARLING_DYNAMIC", beside),
-            environment={
-                "LD_PRELOAD": self.library[0],
-                "FAKETIME_TIMESTAMP_FILE": str(self.directory / "clock"),
-                "FAKETIME_NO_CACHE": "1",
-                "FAKETIME_DONT_FAKE_MONOTONIC": "1",
-            },
+            **self.clock.node_settings(),
             config=self.directory / "rules.yaml",
             neighborhood_host=self.neighborhood(count),
             strict_wait="5s",
             **settings,
         )
-        self.pids.append(node.pid())
+        self.clock.clean_up_after([node])
         return node
 
     def start_from_disk(self, moment):
-        self.set_clock(moment)
+        self.clock.set(moment)
         nodes = [
             self.start(number, 3, state_dir=self.directory / f"state-{number}", state_interval="100ms")
             for number in (1, 2, 3)
@@ -161,7 +141,7 @@ class SetClock(RollingCase):
         for per in ("24h", "7d"):
             with self.subTest(per):
                 self.config(rule("user", f"requests: 3, per: {per}"))
-                self.set_clock(self.week_ends - HOUR_S)
+                self.clock.set(self.week_ends - HOUR_S)
                 old_keys, new_keys = self.rules(old_key, "old.keys"), self.rules(new_key, "new.keys")
                 for path in (old_keys, new_keys):
                     os.chmod(path, 0o600)
@@ -169,7 +149,7 @@ class SetClock(RollingCase):
                 self.assertEqual(passed([old], 5, user="ann"), 3)
 
                 # The current window is empty now. A node that began without the previous one would grant 3 more.
-                self.set_clock(self.week_ends + HOUR_S)
+                self.clock.set(self.week_ends + HOUR_S)
                 new = self.start(2, 2, key_file=new_keys)
                 wait_until(
                     "the new node to say why it waits",
@@ -193,10 +173,10 @@ class SetClock(RollingCase):
         ]
         keys = {"fixed": "a", "sliding": "b", "bucket": "c", "rolling": "d"}
         found = {name: [] for name in keys}
-        self.set_clock(moments[0])
+        self.clock.set(moments[0])
         node = self.start(1, 1).wait_ready()
         for moment in moments:
-            self.set_clock(moment)
+            self.clock.set(moment)
             for name, key in keys.items():
                 found[name].append(passed([node], 10, **{key: "ann"}))
         for counts in found.values():

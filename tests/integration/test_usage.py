@@ -3,22 +3,20 @@
 
 import csv
 import datetime
-import glob
 import io
 import json
-import os
 import time
 from urllib.parse import urlencode
 
 from harness import (
     HTTP_PORT,
     ClusterCase,
-    binary,
     main,
     request,
     wait_equal,
     wait_until,
 )
+from harness.clock import FakeClock
 
 RULES = """rules:
   - name: money
@@ -112,19 +110,13 @@ class Usage(UsageCase):
         self.assertNotIn(b"alice", self.saved_bytes())
 
     def test_last_month_is_there_until_this_one_ends_also_after_all_nodes_were_killed(self):
-        library = glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1")
-        if not library or self.is_sanitized():
-            self.skipTest("needs libfaketime, and no sanitizer")
+        clock = FakeClock(self)
 
         def set_clock(*date):
-            offset = datetime.datetime(*date, tzinfo=datetime.UTC).timestamp() - time.time()
-            os.replace(self.rules(f"{offset:+.0f}", "clock.new"), self.directory / "clock")
+            clock.set(datetime.datetime(*date, tzinfo=datetime.UTC).timestamp())
         set_clock(2021, 3, 20)
-        dynamic = os.environ.get("STARLING_DYNAMIC", binary().replace("src/app/starling", "tests/integration/starling-dynamic"))
-        nodes = self.three(saves=True, state_names="on", program=dynamic, environment={
-            "LD_PRELOAD": library[0], "FAKETIME_TIMESTAMP_FILE": str(self.directory / "clock"), "FAKETIME_CACHE_DURATION": "1",
-            "FAKETIME_DONT_FAKE_MONOTONIC": "1"})
-        killed = [node.pid() for node in nodes]
+        nodes = self.three(saves=True, state_names="on", **clock.node_settings())
+        clock.clean_up_after(nodes)
         self.spend(nodes)
         set_clock(2021, 4, 2)
         self.wait_bill(nodes, {"user=carol": "7"})
@@ -134,9 +126,6 @@ class Usage(UsageCase):
         self.report(nodes[2], user="alice", usd="4")
         self.wait_bill(nodes, {"user=alice": "4"})
         self.kill_all(nodes)
-        for pid in killed:  # libfaketime removes its shared memory only at an orderly end
-            for path in glob.glob(f"/dev/shm/*faketime_*_{pid}"):
-                os.remove(path)
         self.wait_bill(nodes, BILL, "previous")
         self.wait_bill(nodes, {"user=alice": "4"})
         periods = {row["principal"]: (row["begins"], row["ends"]) for row in self.document(nodes[1], "--period", "previous")["rows"]}
