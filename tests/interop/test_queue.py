@@ -52,6 +52,14 @@ def wait_pauses(node, time_ms):
     wait_until(f"requests to go on asking {node.name}", lambda: queues_of(node)["waited_ms"] >= until_ms)
 
 
+def wait_asked_in_vain(node, count):
+    """Until so many connections have come to the port of this stopped node. Each is closed without an answer."""
+    with socket.create_server((node.address, HTTP_PORT)) as port:
+        port.settimeout(60 * patience())
+        for _ in range(count):
+            port.accept()[0].close()
+
+
 def take_slot(node):
     """Returns a function that frees the slot."""
     lease = node.check(holds="slot").headers["Starling-Lease"]
@@ -202,7 +210,7 @@ class Waits(Way):
         wait_queued(self.asked, len(clients))
 
         self.asked.kill()
-        time.sleep(0.6)  # they ask in vain, more than once
+        wait_asked_in_vain(self.asked, 2 * len(clients))
         self.assertEqual(self.status(), 200)  # only a new request fails open
         self.asked.start()
         self.wait_together(self.nodes)
