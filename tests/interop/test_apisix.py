@@ -2,6 +2,7 @@
 """The Lua and the guard of scripts/gateways/apisix/route.yaml, each in its phase of a plain nginx. This is no test of APISIX."""
 
 import json
+import socket
 
 from app_server import app_port
 from gateways import (
@@ -14,6 +15,7 @@ from gateways import (
     skip,
     wait_equal,
 )
+from gateways.case import first_gateway_host, gateway_port
 from gateways.copied import copied
 from gateways.process import lua_modules
 from test_models import StandIn as Vendor
@@ -29,13 +31,17 @@ except ImportError:
 
 route_text = (gateways / "apisix/route.yaml").read_text(encoding="utf-8")
 
-# As APISIX's ai-proxy: it marks the request, and Lua writes the answer, for any method. So nginx has no variables $upstream_*.
+# As APISIX's ai-proxy: it marks the request, and Lua writes the answer, for any method. Before 3.17, nginx then has no variables $upstream_*.
 ai_proxy = """
     rewrite_by_lua_block { ngx.ctx.api_ctx = { bypass_nginx_upstream = true } }
     content_by_lua_block {
         ngx.header["Content-Type"] = "application/json"
         ngx.print('{"usage": {"prompt_tokens": 120, "completion_tokens": 30}}')
     }"""
+
+# Since 3.17, ai-proxy sets $upstream_addr, and leaves $upstream_bytes_sent at 0. So does nginx while a server does not accept.
+hanging_port = 9001
+ai_proxy_mark = "rewrite_by_lua_block { ngx.ctx.api_ctx = { bypass_nginx_upstream = true } }"
 
 # As APISIX's key-auth: it reads the header `apikey`, and names the consumer in the request's context.
 key_auth = """
@@ -71,6 +77,8 @@ class Apisix(GatewayCase):
         routes = "".join(f"location {route['uri'].rstrip('*')} {{ {login} {phases(route)} proxy_pass http://{self.subnet.host(9)}:{app_port}/; }}"
                          for route in file["routes"][1:])
         routes += f"location /ai-proxy {{ {phases(file['routes'][2])} {ai_proxy} }}"
+        hangs = f"{phases(file['routes'][2])} proxy_pass http://{self.subnet.host(9)}:{hanging_port};"
+        routes += f"location /hangs {{ {hangs} }} location /hangs-in-ai-proxy {{ {ai_proxy_mark} {hangs} }}"
         routes += f"location /forward-auth/ {{ {guard(file['routes'][0])} content_by_lua_block {{ ngx.say('passed') }} }}"
         (scratch / "site.conf").write_text(f"""
             lua_package_path "{scratch}/?.lua;{gateways}/apisix/?.lua;;";
@@ -104,6 +112,28 @@ class Apisix(GatewayCase):
             with self.subTest(method), self.client() as client:
                 self.assertEqual(client.request(method, "/ai-proxy", method, body="{}").status, 200)
                 wait_equal("the tokens", lambda key=method: sum(each["used"] for each in node.counters(principal=key)), 150)
+
+    def test_a_client_that_leaves_pays_for_a_call_of_ai_proxy_but_not_for_one_that_nginx_never_sent(self):
+        node = self.node(1, config=self.rules(rules(at_once=1)), **self.settings_beside()).wait_ready()
+        self.gateway(node)
+        server = self.enterContext(socket.create_server((self.subnet.host(9), hanging_port), backlog=0))
+        self.enterContext(socket.create_connection(server.getsockname()))  # this fills its backlog
+        body = json.dumps({"messages": [{"role": "user", "content": "word " * 400}]})
+
+        def calls(result):
+            return node.metrics().sum("starling_calls_total", result=result)
+
+        def cost_of_leaving(target, key):
+            count = calls("begun") + 1
+            with socket.create_connection((self.subnet.host(first_gateway_host + 1), gateway_port)) as client:
+                head = f"POST {target} HTTP/1.1\r\nHost: a\r\nX-Api-Key: {key}\r\nContent-Length: {len(body)}\r\n"
+                client.sendall(f"{head}\r\n{body}".encode())
+                wait_equal("the begun calls", lambda: calls("begun"), count)
+            wait_equal("the ended calls", lambda: calls("ended"), count)
+            return sum(each["used"] for each in node.counters(principal=key))
+
+        self.assertEqual(cost_of_leaving("/hangs", "bob"), 0)
+        self.assertGreater(cost_of_leaving("/hangs-in-ai-proxy", "alice"), 400)
 
     def test_the_limit_of_a_model_holds_for_any_method_only_behind_ai_proxy(self):
         closed = "rules: [{name: closed, match: {model: large}, limits: [{requests: 0, per: 1m}]}]"
