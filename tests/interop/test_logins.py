@@ -134,6 +134,25 @@ class HaProxySpoe(Logins, shipped.HaProxy, GatewayCase):
     more_arguments = "method=method path=path"
     node_settings = MappingProxyType({"spoe_port": "8082", "report_port": "4292"})
 
+    def test_a_backup_node_with_a_log_line_of_its_own_counts_each_failure_once(self):
+        backup, log = self.subnet.host(2), "log 127.0.0.1:4292"
+        backups_log = f"log {backup}:4292 len 8192 format raw local0"
+        self.edits = (*self.edits, ("#second-node ", ""), ("10.0.0.2", backup), (log, f"{backups_log}\n    {log}"))
+        self.start(2)
+        user = self.client_address()
+
+        def log_in_right_and_wrong():
+            for status in (200, 200, 401):
+                with self.client(1, user) as client:
+                    self.assertEqual(client.request("POST", "/login", X_Want_Status=str(status)).status, status)
+
+        log_in_right_and_wrong()
+        self.wait_used(user, general=3, login=1)
+
+        self.nodes.pop(0).kill()
+        log_in_right_and_wrong()
+        self.wait_used(user, general=6, login=2)
+
 
 class HaProxyLua(Logins, shipped.HaProxy, GatewayCase):
     file = "haproxy/calls.cfg"
