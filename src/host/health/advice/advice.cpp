@@ -139,7 +139,7 @@ void Adviser::on_calls() {
         "Until then they counted as running, so callers may have been denied too early.",
         "Caddy, Traefik, ingress-nginx and Envoy's ext_authz cannot report. Behind them, remove "
         "`count_statuses`, `at_once` and `lease` from the rule, so that it counts all attempts "
-        "(/usr/share/starling/docs/website.md). Any other gateway must send every lease back, also of "
+        "(/usr/share/starling/docs/logins.md). Any other gateway must send every lease back, also of "
         "requests that end with an error.");
   event(
       Incident::reports_refused, "reports_refused", AdviceList::over_later,
