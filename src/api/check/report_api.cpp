@@ -18,7 +18,7 @@ constexpr std::string_view report_failed_text = "the report could not be counted
 void ReportApi::on_request(const http::RequestView& request, http::Response& response) {
   writer_.answers().add_status_of(response, [&] {
     route(request, response);
-    return true;
+    return true;  // a report never waits in a queue, so each answer is final
   });
 }
 

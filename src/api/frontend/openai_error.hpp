@@ -15,8 +15,8 @@ namespace starling {
 
 inline constexpr std::uint64_t sdk_wait_s_max = 60;
 
-/// For a denial: true if no retry can pass, or only after more than `sdk_wait_s_max`. A wait for a bucket or
-/// a share is never that, because the next report may end it.
+/// For a denial: true if no retry can pass, or only after more than `sdk_wait_s_max`, or a second more under
+/// a limit per minute. A wait for a bucket or a share is never that, because the next report may end it.
 bool is_quota_spent(const Decision& decision);
 
 /// Appends the body. `message`: instead of the reason for the denial, if it is not empty.
