@@ -37,6 +37,21 @@ TEST_SUITE("membership.census") {
     CHECK_FALSE(f.membership.isolated());
   }
 
+  TEST_CASE("a dead peer is no longer lost when a live one moves to its address") {
+    constexpr OriginId mover{300};
+    Listed f;
+    f.meet(other, at(2));
+    f.pass(seconds(4));
+    f.meet(mover, at(3));
+    f.pass(seconds(1));
+    f.hear(at(2), f.from(mover));
+    REQUIRE(f.membership.lost_count() == 1);
+
+    f.hear_from(mover.value, at(2));
+    REQUIRE(f.membership.find(mover)->heartbeat == at(2));
+    CHECK(f.membership.lost_count() == 0);
+  }
+
   TEST_CASE("listed addresses count, our own and those of live peers not twice") {
     Listed f;
     f.list({1, 2, 3, 4});
