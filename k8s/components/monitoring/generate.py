@@ -116,7 +116,8 @@ def lay_out():
         for panel in row:
             if x + panel["width"] > grid_width:
                 x, y, height = 0, y + height, 0
-            place.append(draw(panel, next(identities), x, y))
+            # Links name a panel by its id. So a new panel brings its own, and the later panels keep theirs.
+            place.append(draw(panel, panel.get("id") or next(identities), x, y))
             x, height = x + panel["width"], max(height, panel["height"])
         top = top + 1 if head["collapsed"] else y + height
     return drawn

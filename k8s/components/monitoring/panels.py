@@ -200,10 +200,10 @@ ROWS = [
               ("sum(rate(starling_estimated_costs_total{}[rate]))", "estimated"),
               ("sum(rate(starling_unpriced_costs_total{}[rate]))", "unpriced")),
         graph("Waiting in queues", "About how many requests wait for a free slot under each rule with `queue`, at all gateways together.",
-              "short", (QUEUE_SECONDS, RULE_LEGEND), empty="none has waited"),
+              "short", (QUEUE_SECONDS, RULE_LEGEND), empty="none has waited", id=201),
         graph("Wait in queues", "Mean wait of the requests that found no free slot. If it nears the rule's `queue`, requests are denied: "
               "add slots, or send less.", "s",
-              (f"{QUEUE_SECONDS} / ({QUEUE_REQUESTS} > 0)", RULE_LEGEND), empty="none has waited"),
+              (f"{QUEUE_SECONDS} / ({QUEUE_REQUESTS} > 0)", RULE_LEGEND), empty="none has waited", id=202),
         graph("Strict limits", "Requests under `admission: strict`: all, those that waited for the peers, and those that were decided "
               "without a proof.", "reqps",
               ("sum(rate(starling_strict_decisions_total{}[rate]))", "decided"),
@@ -313,10 +313,10 @@ ROWS = [
               "one caller.", "bytes", ("max(starling_counters_full_bytes{})", "memory")),
         graph("Room of slices used", "Slices hold the times of hits under rolling windows. Their room is as large as --max-counters. "
               "The line falls whenever a window ends, so read its peaks.", "percentunit",
-              (f"max {NODE} (starling_slices_fill_ratio{{}})", NODE_LEGEND)),
+              (f"max {NODE} (starling_slices_fill_ratio{{}})", NODE_LEGEND), id=203),
         graph("Slices held and refused", "None should be refused. A hit without a slice counts for up to twice its window, so callers "
               "can be denied below their limit.", "short",
-              ("max(starling_slices{})", "held"), ("sum(increase(starling_slices_refused_total{}[rate]))", "refused")),
+              ("max(starling_slices{})", "held"), ("sum(increase(starling_slices_refused_total{}[rate]))", "refused"), id=204),
         graph("Marks of ended calls", "They keep a lease from counting twice. None should be evicted.", "short",
               ("max(starling_call_marks{})", "marks"), ("sum(increase(starling_call_marks_evicted_total{}[rate]))", "evicted")),
     ]),
