@@ -240,9 +240,9 @@ class Waits(Way):
         wait_pauses(node, 1000)
         wait_equal("the waiting requests in the status", lambda: queues_of(node)["waiting"], count)
         wait_equal("those on the status page", lambda: node.get("/v1/page").json()["queues"]["requests"], count)
-        self.assertRegex(
-            self.starling("status", "--server", node.address).stdout, rf"(?m)^queues .* {count} have waited"
-        )
+        status = self.starling("status", "--server", node.address).stdout
+        self.assertRegex(status, rf"(?m)^queues .* {count} have waited")
+        self.assertRegex(status, r"gpu .*1 at once; strict, queue: 5m")
         self.assertEqual(self.used(callers[0]).get("rate", 0), 0)
 
         self.free_slot()

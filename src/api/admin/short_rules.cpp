@@ -146,6 +146,7 @@ void ShortRules::append(const RuleSet& set, const Rule& rule, const ShownValues&
   append_key(text_, "limits");
   append_limits(text_, rule.limits, rule.unit);
   if (rule.at_once) fmt::format_to(std::back_inserter(text_), R"(,"at_once":{})", *rule.at_once);
+  if (rule.queue_s > 0) append_text(text_, "queue", format_duration(std::chrono::seconds(rule.queue_s)));
   append_ban(text_, rule);
   append_key(text_, "unlimited");
   text_ += text_of(rule.unlimited);
