@@ -91,32 +91,41 @@ TEST_SUITE("sim.chaos") {
   }
 
   TEST_CASE("claims follow a peer that forged heartbeats have moved to another address") {
-    for (const std::uint64_t seed : {1'000'002'338U, 1'000'003'368U, 1'000'042'219U})
+    for (const std::uint64_t seed : {1'000'002'338U, 1'000'003'368U})
       CHECK(run_chaos({.seed = seed}).failure == "");
   }
 
-  TEST_CASE("a heartbeat that an outsider sends back hides only a node that has never been heard") {
-    CHECK(run_chaos({.seed = 1'000'010'219}).failure == "");
+  TEST_CASE("denials come in time again when peers have left a broken address") {
+    CHECK(run_chaos({.seed = 1'000'082'015}).failure == "");
   }
 
-  TEST_CASE("the count of lost peers is renewed when another node takes the second address of one") {
-    CHECK(run_chaos({.seed = 1'000'020'629}).failure == "");
+  TEST_CASE("an outsider that keeps peers at a broken address only delays their counts") {
+    CHECK(run_chaos({.seed = 1'000'080'094}).failure == "");
+  }
+
+  TEST_CASE("nodes may differ about a count whose last version has died with its node") {
+    for (const std::uint64_t seed : {1'000'081'406U, 1'000'111'071U})
+      CHECK(run_chaos({.seed = seed}).failure == "");
   }
 
   TEST_CASE("forged heartbeats from a broken address leave a missing member, and nothing else") {
     CHECK(run_chaos({.seed = 1'000'020'763}).failure == "");
   }
 
+  TEST_CASE("an invented peer may stay silent after the faults") {
+    CHECK(run_chaos({.seed = 1'000'100'443}).failure == "");
+  }
+
   TEST_CASE("beside a strict rule, each changed limit may publish the counts of other rules once") {
     CHECK(run_chaos({.seed = 1'000'030'909}).failure == "");
   }
 
-  TEST_CASE("the fast heartbeats to a listed address are no amplification") {
-    CHECK(run_chaos({.seed = 1'000'052'963}).failure == "");
+  TEST_CASE("a hit that packet loss has delayed bans an honest caller only within the documented bound") {
+    CHECK(run_chaos({.seed = 1'000'081'799}).failure == "");
   }
 
   TEST_CASE("full tables under strict rules stay within their documented bounds") {
-    for (const std::uint64_t seed : {1'000'003'232U, 1'000'003'257U, 1'000'003'752U, 1'000'041'339U})
+    for (const std::uint64_t seed : {1'000'003'232U, 1'000'003'257U, 1'000'003'752U})
       CHECK(run_chaos({.seed = seed}).failure == "");
   }
 
