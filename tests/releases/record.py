@@ -32,6 +32,7 @@ rules = [
     (4, "banned", "limits: [{requests: 1, per: 1s, burst: 1}], ban: 12h"),
     (4, "login", "limits: [{requests: 3, per: 1d}], count_statuses: [401], lease: 1h"),
     (4, "tries", "limits: [{requests: 1, per: 1h, burst: 3}], count_statuses: [401], lease: 1h"),
+    (12, "rolling", "limits: [{requests: 100, per: 1d}], algorithm: rolling_window, admission: strict"),
 ]
 commands = [
     (2, "override set --rule plan --match plan=paid --limit 500/month"),
@@ -87,6 +88,8 @@ def play(binary, minor):
     if minor >= 6:
         check("plan=billed&hits=10")
         leases["estimate"] = check("budget=c&starling-estimate=200,50")
+    if minor >= 12:
+        check("rolling=a&hits=10")
     return leases
 
 

@@ -112,6 +112,19 @@ TEST_SUITE("node.released_state") {
     });
   }
 
+  TEST_CASE("the hits of a rolling window expire a day after they came, and at most a sixtieth later") {
+    for_each_release([](RestoredRelease& node, int minor) {
+      if (minor < 12) return;
+      CHECK(node.left({"rolling", "a"}) == 90);
+      node.pass(std::chrono::hours(23) + std::chrono::minutes(55));
+      CHECK(node.left({"rolling", "a"}) == 90);
+
+      // Without their slice, they would count until the next window ends.
+      node.pass(std::chrono::minutes(5 + 24));
+      CHECK(node.left({"rolling", "a"}) == 100);
+    });
+  }
+
   TEST_CASE("overrides of every kind apply, and end at their time") {
     for_each_release([](RestoredRelease& node, int minor) {
       CHECK(node.left({"plan", "paid"}) == 500);
