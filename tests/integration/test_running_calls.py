@@ -42,11 +42,17 @@ class Calls(ClusterCase):
     def spent(self, node, user="alice"):
         return {each["rule"]: each["total"] for each in node.counters(user=user)}
 
+    def running(self, node):
+        """The calls that the limit `at_once` counts."""
+        return sum(each["running"] for each in node.get("/v1/counters?user=alice").json()["at_once"])
+
     def test_a_lease_frees_its_place_and_counts_its_costs_at_any_node(self):
         nodes = self.start(3)
         first, second = self.begin(nodes[0]), self.begin(nodes[0])
         for node in nodes:
-            wait_until(f"{node.name} to know both calls", lambda node=node: node.check(user="alice").status == 429)
+            # A check could overtake the gossip, and would then begin a third call.
+            wait_equal(f"the calls on {node.name}", lambda node=node: self.running(node), 2)
+            self.assertEqual(node.check(user="alice").status, 429)
         denied = nodes[1].check(user="alice")
         self.assertEqual((denied.headers["Retry-After"], denied.headers["Starling-Lease"]), ("1", None))
         self.assertEqual(denied.json()["message"], "rate limit exceeded: 2 calls at the same time")
