@@ -17,10 +17,10 @@ constexpr Duration tick_max = std::chrono::milliseconds(250);
 /// maximum.
 constexpr Duration silent_interval_max = std::chrono::seconds(5);
 /// An address that has never answered may belong to an uninvolved host. So heartbeats to such addresses are
-/// limited: to this number per tick (4,096 new addresses take 1.6 s), and, when many stay silent, to 100
-/// a second for all of them together.
+/// limited: to this number per tick (4,096 new addresses take 1.6 s), and, when many stay silent, to this
+/// rate for all of them together.
 constexpr std::size_t greetings_per_tick_max = 128;
-constexpr Duration silent_greetings_distance = std::chrono::milliseconds(10);
+constexpr std::int64_t silent_greetings_per_s_max = 100;
 /// This is just over half of `reply_interval_min`, so that every second heartbeat may be answered.
 constexpr Duration hurried_interval = std::chrono::milliseconds(26);
 constexpr std::uint32_t hurried_tries_max = 12;
@@ -29,7 +29,6 @@ constexpr std::uint32_t unanswered_count_max = 1000;
 }  // namespace
 
 void HeartbeatSchedule::on_tick(Instant now, std::vector<Endpoint>& due) {
-  if (is_joining_) last_joining_tick_ = now;
   const Duration interval = is_joining_slow_cluster() ? HeartbeatInterval::fast : peers_.heartbeat_interval();
 
   // The walk goes once around the address book, and begins where the last tick had to stop.
@@ -47,7 +46,7 @@ void HeartbeatSchedule::on_tick(Instant now, std::vector<Endpoint>& due) {
       continue;
     }
 
-    candidate.next_heartbeat = now + random_.jittered(pause_after(endpoint, candidate, interval, now), 0.1);
+    candidate.next_heartbeat = now + random_.jittered(pause_after(endpoint, candidate, interval), 0.1);
     due.push_back(endpoint);
   }
 
@@ -124,8 +123,8 @@ bool HeartbeatSchedule::is_joining_slow_cluster() const {
   return is_joining_ && !is_interval_configured_ && peers_.heartbeat_interval() > HeartbeatInterval::fast;
 }
 
-Duration HeartbeatSchedule::pause_after(const Endpoint& at, const Candidate& candidate, Duration interval,
-                                        Instant now) const {
+Duration HeartbeatSchedule::pause_after(const Endpoint& at, const Candidate& candidate,
+                                        Duration interval) const {
   const Peer* peer = peers_.find(candidate.origin);
   if (candidate.is_own()) return second_address_interval;
   if (peer != nullptr && peer->live()) return peer->heartbeat == at ? interval : second_address_interval;
@@ -135,12 +134,9 @@ Duration HeartbeatSchedule::pause_after(const Endpoint& at, const Candidate& can
   const std::uint32_t doublings = std::min(candidate.unanswered_count - Candidate::tries_before_backoff, 16U);
   Duration pause_max = std::max(silent_interval_max, interval);
   if (!candidate.proven) {
-    // A long pause could outlast the join, and after a short loss this node would be ready without any
-    // counts. So the pauses for a listed address begin to grow only when the join has ended.
-    if (candidate.in_dns) pause_max = std::clamp(now - last_joining_tick_, interval, pause_max);
-
     const auto addresses_count = static_cast<std::int64_t>(addresses_.all().size());
-    pause_max = std::max(pause_max, addresses_count * silent_greetings_distance);
+    pause_max =
+        std::max<Duration>(pause_max, std::chrono::seconds(1) * addresses_count / silent_greetings_per_s_max);
   }
   return std::min(interval * (std::int64_t{1} << doublings), pause_max);
 }

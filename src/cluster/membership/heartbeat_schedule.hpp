@@ -53,7 +53,7 @@ class HeartbeatSchedule {
   bool is_hurried(const Candidate& candidate, Instant now) const;
   bool is_quiet(const Peer& peer, Instant now) const;
   bool is_joining_slow_cluster() const;
-  Duration pause_after(const Endpoint& at, const Candidate& candidate, Duration interval, Instant now) const;
+  Duration pause_after(const Endpoint& at, const Candidate& candidate, Duration interval) const;
   Duration tick_length(Duration interval, Instant now) const;
 
   const PeerTable& peers_;
@@ -61,7 +61,6 @@ class HeartbeatSchedule {
   Random& random_;
   bool is_interval_configured_;
   bool is_joining_ = false;
-  Instant last_joining_tick_{};
   Instant next_tick_{};
   Instant hurried_until_{};
   Endpoint resume_at_;  // the first address that the last tick had to leave out

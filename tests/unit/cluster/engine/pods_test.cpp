@@ -1,8 +1,6 @@
 /// What Kubernetes does to pods: DNS answers from a cache, addresses change hands, and some pods never start.
 #include <doctest/doctest.h>
 
-#include <utility>
-
 #include "net.hpp"
 
 namespace starling {
@@ -29,7 +27,6 @@ struct Pods : Net {
   void start(int n, std::initializer_list<int> listed, Installation installation = prod) {
     EngineOptions options = options_for(OriginId{++runs_count});
     options.installation = installation;
-    options.join_timeout = join_timeout;
     options.unlisted_timeout = std::chrono::seconds(25);
     side(n).index = static_cast<std::size_t>(n - 1);
     side(n).net = this;
@@ -56,26 +53,16 @@ struct Pods : Net {
       now += std::chrono::microseconds(9500);
     }
   }
-  /// Three pods, and a caller who has used so much of 1,000.
-  void start_three(Hits used = 800) {
+  /// Three pods, and a caller who has used 800 of 1,000.
+  void start_three() {
     for (const int n : {1, 2, 3}) start(n, {1, 2, 3});
     run(1);
-    REQUIRE(ask(side(1), "alice", used));
+    REQUIRE(ask(side(1), "alice", 800));
     run(1);
-  }
-  /// Starts a pod that the others do not list, and drops all packets between it and them for this time.
-  void start_fourth_cut_off(double seconds_count) {
-    const auto usual = std::exchange(copies, [](const Datagram& datagram, std::size_t to) {
-      return (datagram.from == 3) == (to == 3) ? 1 : 0;
-    });
-    start(4, {1, 2, 3, 4});
-    run(seconds_count);
-    copies = usual;
   }
   bool passes(int n) { return ask(side(n), "alice"); }
 
   std::uint64_t runs_count = 0;
-  Duration join_timeout = EngineOptions{}.join_timeout;
 };
 
 }  // namespace
@@ -191,37 +178,6 @@ TEST_SUITE("engine.pods") {
       pods.run(1.1);
     }
     CHECK(pods.pod(4).state() == EngineState::ready);
-  }
-
-  TEST_CASE("a pod whose network comes up shortly before its join times out is ready with all counts") {
-    for (const Admission admission : {Admission::optimistic, Admission::strict}) {
-      for (const int timeout_s : {2, 9}) {
-        CAPTURE(admission);
-        CAPTURE(timeout_s);
-        Pods pods(WhenIsolated::local, admission);
-        pods.join_timeout = std::chrono::seconds(timeout_s);
-        pods.start_three(1);
-        pods.start_fourth_cut_off(timeout_s - 0.4);
-        for (int step = 0; step < 100 && pods.pod(4).state() != EngineState::ready; ++step) pods.run(0.01);
-
-        CHECK(pods.pod(4).state() == EngineState::ready);
-        CHECK(pods.nodes(4) == 4);
-        CHECK(pods.total(pods.side(4), "alice") == 1);
-      }
-    }
-  }
-
-  TEST_CASE("a pod whose network comes up a second after its join has timed out soon meets its peers") {
-    for (const Admission admission : {Admission::optimistic, Admission::strict}) {
-      CAPTURE(admission);
-      Pods pods(WhenIsolated::local, admission);
-      pods.start_three(1);
-      pods.start_fourth_cut_off(3);
-      REQUIRE(pods.pod(4).state() == EngineState::ready);
-
-      pods.run(1.3);
-      CHECK(pods.nodes(4) == 4);
-    }
   }
 
   TEST_CASE("an empty node waits for a silent address no longer than the join takes") {

@@ -335,32 +335,6 @@ TEST_SUITE("membership.membership") {
     CHECK(sent <= 40);  // a minute at 200 ms would be 300
   }
 
-  TEST_CASE("in a long join, silent addresses together get at most 100 heartbeats a second") {
-    for (const int count : {30, 95, 195}) {
-      CAPTURE(count);
-      Fixture f;
-      std::vector<Endpoint> listed;
-      for (int last = 1; last <= count; ++last) listed.push_back(at(static_cast<std::uint8_t>(last)));
-      f.membership.on_resolved(listed, f.now, f.effects);
-
-      const auto sent_in = [&](Duration time) {
-        int sent = 0;
-        for (const Instant end = f.now + time; f.now < end; f.now += milliseconds(10)) {
-          for (const Endpoint& endpoint : f.tick()) {
-            wire::Heartbeat heartbeat;
-            f.membership.compose(endpoint, wire::NodeState::joining, f.now, f.wall, heartbeat);
-            ++sent;
-          }
-        }
-        return sent;
-      };
-      sent_in(seconds(5));  // the first tries are not limited
-      const int sent = sent_in(seconds(50));
-      CHECK(sent <= 5'050);  // each pause has a jitter
-      CHECK(sent >= 4'500);
-    }
-  }
-
   TEST_CASE("RTT and clock skew are measured from the echo") {
     Fixture f;
     f.meet(other, at(2), milliseconds(8));
