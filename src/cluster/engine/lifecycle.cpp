@@ -69,6 +69,7 @@ void Lifecycle::follow_join(Instant now, Effects& effects) {
     waits_for_dns_ = false;
     join_deadline_ = now + options_.join_timeout;
   }
+  retry_before_timeout(now);
   const bool has_all = follow_transfers(now);
   const bool complete = has_all && parts_.membership.everybody_listed_is_here();
   const bool may_begin = complete && !lacks_voter(parts_.membership, parts_.limiter.rules()) &&
@@ -82,6 +83,16 @@ void Lifecycle::follow_join(Instant now, Effects& effects) {
   parts_.gossip.finish_join(now);
   const bool lacks_none = complete || (has_all && misses_only_leavers(parts_.membership));
   effects.notify(Notice{.kind = lacks_none ? Notice::Kind::became_ready : Notice::Kind::join_timed_out});
+}
+
+/// The pause for a silent address outlasts a join. So after a short loss at its start, this node would become
+/// ready alone, and give all slots of a queue to the requests that have waited for the join.
+void Lifecycle::retry_before_timeout(Instant now) {
+  const bool is_last_second = now < join_deadline_ && join_deadline_ <= now + std::chrono::seconds(1);
+  if (!is_last_second) return;
+
+  const auto has_queue = [](const Rule& rule) { return rule.queue_s > 0; };
+  if (std::ranges::any_of(parts_.limiter.rules().rules, has_queue)) parts_.membership.retry_unproven();
 }
 
 bool Lifecycle::follow_transfers(Instant now) {

@@ -85,6 +85,7 @@ class Lifecycle {
 
  private:
   void follow_join(Instant now, Effects& effects);
+  void retry_before_timeout(Instant now);
   /// Returns true if this node has all that its live peers hold. Else the join goes on while that keeps
   /// arriving.
   bool follow_transfers(Instant now);

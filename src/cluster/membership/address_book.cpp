@@ -1,5 +1,6 @@
 #include "membership/address_book.hpp"
 
+#include <algorithm>
 #include <utility>
 
 namespace starling {
@@ -32,6 +33,14 @@ std::size_t AddressBook::on_resolved(std::span<const Endpoint> listed, Instant n
   }
   has_listed_ = has_listed_ || !listed.empty();
   return refused;
+}
+
+void AddressBook::retry_unproven(Duration pause) {
+  for (auto& [endpoint, candidate] : candidates_) {
+    if (!candidate.in_dns || candidate.proven || candidate.is_own()) continue;
+    candidate.next_heartbeat = std::min(candidate.next_heartbeat, candidate.last_heartbeat + pause);
+    candidate.unanswered_count = std::min(candidate.unanswered_count, Candidate::tries_before_backoff);
+  }
 }
 
 Candidate* AddressBook::learn(const Endpoint& endpoint, Instant now) {

@@ -92,6 +92,10 @@ class AddressBook {
   /// not fit into the book.
   std::size_t on_resolved(std::span<const Endpoint> listed, Instant now);
 
+  /// Each listed address that has never answered is due this long after its last heartbeat, or earlier. Its
+  /// later pauses grow from the start again.
+  void retry_unproven(Duration pause);
+
   /// Finds or adds an address. Null if the book is full.
   Candidate* learn(const Endpoint& endpoint, Instant now);
   /// The same for an address that is in use, according to a heartbeat from there or to a peer. In a full book

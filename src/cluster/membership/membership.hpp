@@ -130,6 +130,7 @@ class Membership {
   /// Requests wait for newly listed nodes until then. A handshake whose packets cross or are lost would
   /// otherwise pause for a heartbeat interval.
   void hurry_until(Instant end, Instant now) { schedule_.hurry_until(end, now); }
+  void retry_unproven() { addresses_.retry_unproven(HeartbeatInterval::fast); }
 
   /// While `is_wanted`, the peer at `at` is asked for heartbeats as fast as it answers.
   void ask_again(const Endpoint& at, bool is_wanted) {

@@ -1,6 +1,8 @@
 /// What Kubernetes does to pods: DNS answers from a cache, addresses change hands, and some pods never start.
 #include <doctest/doctest.h>
 
+#include <utility>
+
 #include "net.hpp"
 
 namespace starling {
@@ -9,6 +11,8 @@ namespace {
 constexpr Installation prod{.id = 0x1111'1111'0000'0001};
 constexpr Installation prod_beside{.id = 0x1111'1111'0000'0003};  // another Service of the namespace
 constexpr Installation staging{.id = 0x2222'2222'0000'0001};
+
+enum class Lost : std::uint8_t { outgoing, incoming, both };
 
 /// Pod n has the address 10.0.0.n.
 struct Pods : Net {
@@ -27,6 +31,8 @@ struct Pods : Net {
   void start(int n, std::initializer_list<int> listed, Installation installation = prod) {
     EngineOptions options = options_for(OriginId{++runs_count});
     options.installation = installation;
+    options.join_timeout = join_timeout;
+    options.heartbeat_interval = heartbeat_interval;
     options.unlisted_timeout = std::chrono::seconds(25);
     side(n).index = static_cast<std::size_t>(n - 1);
     side(n).net = this;
@@ -61,8 +67,35 @@ struct Pods : Net {
     run(1);
   }
   bool passes(int n) { return ask(side(n), "alice"); }
+  void add_pool(std::uint32_t queue_s) {
+    Rule& pool = rules.rules.emplace_back(rules.rules[0]);
+    pool.name = "pool";
+    pool.domain = "models";
+    pool.limits.clear();
+    pool.admission = Admission::strict;
+    pool.at_once = 9;
+    pool.lease_s = 600;
+    pool.queue_s = queue_s;
+  }
+  /// Starts a pod, and drops packets between it and the others for this time. Returns their number.
+  int start_fourth_cut_off(double seconds_count, Lost lost) {
+    int dropped_count = 0;
+    const auto usual = std::exchange(copies, [&](const Datagram& datagram, std::size_t to) {
+      const bool is_outgoing = datagram.from == 3 && to != 3;
+      const bool is_incoming = datagram.from != 3 && to == 3;
+      const bool is_dropped = (is_outgoing && lost != Lost::incoming) || (is_incoming && lost != Lost::outgoing);
+      if (is_dropped) ++dropped_count;
+      return is_dropped ? 0 : 1;
+    });
+    start(4, {1, 2, 3, 4});
+    run(seconds_count);
+    copies = usual;
+    return dropped_count;
+  }
 
   std::uint64_t runs_count = 0;
+  Duration join_timeout = EngineOptions{}.join_timeout;
+  std::optional<Duration> heartbeat_interval;
 };
 
 }  // namespace
@@ -178,6 +211,44 @@ TEST_SUITE("engine.pods") {
       pods.run(1.1);
     }
     CHECK(pods.pod(4).state() == EngineState::ready);
+  }
+
+  TEST_CASE("with a queue, a pod whose network comes up shortly before its join times out meets its peers") {
+    Random random(1);
+    for (int round = 0; round < 150; ++round) {
+      CAPTURE(round);
+      const auto timeout_s = 1 + random.below(4);
+      Pods pods;
+      pods.add_pool(30);
+      pods.start_three();
+
+      // If the others list the new pod, it may hear one of their rare heartbeats during the loss.
+      if (random.chance(0.7))
+        for (const int n : {1, 2, 3}) pods.list(n, {1, 2, 3, 4});
+      pods.run(8 * random.unit());
+
+      pods.join_timeout = std::chrono::seconds(timeout_s);
+      if (random.chance(0.3)) pods.heartbeat_interval = std::chrono::seconds(1);
+      pods.start_fourth_cut_off(static_cast<double>(timeout_s) - 0.5, static_cast<Lost>(random.below(3)));
+      for (int step = 0; step < 600 && pods.pod(4).state() != EngineState::ready; ++step) pods.run(0.01);
+
+      CHECK(pods.pod(4).state() == EngineState::ready);
+      CHECK(pods.nodes(4) == 4);
+    }
+  }
+
+  TEST_CASE("only a queue makes a joining pod try silent addresses again, and only for a second") {
+    const auto heartbeats_per_address = [](std::uint32_t queue_s) {
+      Pods pods;
+      pods.add_pool(queue_s);
+      pods.join_timeout = std::chrono::seconds(9);
+      pods.start_three();
+      return pods.start_fourth_cut_off(10, Lost::outgoing) / 3;
+    };
+    const int usual = heartbeats_per_address(0);
+    CHECK(usual <= 14);
+    CHECK(heartbeats_per_address(30) > usual);
+    CHECK(heartbeats_per_address(30) <= usual + 12);
   }
 
   TEST_CASE("an empty node waits for a silent address no longer than the join takes") {
