@@ -99,6 +99,14 @@ TEST_SUITE("sim.chaos") {
     CHECK(run_chaos({.seed = 1'000'082'015}).failure == "");
   }
 
+  TEST_CASE("a heartbeat that an outsider sends back hides only a node that has never been heard") {
+    CHECK(run_chaos({.seed = 1'000'010'219}).failure == "");
+  }
+
+  TEST_CASE("the count of lost peers is renewed when another node takes the second address of one") {
+    CHECK(run_chaos({.seed = 1'000'020'629}).failure == "");
+  }
+
   TEST_CASE("an outsider that keeps peers at a broken address only delays their counts") {
     CHECK(run_chaos({.seed = 1'000'080'094}).failure == "");
   }
@@ -120,12 +128,13 @@ TEST_SUITE("sim.chaos") {
     CHECK(run_chaos({.seed = 1'000'030'909}).failure == "");
   }
 
-  TEST_CASE("a hit that packet loss has delayed bans an honest caller only within the documented bound") {
-    CHECK(run_chaos({.seed = 1'000'081'799}).failure == "");
+  TEST_CASE("a hit that packet loss or a full table has delayed bans no honest caller") {
+    for (const std::uint64_t seed : {1'000'081'799U, 1'000'003'232U})
+      CHECK(run_chaos({.seed = seed}).failure == "");
   }
 
   TEST_CASE("full tables under strict rules stay within their documented bounds") {
-    for (const std::uint64_t seed : {1'000'003'232U, 1'000'003'257U, 1'000'003'752U})
+    for (const std::uint64_t seed : {1'000'003'257U, 1'000'003'752U, 1'000'041'339U})
       CHECK(run_chaos({.seed = seed}).failure == "");
   }
 

@@ -27,7 +27,10 @@ class ArrivalRoom {
     Hits hits_max = 0;
   };
 
+  bool fits_bucket_on_arrival(const AppliedLimit& limit, Hits later_hits, const CounterTable& counters) const;
+
   std::vector<Bound> bounds_;
+  WallTime arrived_at_;
 };
 
 }  // namespace starling

@@ -112,6 +112,37 @@ TEST_SUITE("strict.strict_admission") {
     }
   }
 
+  TEST_CASE("a lost hit that arrives during a wait denies and bans only if the bucket is not yet refilled") {
+    RuleSet rules = strict_fixed(5, 1);
+    rules.rules[0].limits[0].burst = 1;
+    rules.rules[0].ban_s = {600};
+    for (const Duration pause : {400ms, 50ms}) {
+      CAPTURE(pause.count());
+      StrictNet net(rules, {});
+      net.run(10s);
+
+      // Node 0 misses two hits at node 1.
+      net.lose(wire::Kind::delta, 1);
+      REQUIRE(net.request("alice", 1, 1).allowed);
+      net.run(400ms);
+      const std::vector<StrictNet::Packet> before_second_hit = net.packets;
+      REQUIRE(net.request("alice", 1, 1).allowed);
+      net.run(pause);
+
+      // While a request waits, it gets the first hit, and later the second.
+      const CountedDecision offered = net.offer("alice");
+      REQUIRE(offered.waiting != 0);
+      for (const StrictNet::Packet& packet : before_second_hit)
+        if (net.is_lost(packet)) net.hand_over(packet.datagram, 0);
+      net.run(3ms);
+      net.is_lost = nullptr;
+
+      const bool is_honest = pause == 400ms;
+      CHECK(net.await(offered).allowed == is_honest);
+      CHECK(net.engine(0).counts().bans.begun == (is_honest ? 0 : 1));
+    }
+  }
+
   TEST_CASE("under `deny`, the only alternative of `quota_mode` denies while a node is missing") {
     RuleSet rules = strict_sliding(100);
     rules.rules[0].when_isolated = WhenIsolated::deny;
