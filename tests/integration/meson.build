@@ -108,22 +108,16 @@ test('operator story',
 # libfaketime cannot set the clock of a static binary.
 starling_dynamic = executable('starling-dynamic', objects: starling_exe.extract_all_objects(recursive: false),
   dependencies: starling_deps)
-test('usage',
-  python,
-  args: files('test_usage.py'),
-  env: integration_env + {'STARLING_DYNAMIC': starling_dynamic.full_path()},
-  depends: [starling_exe, starling_dynamic],
-  suite: 'integration',
-  timeout: 240,
-  is_parallel: true)
-test('rolling window',
-  python,
-  args: files('test_rolling_window.py'),
-  env: integration_env + {'STARLING_DYNAMIC': starling_dynamic.full_path()},
-  depends: [starling_exe, starling_dynamic],
-  suite: 'integration',
-  timeout: 240,
-  is_parallel: true)
+foreach theme : ['usage', 'rolling_window']
+  test(theme.replace('_', ' '),
+    python,
+    args: files('test_' + theme + '.py'),
+    env: integration_env + {'STARLING_DYNAMIC': starling_dynamic.full_path()},
+    depends: [starling_exe, starling_dynamic],
+    suite: 'integration',
+    timeout: 240,
+    is_parallel: true)
+endforeach
 foreach part : ['Settings', 'Wires', 'Machines', 'Overload']
   test('breakages ' + part.to_lower(),
     python,

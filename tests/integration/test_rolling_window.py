@@ -105,14 +105,7 @@ class SetClock(RollingCase):
             node.terminate()
 
     def crash(self, nodes):
-        """Kills all nodes, once each has saved what it has counted."""
-        begin = time.monotonic()
-
-        def is_saved(node):
-            age_ms = node.status()["saved"]["last_ms_ago"]
-            return age_ms is not None and time.monotonic() - begin > age_ms / 1000 + 0.5
-
-        wait_until("all nodes to save", lambda: all(map(is_saved, nodes)))
+        self.wait_all_saved(nodes)
         for node in nodes:
             node.kill()
 

@@ -5,7 +5,6 @@ import csv
 import datetime
 import io
 import json
-import time
 from urllib.parse import urlencode
 
 from harness import (
@@ -14,7 +13,6 @@ from harness import (
     main,
     request,
     wait_equal,
-    wait_until,
 )
 from harness.clock import FakeClock
 
@@ -75,12 +73,7 @@ class UsageCase(ClusterCase):
             wait_equal(f"the {period} usage at {node.name}", lambda node=node: read(node), ([], rows))
 
     def kill_all(self, nodes):
-        begin = time.monotonic()
-
-        def is_saved(node):
-            age_ms = node.status()["saved"]["last_ms_ago"]
-            return age_ms is not None and time.monotonic() - begin > age_ms / 1000 + 0.5
-        wait_until("all nodes to save", lambda: all(map(is_saved, nodes)))
+        self.wait_all_saved(nodes)
         for node in nodes:
             node.kill()
         for node in nodes:

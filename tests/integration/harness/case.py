@@ -11,7 +11,7 @@ import unittest
 
 from launch.dns import DnsServer
 from launch.process import stop_all
-from launch.waiting import patience, wait_equal
+from launch.waiting import patience, wait_equal, wait_until
 
 from .node import Node
 from .outcome import run_tests
@@ -134,6 +134,16 @@ class ClusterCase(unittest.TestCase):
             others = sorted(each.name for each in nodes if each is not node)
             wait_equal(f"the alive peers of {node.name}", node.alive_peers, others)
             node.wait_ready()
+
+    def wait_all_saved(self, nodes):
+        """Until everything that was counted before this call is in the file of each node."""
+        begin = time.monotonic()
+
+        def is_saved(node):
+            age_ms = node.status()["saved"]["last_ms_ago"]
+            return age_ms is not None and time.monotonic() - begin > age_ms / 1000 + 0.5
+
+        wait_until("all nodes to save", lambda: all(map(is_saved, nodes)))
 
     def wait_totals(self, nodes, total, **entries):
         """Until every node's merged count is `total`."""
