@@ -58,7 +58,6 @@ class AnySpan(RollingCase):
                     sent = time.time()
                     if session.check(user="ann").status == 200:
                         calls.append((sent, time.time()))
-                    time.sleep(0.005)
 
         # Fixed and sliding windows pass the most if a caller begins just before a window ends.
         wait_until("the last quarter of a window", lambda: time.time() % per_s > 0.75 * per_s)

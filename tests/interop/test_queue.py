@@ -46,10 +46,14 @@ def wait_queued(node, count):
     wait_equal(f"the requests that have begun to wait at {node.name}", lambda: queues_of(node)["requests"], count)
 
 
-def wait_pauses(node, time_ms):
-    """Until the node has told its waiting requests to pause for so much more."""
-    until_ms = queues_of(node)["waited_ms"] + time_ms
-    wait_until(f"requests to go on asking {node.name}", lambda: queues_of(node)["waited_ms"] >= until_ms)
+def wait_pauses(nodes, time_ms):
+    """Until the nodes have told their waiting requests to pause for so much more, all together."""
+
+    def waited_ms():
+        return sum(queues_of(node)["waited_ms"] for node in nodes)
+
+    until_ms = waited_ms() + time_ms
+    wait_until("waiting requests to go on asking", lambda: waited_ms() >= until_ms)
 
 
 def wait_asked_in_vain(node, count):
@@ -142,12 +146,12 @@ class Waits(Way):
             queued_count = queues_of(node)["requests"]
             clients.append(self.send(number=1 + number % 2, headers=f"X-Hold: {number}\r\n"))
             wait_queued(node, queued_count + 1)
-            time.sleep(0.4)  # the order is only rough, so the arrivals are apart
+            wait_pauses(self.nodes, 400 * len(clients))  # the order is only rough, so the arrivals are apart
 
         self.free_slot()
         for number in range(count):
             wait_equal("the calls that have begun", self.backend().requests_count, earlier_count + number + 1)
-            time.sleep(0.3)  # the length of a call
+            wait_pauses(self.nodes, 300 * (count - number - 1))  # the oldest of the others raises the bar
             self.backend().end_stream()
         for client in clients:
             self.assert_no_ticket(answer_of(client), 200)
@@ -214,7 +218,7 @@ class Waits(Way):
         self.assertEqual(self.status(), 200)  # only a new request fails open
         self.asked.start()
         self.wait_together(self.nodes)
-        wait_pauses(self.asked, 1000)
+        wait_pauses([self.asked], 1000)
         self.assertEqual(self.backend().requests_count(), 1)
 
         self.free_slot()
@@ -226,7 +230,7 @@ class Waits(Way):
         self.set_wait(int(wait_s * 1000))
         self.start()
         began, client = time.monotonic(), self.send()
-        wait_pauses(self.asked, 1)
+        wait_pauses([self.asked], 1)
         self.asked.kill()
         self.assert_no_ticket(answer_of(client), self.unavailable)
         self.assertGreater(time.monotonic() - began, wait_s - 0.1)
@@ -237,7 +241,7 @@ class Waits(Way):
         node, count = self.asked, 3
         clients = [self.send() for _ in range(count)]
         wait_queued(node, count)
-        wait_pauses(node, 1000)
+        wait_pauses([node], 1000)
         wait_equal("the waiting requests in the status", lambda: queues_of(node)["waiting"], count)
         wait_equal("those on the status page", lambda: node.get("/v1/page").json()["queues"]["requests"], count)
         status = self.starling("status", "--server", node.address).stdout
@@ -293,7 +297,7 @@ class NginxModule(Waits, NoticesLeavers, test_contract.NginxModule):
         free_slot = take_slot(self.asked)
         self.start_gateway(self.asked)
         client = self.send()
-        wait_pauses(self.asked, 200)
+        wait_pauses([self.asked], 200)
         self.assertEqual([self.asked.total(early=1), self.asked.total(late=1)], [1, 0])
         free_slot()
         self.assertEqual(answer_of(client).status, 200)
@@ -416,11 +420,15 @@ class Go(DeniesAtOnce, test_contract.Go):
 pool = guide("Share a pool of slots")
 
 
-def slow_service(node):
+def slow_service(node, events):
+    """It answers when two requests have waited for two seconds together."""
+
     class Handler(http.server.BaseHTTPRequestHandler):
         def do_GET(self):
+            events.append("begin")
             wait_queued(node, 2)  # however slowly the clients start
-            time.sleep(1)
+            wait_until("the requests to wait", lambda: queues_of(node)["waited_ms"] >= 2000)
+            events.append("end")
             self.send_response(200)
             self.end_headers()
 
@@ -458,13 +466,14 @@ class ModuleGuide(shipped.NginxModule, Guide):
     def test_two_of_eleven_requests_wait_and_the_status_shows_it(self):
         places = self.places("http://127.0.0.1")
         with Transcript(self, "docs/queue.md", "Share a pool of slots", "See who waits", stand_ins=places) as page:
-            node = self.start_node(pool)
-            self._backend = AppServer(self.subnet.host(backend_host), slow_service(node))
+            node, events = self.start_node(pool), []
+            self._backend = AppServer(self.subnet.host(backend_host), slow_service(node, events))
             self.addCleanup(self._backend.close)
             self.use_checks()
             self.gateway(node)
-            times_s = re.findall(r"after ([\d.]+)s", page.run("curl"))
-            self.assertGreater(max(map(float, times_s)), 2)
+            page.run("curl")
+            self.assertEqual(events.count("end"), 11)
+            self.assertLessEqual(events.index("end"), 9, "more than nine calls ran at once")
             page.run("status", wait=True, varies=[r"([\d.]+m?s) on average"])
 
     def test_a_caller_in_its_own_queue_keeps_nobody_from_the_other_slots(self):
