@@ -138,6 +138,14 @@ TEST_SUITE("sim.chaos") {
       CHECK(run_chaos({.seed = seed}).failure == "");
   }
 
+  TEST_CASE("full tables stop asking for the counts of many dead origins") {
+    CHECK(run_chaos({.seed = 1'000'132'269}).failure == "");
+  }
+
+  TEST_CASE("a call that a jump of the clock has made its node forget frees at most one other slot") {
+    CHECK(run_chaos({.seed = 1'000'132'520}).failure == "");
+  }
+
   TEST_CASE("a run is repeated bit for bit by its seed") {
     for (std::uint64_t seed = 41; seed < 41 + scenes_count; ++seed) {
       const ChaosReport once = run_chaos({.seed = seed});

@@ -102,9 +102,16 @@ void CallingClients::check_slots(Simulation& simulation, NodeIndex node, const s
   const OriginId origin = simulation.engine(node).origin();
   Hits least = 0;
   Hits most = 0;
+  Hits forgotten = 0;
   for (const Call& call : calls_) {
-    if (call.lender != origin || call.client != client || call.is_ended) continue;
+    if (call.lender != origin || call.client != client) continue;
     const Duration age = simulation.now() - call.begun;
+
+    // A lender whose clock was ahead may have forgotten that a call has begun. Its end then frees the slot of
+    // another call in the same window (protocol/README.md, "Strict limits").
+    if (clock_was_ahead_ && !call.is_calm && age < 2 * seconds(call_window_s(rule_.lease_s))) ++forgotten;
+
+    if (call.is_ended) continue;
     if (age < seconds(rule_.lease_s) + overdue_within) ++most;
     if (age < seconds(rule_.lease_s) && !call.is_returned && call.is_calm) ++least;
   }
@@ -112,7 +119,7 @@ void CallingClients::check_slots(Simulation& simulation, NodeIndex node, const s
   if (found == slots_.end()) return;
   const Hits counted = simulation.own_calls(node, found->second, rule_.lease_s);
   // In a full table a node may be unable to count an end: then the window frees the slot.
-  if (simulation.counts_all() && (counted > most || counted < least))
+  if (simulation.counts_all() && (counted > most || counted + forgotten < least))
     fail(fmt::format("slots: node {} counts {} running calls of {}, expected {} to {}", node, counted, client,
                      least, most));
 }
