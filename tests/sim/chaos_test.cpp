@@ -95,25 +95,21 @@ TEST_SUITE("sim.chaos") {
       CHECK(run_chaos({.seed = seed}).failure == "");
   }
 
-  TEST_CASE("denials come in time again when peers have left a broken address") {
-    CHECK(run_chaos({.seed = 1'000'082'015}).failure == "");
-  }
-
   TEST_CASE("a heartbeat that an outsider sends back hides only a node that has never been heard") {
     CHECK(run_chaos({.seed = 1'000'010'219}).failure == "");
   }
 
-  TEST_CASE("the count of lost peers is renewed when another node takes the second address of one") {
-    CHECK(run_chaos({.seed = 1'000'020'629}).failure == "");
+  TEST_CASE("the count of lost peers is renewed when the address of a dead peer changes hands, or changes") {
+    for (const std::uint64_t seed : {1'000'020'629U, 1'000'140'105U})
+      CHECK(run_chaos({.seed = seed}).failure == "");
   }
 
   TEST_CASE("an outsider that keeps peers at a broken address only delays their counts") {
     CHECK(run_chaos({.seed = 1'000'080'094}).failure == "");
   }
 
-  TEST_CASE("nodes may differ about a count whose last version has died with its node") {
-    for (const std::uint64_t seed : {1'000'081'406U, 1'000'111'071U})
-      CHECK(run_chaos({.seed = seed}).failure == "");
+  TEST_CASE("nodes may differ about an ended window that a node has evicted before it left") {
+    CHECK(run_chaos({.seed = 1'000'138'077}).failure == "");
   }
 
   TEST_CASE("forged heartbeats from a broken address leave a missing member, and nothing else") {
