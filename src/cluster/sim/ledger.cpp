@@ -31,15 +31,6 @@ Hits Ledger::Entry::admitted_by(OriginId origin) const {
   return found == by_origin.end() ? 0 : found->hits;
 }
 
-void Ledger::Counter::on_received(OriginId receiver, OriginId origin, Version version, Hits hits) {
-  Newest& known = newest[origin];
-  if (version < known.version) return;
-
-  const bool is_repeat = version > known.version ? hits == known.hits : !known.repeated_to.empty();
-  if (version > known.version) known = {.version = version, .hits = hits};
-  if (is_repeat) known.repeated_to.insert(receiver);
-}
-
 Ledger::Observer& Ledger::Counter::observer(OriginId node) {
   const auto found = std::find_if(observers.begin(), observers.end(),
                                   [&](const Observer& observer) { return observer.node == node; });

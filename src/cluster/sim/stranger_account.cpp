@@ -7,10 +7,7 @@
 namespace starling::sim {
 
 void StrangerAccount::on_listed(std::span<const Endpoint> listed) {
-  for (const Endpoint& endpoint : listed) {
-    Account& account = accounts_[endpoint.address];
-    account.listed = account.vouched = true;
-  }
+  for (const Endpoint& endpoint : listed) accounts_[endpoint.address].vouched = true;
 }
 
 void StrangerAccount::on_received(const Address& from, Port port, std::span<const std::byte> datagram,
@@ -41,8 +38,7 @@ std::string StrangerAccount::on_sent(const Address& to, Port port, std::span<con
   if (account.vouched) {
     account.asked_since = std::min(account.asked_since, now);
     const auto asked = static_cast<std::uint64_t>((now - account.asked_since) / own_accord_interval);
-    const std::uint64_t at_once = account.listed ? hurried_count_max : 2;
-    allowed += (at_once + asked) * wire::datagram_bytes_max;
+    allowed += (2 + asked) * wire::datagram_bytes_max;
   }
   if (account.bytes_out <= allowed) return {};
   return fmt::format(

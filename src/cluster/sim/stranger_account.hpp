@@ -4,8 +4,7 @@
 /// Otherwise an attacker who forges a sender address could make nodes flood a victim. An address is proven
 /// by a heartbeat from it that names this node as recipient and echoes a clock value that this node sent to
 /// that address. In addition, a node may send heartbeats without being asked to addresses that DNS lists or
-/// that a proven peer names: one per heartbeat interval, none larger than the maximum datagram. While a
-/// strict request waits for a listed address, its first heartbeats come faster (protocol/claims.md).
+/// that a proven peer names: one per heartbeat interval, none larger than the maximum datagram.
 ///
 /// There is one account per node. It is computed from the datagrams alone, not from the state of the
 /// engine.
@@ -28,7 +27,6 @@ class StrangerAccount {
   static constexpr std::uint64_t factor_max = 3;
   /// Below the heartbeat interval of 200 ms with its jitter of 10 %.
   static constexpr Duration own_accord_interval = std::chrono::milliseconds(150);
-  static constexpr std::uint64_t hurried_count_max = 12;
 
   StrangerAccount(OriginId self, Reader& reader) : self_(self), reader_(reader) {}
 
@@ -40,7 +38,6 @@ class StrangerAccount {
  private:
   struct Account {
     bool vouched = false;  ///< listed by DNS, named by a proven peer, or proven
-    bool listed = false;
     bool proven = false;
     std::uint64_t bytes_in = 0;
     std::uint64_t bytes_out = 0;
