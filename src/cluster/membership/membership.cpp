@@ -196,6 +196,7 @@ void Membership::learn_of_other_nodes(const Endpoint& from, const wire::Heartbea
 /// A peer may answer at several addresses (IPv4 and IPv6). The one in use stays while it works.
 void Membership::choose_address(Peer& peer, const Endpoint& from, Candidate& source, Instant now) {
   if (!peer.live()) {
+    peers_.census().invalidate_if(peer.heartbeat != from);
     peer.heartbeat = from;
     return;
   }
