@@ -83,7 +83,8 @@ struct Pods : Net {
     const auto usual = std::exchange(copies, [&](const Datagram& datagram, std::size_t to) {
       const bool is_outgoing = datagram.from == 3 && to != 3;
       const bool is_incoming = datagram.from != 3 && to == 3;
-      const bool is_dropped = (is_outgoing && lost != Lost::incoming) || (is_incoming && lost != Lost::outgoing);
+      const bool is_dropped =
+          (is_outgoing && lost != Lost::incoming) || (is_incoming && lost != Lost::outgoing);
       if (is_dropped) ++dropped_count;
       return is_dropped ? 0 : 1;
     });
