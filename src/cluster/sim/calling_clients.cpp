@@ -58,6 +58,7 @@ void CallingClients::begin(Simulation& simulation, Instant until, bool is_calm) 
                     .lease = std::move(begun->lease),
                     .lender = simulation.engine(node).origin(),
                     .begun = simulation.now(),
+                    .window = Window::at(simulation.wall(node), call_window_s(rule_.lease_s)),
                     .charged = std::move(begun->charged),
                     .estimate = estimate,
                     .is_calm = is_calm});
@@ -100,18 +101,20 @@ void CallingClients::end(Simulation& simulation, std::size_t index) {
 
 void CallingClients::check_slots(Simulation& simulation, NodeIndex node, const std::string& client) {
   const OriginId origin = simulation.engine(node).origin();
+  const Window current = Window::at(simulation.wall(node), call_window_s(rule_.lease_s));
   Hits least = 0;
   Hits most = 0;
   Hits forgotten = 0;
   for (const Call& call : calls_) {
     if (call.lender != origin || call.client != client) continue;
-    const Duration age = simulation.now() - call.begun;
 
     // A lender whose clock was ahead may have forgotten that a call has begun. Its end then frees the slot of
     // another call in the same window (protocol/README.md, "Strict limits").
-    if (clock_was_ahead_ && !call.is_calm && age < 2 * seconds(call_window_s(rule_.lease_s))) ++forgotten;
+    const bool still_counts = call.window.id == current.id || call.window.id.value + 1 == current.id.value;
+    if (still_counts && !call.is_calm && simulation.may_have_forgotten(node, call.window)) ++forgotten;
 
     if (call.is_ended) continue;
+    const Duration age = simulation.now() - call.begun;
     if (age < seconds(rule_.lease_s) + overdue_within) ++most;
     if (age < seconds(rule_.lease_s) && !call.is_returned && call.is_calm) ++least;
   }

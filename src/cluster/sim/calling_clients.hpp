@@ -46,6 +46,7 @@ class CallingClients {
     std::string lease;
     OriginId lender;
     Instant begun;
+    Window window;                   // in which it has taken its slot
     std::vector<CounterId> charged;  // with `estimate`, or nothing
     Hits estimate = 0;
     Hits given_back = 0;                    // the highest that was told

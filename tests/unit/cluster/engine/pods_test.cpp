@@ -235,6 +235,7 @@ TEST_SUITE("engine.pods") {
 
       CHECK(pods.pod(4).state() == EngineState::ready);
       CHECK(pods.nodes(4) == 4);
+      CHECK(pods.total(pods.side(4), "alice") == 800);
     }
   }
 
