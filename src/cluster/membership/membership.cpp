@@ -106,8 +106,7 @@ Membership::Heard Membership::on_proven(const Endpoint& from, Candidate& source,
     heard.became_alive = true;
   }
   Peer& peer = *heard.peer;
-  choose_address(peer, from, source, now);
-  peer.sync = Endpoint{peer.heartbeat.address, heartbeat.sync_port};
+  if (peer.live()) choose_address(peer, from, source, now);
 
   // A repeated or overtaken heartbeat is no news. It must neither end a suspicion nor revive a peer.
   const bool is_news = peer.is_news(heartbeat, now);
@@ -119,6 +118,8 @@ Membership::Heard Membership::on_proven(const Endpoint& from, Candidate& source,
     peers_.mark_left(peer, now, effects);
   } else if (is_news && !has_just_left) {
     if (!peer.live()) {
+      // A dead peer moves only when it is revived, because the census takes it for lost by its last address.
+      peer.heartbeat = from;
       heard.replaced = peers_.give_address_to(peer.origin, source, from, now, effects);
       heard.became_alive = true;
     }
@@ -129,6 +130,7 @@ Membership::Heard Membership::on_proven(const Endpoint& from, Candidate& source,
     heard.reply_wanted = heard.became_alive || is_asked;
   }
 
+  peer.sync = Endpoint{peer.heartbeat.address, heartbeat.sync_port};
   estimate(peer, heartbeat, now, wall, effects);
   return heard;
 }
@@ -193,14 +195,8 @@ void Membership::learn_of_other_nodes(const Endpoint& from, const wire::Heartbea
   own_addresses_.on_own_addresses_of(from, heartbeat);
 }
 
-/// A peer may answer at several addresses (IPv4 and IPv6). The one in use stays while it works.
+/// A live peer may answer at several addresses (IPv4 and IPv6). The one in use stays while it works.
 void Membership::choose_address(Peer& peer, const Endpoint& from, Candidate& source, Instant now) {
-  if (!peer.live()) {
-    peers_.census().invalidate_if(peer.heartbeat != from);
-    peer.heartbeat = from;
-    return;
-  }
-
   // An address from which another node's heartbeats come is not this peer's, even if a forged packet said so.
   const Candidate* in_use = addresses_.find(peer.heartbeat);
   const bool is_still_its_own = in_use != nullptr && in_use->origin == peer.origin;

@@ -52,6 +52,32 @@ TEST_SUITE("membership.census") {
     CHECK(f.membership.lost_count() == 0);
   }
 
+  TEST_CASE("a dead peer stays lost when an overtaken heartbeat comes from its second address") {
+    Listed f;
+    f.meet(other, at(2));
+    f.hear(at(3), f.from(other));
+    const wire::Heartbeat ours = f.compose(at(3));
+    const wire::Heartbeat overtaken = f.from(other, &ours);
+    f.pass(milliseconds(200));
+    f.hear_from(other.value, at(2));
+    f.pass(seconds(4));
+    REQUIRE(f.membership.lost_count() == 1);
+
+    // An answer of DNS makes the census count again.
+    f.hear(at(3), overtaken);
+    f.list({1});
+    CHECK(f.state_of(other) == PeerState::dead);
+    CHECK(f.membership.lost_count() == 1);
+
+    // A new heartbeat from there revives the peer at that address, where it can be lost again.
+    f.hear_from(other.value, at(3));
+    CHECK(f.membership.lost_count() == 0);
+    CHECK(f.membership.find(other)->heartbeat == at(3));
+    CHECK(f.membership.find(other)->sync.address == at(3).address);
+    f.pass(seconds(4));
+    CHECK(f.membership.lost_count() == 1);
+  }
+
   TEST_CASE("listed addresses count, our own and those of live peers not twice") {
     Listed f;
     f.list({1, 2, 3, 4});
