@@ -111,7 +111,11 @@ class ClusterCase(unittest.TestCase):
     def rules(self, text, name="rules.yaml"):
         """Writes a rules file; returns its path."""
         path = self.directory / name
-        path.write_text(text, encoding="utf-8")
+        # Nodes share a file, and writing empties it first. A node that starts just then would find no rules.
+        if path.is_file() and path.read_bytes() == text.encode():
+            path.touch()
+        else:
+            path.write_text(text, encoding="utf-8")
         return str(path)
 
     def one_rule(self, requests, per=None):
