@@ -116,6 +116,14 @@ TEST_SUITE("sim.chaos") {
     CHECK(run_chaos({.seed = 1'000'020'763}).failure == "");
   }
 
+  TEST_CASE("a starting node may wait for records that a forged heartbeat has announced") {
+    CHECK(run_chaos({.seed = 1'000'161'493}).failure == "");
+  }
+
+  TEST_CASE("the views agree when redirected heartbeats no longer keep a peer at its broken address") {
+    CHECK(run_chaos({.seed = 1'000'162'494}).failure == "");
+  }
+
   TEST_CASE("an invented peer may stay silent after the faults") {
     CHECK(run_chaos({.seed = 1'000'100'443}).failure == "");
   }

@@ -30,6 +30,7 @@ class VisitorProbes {
   };
 
   void probe_rule(std::size_t index);
+  bool waits_for_forged_records();
   bool misses_broken_address();
   void probe_limit(const Visitor& visitor);
   void probe_window(const Visitor& visitor);
