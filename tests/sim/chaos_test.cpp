@@ -120,7 +120,7 @@ TEST_SUITE("sim.chaos") {
     CHECK(run_chaos({.seed = 1'000'161'493}).failure == "");
   }
 
-  TEST_CASE("the views agree when redirected heartbeats no longer keep a peer at its broken address") {
+  TEST_CASE("the views agree when an attacker no longer keeps a peer at its broken address") {
     CHECK(run_chaos({.seed = 1'000'162'494}).failure == "");
   }
 
