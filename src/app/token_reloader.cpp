@@ -13,8 +13,8 @@ struct TokenReloader::Look final : DiskWatcher::Look {
   void run(bool /*whatever_its_age*/) override { token = admin::read_token_file(path); }
 };
 
-TokenReloader::TokenReloader(Loop& loop, const std::string& path, admin::WriteAccess& access,
-                             NodeStatus& facts, Log log)
+TokenReloader::TokenReloader(Loop& loop, const std::string& path, admin::Access& access, NodeStatus& facts,
+                             Log log)
     : path_(path), access_(access), facts_(facts), log_(std::move(log)), disk_(loop, {.path = path}, *this) {
   reload_now();
 }

@@ -7,7 +7,7 @@
 #include <memory>
 #include <string>
 
-#include "admin/write_access.hpp"
+#include "admin/access.hpp"
 #include "config/disk_watcher.hpp"
 #include "health/status.hpp"
 #include "log/log.hpp"
@@ -17,7 +17,7 @@ namespace starling {
 class TokenReloader final : private DiskWatcher::Listener {
  public:
   /// The references must outlive this.
-  TokenReloader(Loop& loop, const std::string& path, admin::WriteAccess& access, NodeStatus& facts, Log log);
+  TokenReloader(Loop& loop, const std::string& path, admin::Access& access, NodeStatus& facts, Log log);
 
   void reload_now() { disk_.look(true); }
 
@@ -32,7 +32,7 @@ class TokenReloader final : private DiskWatcher::Listener {
   bool concerns(std::string_view /*name*/) const override { return true; }
 
   std::string path_;
-  admin::WriteAccess& access_;
+  admin::Access& access_;
   NodeStatus& facts_;
   Log log_;
   DiskWatcher disk_;

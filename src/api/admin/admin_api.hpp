@@ -16,13 +16,13 @@
 #include <memory>
 #include <string>
 
+#include "admin/access.hpp"
 #include "admin/admin_service.hpp"
 #include "admin/bans_api.hpp"
 #include "admin/counters_api.hpp"
 #include "admin/overrides_api.hpp"
 #include "admin/page_api.hpp"
 #include "admin/short_rules.hpp"
-#include "admin/write_access.hpp"
 #include "base/time.hpp"
 #include "check/check_api.hpp"
 #include "http/handler.hpp"
@@ -37,7 +37,7 @@ class AdminApi final : public http::Handler {
  public:
   /// `service` and `check` must outlive this. `access` decides which clients may change overrides. Without a
   /// `clock`, the clock of the loop is used.
-  AdminApi(AdminService& service, check::CheckApi& check, WriteAccess access = WriteAccess(),
+  AdminApi(AdminService& service, check::CheckApi& check, Access access = Access(),
            PageApi::Clock clock = {});
 
   std::size_t body_bytes_max(const http::RequestView& request) const override;
@@ -50,7 +50,7 @@ class AdminApi final : public http::Handler {
   /// From now on checks and changes are refused. A node that shuts down calls this before it sends its last
   /// counts, because a later hit or override would be lost. Everything else is still answered.
   void refuse_changes() { is_stopping_ = true; }
-  WriteAccess& access() { return access_; }
+  Access& access() { return access_; }
 
  private:
   void route(const http::RequestView& request, http::Response& response);
@@ -63,7 +63,7 @@ class AdminApi final : public http::Handler {
 
   AdminService& service_;
   check::CheckApi& check_;
-  WriteAccess access_;
+  Access access_;
   OverridesApi overrides_;
   CountersApi counters_;
   BansApi bans_{service_, access_};

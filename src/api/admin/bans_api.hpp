@@ -6,8 +6,8 @@
 
 #include <string_view>
 
+#include "admin/access.hpp"
 #include "admin/admin_service.hpp"
-#include "admin/write_access.hpp"
 #include "http/handler.hpp"
 #include "http/query.hpp"
 
@@ -18,17 +18,17 @@ class BansApi {
   static constexpr std::string_view path = "/v1/bans";
 
   /// `service` and `access` must outlive this.
-  BansApi(AdminService& service, const WriteAccess& access) : service_(service), access_(access) {}
+  BansApi(AdminService& service, const Access& access) : service_(service), access_(access) {}
 
   /// 0 if the request is refused because of its headers.
   std::size_t body_bytes_max(const http::RequestView& request) const {
-    return request.method == "DELETE" && !access_.refusal(request) ? 16'384 : 0;
+    return request.method == "DELETE" && !access_.refusal_to_change(request) ? 16'384 : 0;
   }
   void on_request(const http::RequestView& request, http::Response& response);
 
  private:
   AdminService& service_;
-  const WriteAccess& access_;
+  const Access& access_;
   http::QueryScratch scratch_;
 };
 

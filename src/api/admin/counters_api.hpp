@@ -8,9 +8,9 @@
 #include <string>
 #include <string_view>
 
+#include "admin/access.hpp"
 #include "admin/admin_json.hpp"
 #include "admin/admin_service.hpp"
-#include "admin/write_access.hpp"
 #include "http/handler.hpp"
 #include "http/query.hpp"
 
@@ -19,7 +19,7 @@ namespace starling::admin {
 class CountersApi {
  public:
   /// `service` and `access` must outlive this.
-  CountersApi(AdminService& service, const WriteAccess& access) : service_(service), access_(access) {}
+  CountersApi(AdminService& service, const Access& access) : service_(service), access_(access) {}
 
   static bool serves(std::string_view path) { return path == "/v1/counters" || path == "/v1/corrections"; }
   /// Maximum size of the body in bytes; 0 if the request is refused because of its headers.
@@ -31,7 +31,7 @@ class CountersApi {
   void set(const http::RequestView& request, http::Response& response);
 
   AdminService& service_;
-  const WriteAccess& access_;
+  const Access& access_;
   http::QueryScratch scratch_;
 };
 

@@ -1,16 +1,16 @@
 /// Serves `/v1/overrides`: lists the runtime overrides (GET), sets them (PUT) and deletes them (DELETE).
 ///
 /// There is no POST, because a form on any web page can send one without the user's consent, and setting is
-/// idempotent anyway. write_access.hpp decides which clients may write.
+/// idempotent anyway. access.hpp decides which clients may write.
 #pragma once
 
 #include <cstddef>
 #include <string_view>
 
+#include "admin/access.hpp"
 #include "admin/admin_service.hpp"
 #include "admin/entry_parser.hpp"
 #include "admin/override_change.hpp"
-#include "admin/write_access.hpp"
 #include "http/handler.hpp"
 #include "http/query.hpp"
 
@@ -23,7 +23,7 @@ inline constexpr std::size_t overrides_listed_max = 1000;
 class OverridesApi {
  public:
   /// `service` and `access` must outlive this.
-  OverridesApi(AdminService& service, const WriteAccess& access) : service_(service), access_(access) {}
+  OverridesApi(AdminService& service, const Access& access) : service_(service), access_(access) {}
 
   static constexpr std::string_view batch_path = "/v1/overrides/batch";
   static constexpr std::string_view load_path = "/v1/overrides/load";
@@ -44,7 +44,7 @@ class OverridesApi {
   void clear(const http::RequestView& request, http::Response& response);
 
   AdminService& service_;
-  const WriteAccess& access_;
+  const Access& access_;
   EntryParser entries_;
   http::QueryScratch scratch_;
   ReadCalendars calendars_;

@@ -1,4 +1,5 @@
 unit_sources = files(
+  'access_test.cpp',
   'admin_api_test.cpp',
   'override_json_test.cpp',
   'override_reach_test.cpp',
@@ -7,5 +8,4 @@ unit_sources = files(
   'short_rules_test.cpp',
   'token_file_test.cpp',
   'top_json_test.cpp',
-  'write_access_test.cpp',
 )

@@ -20,19 +20,19 @@
 
 namespace starling::admin {
 
-class WriteAccess {
+class Access {
  public:
   enum class Local : bool { trusted, needs_token };
 
   /// With an empty `token` only clients on this machine are allowed.
-  explicit WriteAccess(std::string token = {}, Local local = Local::trusted)
+  explicit Access(std::string token = {}, Local local = Local::trusted)
       : token_(std::move(token)), local_(local) {}
 
   /// Returns false if it is the present one.
   bool replace_token(const std::string& token) { return std::exchange(token_, token) != token; }
 
   /// Why the request is refused, and what to do; nothing if it is allowed.
-  std::optional<std::string_view> refusal(const http::RequestView& request) const;
+  std::optional<std::string_view> refusal_to_change(const http::RequestView& request) const;
 
  private:
   bool shows_token(const http::RequestView& request) const;

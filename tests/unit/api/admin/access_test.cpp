@@ -1,4 +1,4 @@
-#include "admin/write_access.hpp"
+#include "admin/access.hpp"
 
 #include <doctest/doctest.h>
 
@@ -12,7 +12,7 @@ const Endpoint here{.address = Address::v4(127, 0, 0, 1), .port = 50'000};
 const Endpoint elsewhere{.address = Address::v4(10, 0, 0, 7), .port = 50'000};
 const std::string token = "0123456789abcdef";
 
-bool may(const WriteAccess& access, const Endpoint& from, const std::vector<http::Header>& headers) {
+bool may(const Access& access, const Endpoint& from, const std::vector<http::Header>& headers) {
   const http::RequestView request{.method = "PUT", .path = "/v1/overrides", .headers = headers, .from = from};
   const auto refusal = access.refusal(request);
   if (refusal) CHECK(refusal->find("expected") != std::string_view::npos);
@@ -21,9 +21,9 @@ bool may(const WriteAccess& access, const Endpoint& from, const std::vector<http
 
 }  // namespace
 
-TEST_SUITE("admin.write_access") {
+TEST_SUITE("admin.access") {
   TEST_CASE("without a token: clients on this machine only") {
-    const WriteAccess access;
+    const Access access;
     CHECK(may(access, here, {{"Host", "127.0.0.1:9090"}}));
     CHECK(may(access, {.address = *Address::parse("::1")}, {{"Host", "[::1]:9090"}}));
     CHECK(may(access, {.address = Address::v4(127, 9, 8, 7)}, {{"Host", "localhost:9090"}}));
@@ -37,7 +37,7 @@ TEST_SUITE("admin.write_access") {
   }
 
   TEST_CASE("with the token: from anywhere, by any name and through a proxy") {
-    const WriteAccess access(token);
+    const Access access(token);
     const std::string shown = "Bearer " + token;
     CHECK(may(access, elsewhere, {{"Host", "node.example:9090"}, {"Authorization", shown}}));
     CHECK(may(access, elsewhere, {{"Host", "node.example"}, {"authorization", "bearer " + token}}));
@@ -47,7 +47,7 @@ TEST_SUITE("admin.write_access") {
   }
 
   TEST_CASE("a wrong token is refused, wherever it comes from") {
-    const WriteAccess access(token);
+    const Access access(token);
     for (const std::string wrong :
          {"", "Bearer", "Bearer ", "Bearer 0123456789abcdeX", "Bearer 0123456789abcde",
           "Bearer 0123456789abcdef0", "Basic 0123456789abcdef", "0123456789abcdef"}) {
@@ -58,7 +58,7 @@ TEST_SUITE("admin.write_access") {
   }
 
   TEST_CASE("two Authorization headers are refused, even if one is right") {
-    const WriteAccess access(token);
+    const Access access(token);
     const std::string right = "Bearer " + token;
     for (const Endpoint& from : {here, elsewhere}) {
       CHECK_FALSE(may(access, from,
@@ -71,7 +71,7 @@ TEST_SUITE("admin.write_access") {
   }
 
   TEST_CASE("an IPv4 address in IPv6 is on this machine if the IPv4 address is") {
-    const WriteAccess access;
+    const Access access;
     CHECK(
         may(access, {.address = *Address::parse("::ffff:127.0.0.1")}, {{"Host", "[::ffff:127.0.0.1]:9090"}}));
     CHECK_FALSE(may(access, {.address = *Address::parse("::ffff:10.0.0.7")}, {{"Host", "127.0.0.1"}}));
@@ -81,7 +81,7 @@ TEST_SUITE("admin.write_access") {
   }
 
   TEST_CASE("a web page's own name for loopback does not make its requests local") {
-    const WriteAccess access;
+    const Access access;
     for (const std::string host :
          {"evil.example:9090", "evil.example", "localhost.evil.example", "127.0.0.1.evil.example", "", "[",
           "[::1", "[]", "[::1].evil.example", "[::1]evil", "localhost:80:90", "localhost:evil", "::1"}) {
@@ -91,7 +91,7 @@ TEST_SUITE("admin.write_access") {
   }
 
   TEST_CASE("a client behind a proxy on this machine counts as remote") {
-    const WriteAccess access;
+    const Access access;
     for (const std::string name : {"Forwarded", "X-Forwarded-For", "X-Forwarded-Host", "X-Real-IP", "Via",
                                    "X-Forwarded-Proto", "x-forwarded-port", "X-Client-IP", "True-Client-IP"})
       CHECK_FALSE(may(access, here, {{"Host", "127.0.0.1"}, {name, "for=10.0.0.7"}}));
