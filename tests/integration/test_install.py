@@ -161,6 +161,15 @@ class Install(ClusterCase):
         self.assertEqual(self.starling("config", "validate", str(prefix / "share/starling/rules.yaml")).returncode, 0)
 
 
+class Example(ClusterCase):
+    def test_its_rules_keep_a_denied_api_key_out_of_the_log(self):
+        key = "sk-example-4f9a1c0e7b2d"
+        node = self.node(1, config=str(tree / "src/install/rules.yaml"), log_level="info").wait_ready()
+        wait_until("a denial", lambda: node.check(principal=key, hits=60).status == 429)
+        self.assertEqual(node.terminate(), 0)
+        self.assertNotIn(key, node.log())
+
+
 class Notify(ClusterCase):
     """What the service manager hears: sd_notify(3)."""
 
