@@ -108,8 +108,10 @@ class Ends(ClusterScript):
         self.assertEqual(len(places), 3)
         self.assertEqual(request(places[0][0], int(places[0][1]), "/", headers={"X-Api-Key": "alice"}).headers["X-RateLimit-Limit"],
                          "200")
+        token = pathlib.Path(output.partition("STARLING_ADMIN_TOKEN_FILE=")[2].splitlines()[0]).read_text(encoding="ascii").strip()
         for host, port in places[1:]:
-            status = request(host, int(port), "/v1/status").json()
+            self.assertEqual(request(host, int(port), "/v1/status").status, 401)
+            status = request(host, int(port), "/v1/status", headers={"Authorization": f"Bearer {token}"}).json()
             self.assertEqual((status["ready"], status["cluster_size"]), (True, 2))
             self.assertEqual(status["verdict"], "healthy", status["advice"])
         second = self.start("2", "--keep", *calm)

@@ -124,6 +124,15 @@ class Network:
         finally:
             _enter(self._middle)
 
+    @contextlib.contextmanager
+    def inside(self, number: int) -> Iterator[None]:
+        """The same for the namespace of host `number`."""
+        self.enter(number)
+        try:
+            yield
+        finally:
+            _enter(self._middle)
+
     def close(self):
         """Moves the thread back to the machine's own network. End all processes in the namespaces first."""
         if self._middle is not None:

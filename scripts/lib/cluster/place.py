@@ -5,6 +5,7 @@ import os
 import time
 
 from cluster.network import middle_host
+from launch.admin_token import AdminToken
 
 namespace = "default"
 domain = f"{namespace}.svc.cluster.local"
@@ -16,6 +17,7 @@ class Place:
     def __init__(self, network, directory, binary, template, limit, more_environment):
         self.network, self.directory, self.binary, self.template = network, directory, binary, template
         self.more_environment = more_environment
+        self.token = AdminToken(directory)
         self.config_path = os.path.join(directory, "config")
         self.resolv_conf = os.path.join(directory, "resolv.conf")
         os.mkdir(self.config_path)

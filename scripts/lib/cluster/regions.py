@@ -12,6 +12,7 @@ from functools import partial
 from chaos.links import Links
 from cluster.network import Network
 from launch import programs
+from launch.admin_token import AdminToken
 from launch.node import Node
 from launch.waiting import wait_until
 
@@ -36,8 +37,9 @@ def running(binary: pathlib.Path, delay_ms: float, admission: str) -> Iterator[C
         (folder / "rules.yaml").write_text(
             f'rules: [{{name: each, match: {{principal: "*"}}, admission: {admission}, limits: [{{requests: {limit}, per: 1s}}]}}]')
         settings = {"config": folder / "rules.yaml", "neighborhood_host": ",".join(map(network.host, hosts))}
-        nodes = [Node(str(binary), network.host(host), f"n{host}", folder / f"{host}.log", {}, settings, before_exec=partial(network.enter, host))
-                 for host in hosts]
+        token = AdminToken(folder)
+        nodes = [Node(str(binary), network.host(host), f"n{host}", folder / f"{host}.log", {}, settings, token=token,
+                      before_exec=partial(network.enter, host)) for host in hosts]
         for node in nodes:
             stack.callback(node.start().close)
         for node in nodes:

@@ -93,6 +93,7 @@ class Cluster:
         if options.sealed:
             more["STARLING_KEY_FILE"] = new_key_file(options.binary, self._directory)
         place = Place(network, self._directory, options.binary, self._template, (options.limit, options.window_s), more)
+        self._token = place.token
         self._gateway = None
         if options.gateway == "nginx":
             self._gateway = self._kept_open(Gateway(network, self._directory, options.gateway_timeout))
@@ -116,7 +117,7 @@ class Cluster:
 
     async def _keep(self, code, detach, kept):
         forwards = self._kept_open(Forwards(self._network, self._options.port))
-        lines = ["", "The cluster runs on. Talk to it:"]
+        lines = ["", "The cluster runs on. Talk to it:", f"  export STARLING_ADMIN_TOKEN_FILE={self._token.path}"]
         try:
             if self._gateway:
                 port = await forwards.add(self._gateway.address, self._gateway.port)
@@ -127,7 +128,8 @@ class Cluster:
         except OSError as problem:
             raise Failed(f"expected free ports on {forwards_at} from {self._options.port} on, found: {problem}; choose others "
                          "with --port, or --port 0 for any") from None
-        lines += ["The same addresses show each node in a browser. A pod that is restarted by its kubelet keeps its port.",
+        lines += ["The same addresses show each node in a browser; the password is the token in that file.",
+                  "A pod that is restarted by its kubelet keeps its port.",
                   f"Logs: {self._directory}", "Stop it: scripts/cluster --stop"]
         print("\n".join(lines), flush=True)
         kept.write(directory=self._directory)
