@@ -4,20 +4,31 @@
 Whether a run was valid is not asserted: a machine that does ten other things may well be too slow, and is told so.
 """
 
+import http.server
 import json
 import os
 import pathlib
 import shutil
 import subprocess
 import sys
+import threading
 import types
 import unittest
 
-from harness import ADMIN_PORT, HTTP_PORT, ClusterCase, binary, free_of_settings, main, patience
+from harness import (
+    ADMIN_PORT,
+    HTTP_PORT,
+    ClusterCase,
+    binary,
+    free_of_settings,
+    main,
+    patience,
+)
 
 tree = pathlib.Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(tree / "scripts/lib"))
 sys.dont_write_bytecode = True
+from launch.admin_token import AdminToken
 from loadtest import cluster as loadtest_cluster  # noqa: E402
 from loadtest import invented as loadtest_invented
 from loadtest import patterns as loadtest_patterns  # noqa: E402
@@ -28,17 +39,17 @@ limit_text = 'rules:\n  - name: each\n    match: {principal: "*"}\n    limits: [
 slow_machine = ("keep up", "no free connection", "no full window", "restarted in time")
 
 
-def loadtest(*arguments):
+def loadtest(*arguments, environment=None):
     command = [sys.executable, tree / "scripts/loadtest", "--build-dir", build_dir, *arguments]
     return subprocess.run([str(part) for part in command], stdin=subprocess.DEVNULL, capture_output=True, text=True,
-                          env=free_of_settings(), timeout=100 * patience(), check=False)
+                          env=free_of_settings() | (environment or {}), timeout=100 * patience(), check=False)
 
 
 class Refuses(ClusterCase):
     """What cannot be measured is said in one line, before anything is sent."""
 
-    def refused(self, status, *arguments, names=()):
-        result = loadtest(*arguments)
+    def refused(self, status, *arguments, names=(), environment=None):
+        result = loadtest(*arguments, environment=environment)
         self.assertEqual((result.returncode, result.stdout), (status, ""), result)
         last = result.stderr.splitlines()[-1]
         self.assertTrue(last.startswith("loadtest: "), result.stderr)
@@ -79,6 +90,47 @@ class Refuses(ClusterCase):
         self.refused(1, url, "--entry", "two=x", "--load", "1000", "--windows", "10000", names=["at most 9,000,000 requests"])
         self.refused(1, url, "--admin", url, names=["expected the status of a Starling node"])
         self.refused(1, f"http://{node.address}:9090", names=["found the admin port"])
+
+    def stand_in(self, port, answer):
+        """A server on host 1 that answers with `answer(path)`: (status, JSON). Returns its list of (path, Authorization)."""
+        seen = []
+
+        class Handler(http.server.BaseHTTPRequestHandler):
+            def do_GET(self):
+                seen.append((self.path.partition("?")[0], self.headers["Authorization"]))
+                status, body = answer(self.path)
+                self.send_response(status)
+                self.end_headers()
+                self.wfile.write(json.dumps(body).encode())
+
+            def log_message(self, *_):
+                pass
+
+        server = http.server.HTTPServer((self.subnet.host(1), port), Handler)
+        threading.Thread(target=server.serve_forever, args=[0.01], daemon=True).start()
+        self.addCleanup(server.server_close)
+        self.addCleanup(server.shutdown)
+        return seen
+
+    def test_a_refusal_of_the_admin_port_says_what_to_do(self):
+        url, token = f"http://{self.subnet.host(1)}:{HTTP_PORT}", AdminToken(self.directory)
+        statuses = iter((403, 401, 401))
+        self.stand_in(ADMIN_PORT, lambda _: (next(statuses), {"message": "no"}))
+        self.refused(1, url, names=["403", "sudo", "--admin-token-file"])
+        self.refused(1, url, names=["401", "set STARLING_ADMIN_TOKEN_FILE", "sudo"])
+        self.refused(1, url, names=["401", "another token"], environment=token.variable())
+        token.path.write_text("two\nlines\n")
+        self.refused(1, url, names=["expected one line"], environment=token.variable())
+        token.path.unlink()
+        self.refused(1, url, names=[str(token.path), "No such file"], environment=token.variable())
+
+    def test_the_token_goes_only_to_the_admin_port(self):
+        token = AdminToken(self.directory)
+        status = {"node": {"name": "n1", "cluster": "c"}, "listeners": {"grpc": "[::]:8081"}}
+        admin, checks = self.stand_in(ADMIN_PORT, lambda _: (200, status)), self.stand_in(HTTP_PORT, lambda _: (200, {"limits": []}))
+        self.refused(1, f"http://{self.subnet.host(1)}:{HTTP_PORT}", names=["no rules"], environment=token.variable())
+        self.assertEqual(admin, [(path, f"Bearer {token.text}") for path in ("/v1/status", "/v1/rules")])
+        self.assertEqual(checks, [("/v1/check", None)])
 
     def test_nodes_that_do_not_agree_on_the_limit(self):
         first = self.node(1, config=self.rules(limit_text)).wait_ready()

@@ -13,7 +13,7 @@ from collections.abc import Iterator, Sequence
 from typing import Any
 
 from launch.web import Session
-from loadtest.cluster import LoadtestError, Node, ask_json, wait_until
+from loadtest.cluster import LoadtestError, Node, wait_until
 
 NAME = "invented"
 TEXT = "invented keys flood one rule, while new callers try the limits of four others; needs --local"
@@ -143,7 +143,7 @@ def run(nodes: Sequence[Node], keys: int) -> dict[str, Any]:
             stop.set()
     return {"keys": keys, "seconds": round(seconds, 1), "keys_denied": denied,
             "rules": [dataclasses.asdict(rule) | passed[rule.name] for rule in BYSTANDERS],
-            "nodes": [{"url": node.url, "memory_mib": peak_mib(node), "counters": ask_json(f"{node.admin}/v1/status")[1]["counters"]}
+            "nodes": [{"url": node.url, "memory_mib": peak_mib(node), "counters": node.ask_admin("/v1/status")[1]["counters"]}
                       for node in nodes]}
 
 
