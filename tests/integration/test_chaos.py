@@ -47,6 +47,13 @@ class Round(ChaosScript):
             self.assertTrue(any(each.startswith(story) for each in told), f"{story} was drawn and did not come:\n{found.stdout}")
 
 
+class Stranger(ChaosScript):
+    def test_without_a_key_an_unlisted_node_changes_nothing(self):
+        found = self.chaos("--nodes", "2", "--minutes", "0.1", "--seed", "4", "--only", "stranger", "--no-key")
+        self.assertEqual(found.returncode, 0, found.stdout + found.stderr)
+        self.assertIn(" s  stranger for ", found.stdout)
+
+
 class Finds(ChaosScript):
     def assert_found(self, what, *words, only=()):
         logs = self.directory / "logs"

@@ -180,6 +180,12 @@ class Judgement(unittest.TestCase):
         self.assertEqual(judge.judge_dropped(dropped, 3), [])
         self.assert_one(judge.judge_dropped(dropped, 2), "2 were damaged")
 
+    def test_a_stranger_explains_only_packets_without_a_seal(self):
+        dropped, expected = {("n1", "a"): {"not_sealed": 5}}, judge.expected_drops(True, [fault("stranger", first, first)])
+        self.assert_one(judge.judge_dropped(dropped, 0, judge.expected_drops(True, [])), "not_sealed")
+        self.assertEqual(judge.judge_dropped(dropped, 0, expected), [])
+        self.assert_one(judge.judge_dropped({("n1", "a"): {"bad_seal": 1}}, 0, expected), "bad_seal")
+
 
 if __name__ == "__main__":
     main()

@@ -5,7 +5,7 @@ import subprocess
 import threading
 import time
 
-from chaos import keys
+from chaos import keys, stranger
 from chaos.bounds import links_cut
 from chaos.rules import bad_rules_text, principal, pushed
 from chaos.rules import kinds as kinds_of_callers
@@ -20,9 +20,11 @@ start_again_s = 0.5
 class Actions:
     """`later(seconds, what, *arguments)` calls `what` after that time. `trouble`: list of unexpected events."""
 
-    def __init__(self, site, links, binary, later, trouble, token_path, key_ring):
+    def __init__(self, site, links, binary, later, trouble, key_ring):
         self._site, self._links, self._binary, self._later, self.trouble = site, links, binary, later, trouble
-        self._token_path, self._ring = token_path, key_ring
+        self._ring = key_ring
+        self._stranger = None     # its node, while that fault is active
+        self._meddling = None     # the thread that uses it
         self._active, self._errands = [], []
         self._versions = 0
         self._bad = set()         # slots whose rules file is invalid
@@ -196,7 +198,7 @@ class Actions:
             return
         who = f"principal={pushed}-{fault.what['principal']:04d}"
         command = [self._binary, "override", "set" if fault.what["requests"] else "delete", "--server", f"http://{slot.node.address}:9090",
-                   "--token-file", self._token_path, "--rule", pushed, "--match", who]
+                   "--token-file", self._site.token.path, "--rule", pushed, "--match", who]
         if fault.what["requests"]:
             command += ["--limit", f"{fault.what['requests']}/4s"]
         self._errand(self._override, fault, slot, command)
@@ -226,6 +228,27 @@ class Actions:
     def _end_keys(self, fault):
         pass      # all nodes have the last key ring
 
+    # --- a node that nobody lists
+
+    def _begin_stranger(self, fault):
+        if self._stranger is not None:  # on a slow machine, the last one is still there
+            fault.ended = time.time()
+            return
+        self._active.append(fault)
+        self._stranger = stranger.start(self._site, self._binary)
+        self._meddling = self._errand(stranger.meddle, self._site, self._binary, self._stranger)
+
+    def _end_stranger(self, fault):
+        if fault not in self._active:
+            return
+        if self._meddling.is_alive():
+            self._later(start_again_s, self._end_stranger, fault)
+            return
+        self._stranger.close()
+        self._stranger = None
+        self._active.remove(fault)
+        fault.ended = time.time()
+
     def _errand(self, what, *arguments):
         def run():
             try:
@@ -235,3 +258,4 @@ class Actions:
         thread = threading.Thread(target=run, daemon=True)
         self._errands.append(thread)
         thread.start()
+        return thread

@@ -144,13 +144,20 @@ def judge_log(name, lines, faults_so_far):
     return reasons
 
 
-def judge_dropped(dropped, damaged_count):
+def expected_drops(is_sealed, faults_so_far):
+    """The reasons for which nodes drop packets that nobody has damaged."""
+    if not is_sealed:
+        return {"too_short"}  # the bare header by which a node refuses a neighbor that it has not resolved yet
+    return {"not_sealed" for fault in faults_so_far if fault.kind == "stranger"}
+
+
+def judge_dropped(dropped, damaged_count, expected=()):
     """`dropped`: run of a node -> reason -> packets. Damaged packets explain as many drops as there were damaged packets, and
     no more."""
     flawed = {}
     for reasons in dropped.values():
         for reason, count in reasons.items():
-            if reason in flawed_reasons:
+            if reason in flawed_reasons and reason not in expected:
                 flawed[reason] = flawed.get(reason, 0) + count
     if sum(flawed.values()) > damaged_count:
         return [f"nodes refused {flawed} packets, {damaged_count} were damaged"]

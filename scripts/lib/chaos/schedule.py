@@ -4,9 +4,9 @@ The schedule does not depend on what real processes do. If a fault needs a node 
 does not answer at that moment, the next node that does is used.
 
 Two faults that would undo each other do not overlap. A node is killed, stopped or restarted by one fault at a time. There is
-one rollout of rules, one key rotation, one DNS fault, and one clock fault per node at a time. Less than half of the nodes are
-down or paused at the same time. All other faults may overlap. Node 1 is never killed or restarted, so that its memory and its
-descriptors can be checked for leaks over the whole run.
+one rollout of rules, one key rotation, one DNS fault, one stranger, and one clock fault per node at a time. Less than half of
+the nodes are down or paused at the same time. All other faults may overlap. Node 1 is never killed or restarted, so that its
+memory and its descriptors can be checked for leaks over the whole run.
 """
 
 import dataclasses
@@ -20,7 +20,7 @@ witness = 1
 kinds = {
     "kill": (8, 0.1, 4.0), "stop": (5, 0.3, 6.0), "restart": (3, 0.2, 1.0), "partition": (3, 2.0, 9.0), "alone": (2, 2.0, 9.0),
     "one-way": (2, 2.0, 9.0), "loss": (3, 2.0, 8.0), "unruly": (4, 2.0, 8.0), "dns": (4, 3.0, 12.0), "clock": (3, 2.0, 8.0),
-    "config": (3, 1.0, 4.0), "override": (7, 0.0, 0.0), "keys": (2, 2.0, 5.0),
+    "config": (3, 1.0, 4.0), "override": (7, 0.0, 0.0), "keys": (2, 2.0, 5.0), "stranger": (3, 2.0, 6.0),
 }
 within_skew_s = (0.2, 0.8)    # clock offsets within which nodes accept counts of other windows
 beyond_skew_s = (2.5, 8.0)    # offsets at which nodes refuse them
@@ -75,7 +75,7 @@ def _needs(kind, what):
         return [f"node {what['node']}"], recovery_s
     if kind == "clock":
         return [f"clock {what['node']}"], 1.0
-    if kind in ("config", "keys", "dns"):
+    if kind in ("config", "keys", "dns", "stranger"):
         return [kind], 1.0
     return [], 0.0
 

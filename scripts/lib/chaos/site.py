@@ -14,6 +14,7 @@ import threading
 
 from chaos.rules import rules_text
 from cluster.network import middle_host, run
+from launch.admin_token import AdminToken
 from launch.dns import DnsServer
 from launch.node import Node
 
@@ -57,6 +58,7 @@ class Site:
         self.network, self.directory, self._binary = network, pathlib.Path(directory), binary
         self._flags, self._odd, self._clock_library = flags, odd or {}, clock_library
         self._factors = factors or {}
+        self.token = AdminToken(directory)
         self.slots = [Slot(number, number) for number in range(1, slots_count + 1)]
         self.lock = threading.RLock()
         self._servfail = None
@@ -92,7 +94,7 @@ class Site:
         settings = {key: str(value).replace("{number}", str(slot.number)) for key, value in settings.items()}
         host = slot.host
         slot.node = Node(self._binary, self.network.host(host), slot.name, str(self.directory / f"{slot.name}.log"), environment,
-                         settings, before_exec=lambda: self.network.enter(host))
+                         settings, token=self.token, before_exec=lambda: self.network.enter(host))
         slot.node.start()
 
     def move(self, slot):
