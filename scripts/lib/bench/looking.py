@@ -140,8 +140,8 @@ class Site:
         return self._start(binary, 0, state_dir=self._folder / "state", state_interval=interval)
 
     def _start(self, binary: pathlib.Path, index: int, **settings: object) -> Node:
-        # The first node waits for nobody. The second one finds it, and joins.
-        neighborhood = ",".join(self._addresses[: index + 1])
+        # The first node does not wait for the second one, whose port is closed until it joins.
+        neighborhood = ",".join(self._addresses)
         usual = {"max_counters": 2 * self._callers_count, "headers": "none", "state_names": "on"}
         node = Node(binary, self._addresses[index], self._folder, neighborhood, self._config, **usual, **settings)
         try:
