@@ -201,14 +201,14 @@ class Cli(ClusterCase):
         node = self.node(1, admin_token_file=self.token(), admin_token_required="on").wait_ready()
         self.assertEqual(self.write(node), 403)
         self.assertEqual(self.write(node, Authorization="Bearer " + "t" * 32), 200)
-        self.assertNotRegex(self.starling("doctor", *self.server(node)).stdout, "write access(?!.*does not protect gossip)")
+        self.assertNotIn("write access", self.starling("doctor", *self.server(node)).stdout)
         alone = self.starling("node", "--bind", self.subnet.host(2), "--admin-token-required", "on")
         self.assertEqual(alone.returncode, usage)
         self.assertIn("--admin-token-file: expected", alone.stderr)
 
-    def test_doctor_notes_a_token_that_is_not_required(self):
+    def test_doctor_has_no_note_on_a_token_that_is_not_required(self):
         node = self.node(1, admin_token_file=self.token()).wait_ready()
-        self.assertRegex(self.starling("doctor", *self.server(node)).stdout, r"(?s)write access +note .*--admin-token-required on")
+        self.assertNotIn("token", self.starling("doctor", *self.server(node)).stdout)
 
     def test_commands_find_the_token_of_this_machine_and_send_it_to_no_other_name(self):
         if why_not():
@@ -228,7 +228,9 @@ class Cli(ClusterCase):
         self.assertRegex(run("learning", "on", server="elsewhere").stderr, "403.*found none")
         os.chmod(file, 0o644)
         self.assertRegex(run("learning", "on").stderr, r"warning: .*chmod.*\n.*403")
-        self.assertEqual(run("peers").stderr, "")
+        reading = run("peers")
+        self.assertEqual(reading.returncode, done)
+        self.assertRegex(reading.stderr, r"\Astarling: warning: .*chmod.*\n\Z")
 
     def test_a_token_file_that_keeps_no_secret(self):
         for content, mode in (("0123456789abcdef", 0o644), ("short", 0o600)):

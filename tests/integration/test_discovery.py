@@ -96,8 +96,8 @@ class Discovery(ClusterCase):
         self.wait_together([self.by_name(1, name=mixed), self.by_name(2, name=mixed)])
 
     def test_peers_tell_each_other_of_peers(self):
-        hub = self.subnet.host(1)
-        self.wait_together([self.node(number, neighborhood_host=hub) for number in (1, 2, 3)])
+        hub = self.node(1, neighborhood_host=self.neighborhood(3))
+        self.wait_together([hub, *(self.node(number, neighborhood_host=hub.address) for number in (2, 3))])
 
     def test_a_peer_is_described(self):
         first, second = self.cluster(2)

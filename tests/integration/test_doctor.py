@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """The first hour of an operator: `doctor`, `nodes`, checks by hand, names of nodes, the journal."""
 
+import base64
 import json
 import os
 import socket
@@ -78,13 +79,14 @@ class FirstHour(ClusterCase):
         for path in (token, wrong):
             os.chmod(path, 0o600)
         node = self.node(1, config=self.one_rule(5), admin_token_file=token).wait_ready()
-        remote = urllib.request.Request(f"http://{node.address}:9090/v1/check?principal=alice&hits=5", headers={"Via": "1.1 proxy"})
+        headers = {"Via": "1.1 proxy", "Authorization": "Basic " + base64.b64encode(b":" + b"t" * 32).decode()}
+        remote = urllib.request.Request(f"http://{node.address}:9090/v1/check?principal=alice&hits=5", headers=headers)
         with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(remote) as answer:
             self.assertEqual(answer.headers["Starling-Counted"], "false")
             self.assertIn("not counted", answer.read().decode())
         looked = self.starling("check", "principal=alice", "--server", node.address, "--token-file", wrong)
         self.assertIn("only looked", looked.stdout)
-        self.assertIn("--token-file", looked.stderr)
+        self.assertRegex(looked.stderr, "found another value.*--admin-token-file")
         self.assertEqual(node.total(principal="alice"), 0)
         self.assertNotIn("not_counted", self.ask(node, "check", "principal=alice", "--token-file", token))
         self.assertEqual(node.total(principal="alice"), 1)

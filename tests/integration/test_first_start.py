@@ -77,7 +77,7 @@ class Loopback(NetworkCase):
             said = subprocess.run([binary(), "status", "--server", "127.0.0.1", "-o", "json"], preexec_fn=lambda: self.subnet.enter(1),
                                   capture_output=True, check=False).stdout
             return said and advice(json.loads(said)).get("send_failed")
-        self.assertRegex(wait_until("advice about sending", told), r"only on 127\.0\.0\.1.*STARLING_BIND=\*")
+        self.assertRegex(wait_until("advice about sending", told), r"only on 127\.0\.0\.1.*STARLING_BIND=local")
 
 
 class ShippedFiles(unittest.TestCase):

@@ -67,7 +67,7 @@ class LateJoin(ClusterCase):
     def test_with_live_peers_but_without_their_counts_the_newcomer_is_not_ready(self):
         near_first, near_newcomer = self.subnet.host(11), self.subnet.host(12)
         settings = {"config": self.one_rule(1000), "sync_interval": "50ms"}
-        hosts = f"{near_newcomer},{self.subnet.host(3)}"
+        hosts = f"{self.subnet.host(1)},{near_newcomer},{self.subnet.host(3)}"
         first, witness = (self.node(number, neighborhood_host=hosts, join_timeout="100ms", **settings) for number in (1, 3))
         self.wait_together([first, witness])
         first.hit(10, principal="alice")

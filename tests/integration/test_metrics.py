@@ -167,8 +167,8 @@ rules:
         first.close()
         first = self.node(1, neighborhood_host=there)
         self.node(2, node_name="twin", neighborhood_host=first.address)
-        self.node(2, node_name="twin", neighborhood_host=first.address, heartbeat_port=5291, sync_port=5290, http_port=5080,
-                  grpc_port=5081, admin_port=5090)
+        self.node(2, node_name="twin", neighborhood_host=f"{first.address}:{HEARTBEAT_PORT}", heartbeat_port=5291, sync_port=5290,
+                  http_port=5080, grpc_port=5081, admin_port=5090)
         wait_equal("twins", lambda: len(first.metrics().values("starling_peer_clock_skew_seconds")), 2)
 
     def test_dns_rounds_and_reloads_are_counted(self):

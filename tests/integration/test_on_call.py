@@ -121,7 +121,6 @@ class OnCall(ClusterCase):
         file.touch(0o600)
         file.write_text(tokens[0])
         node = self.node(1, admin_token_file=file, admin_token_required="on").wait_ready()
-        self.assertIn("token_without_key", self.codes(node))
 
         def write(token):
             headers = {"Content-Type": "application/json"} | ({"Authorization": f"Bearer {token}"} if token else {})

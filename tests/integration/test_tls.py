@@ -22,6 +22,9 @@ from harness import (
 from harness.certificates import Authority
 from harness.grpc import GRPC_PORT, GrpcClient, rate_limit_request
 
+# isort: split
+from launch.admin_token import AdminToken
+
 check = b"GET /v1/check?principal=alice HTTP/1.1\r\nHost: a\r\n\r\n"
 limit_path = "/envoy.service.ratelimit.v3.RateLimitService/ShouldRateLimit"
 
@@ -83,11 +86,13 @@ class Tls(ClusterCase):
         return {item["code"]: item["text"] for item in node.advice()}
 
     def test_curl_grpc_and_the_command_line_with_client_certificates(self):
-        self.start(tls_ports="http,grpc,admin", tls_client_ca_file=self.ca.file, metrics_port=9191)
+        token = AdminToken(self.directory)
+        self.start(tls_ports="http,grpc,admin", tls_client_ca_file=self.ca.file, metrics_port=9191, admin_token_file=token.path)
         identity = self.ca.issue("gateway")
-        for port in (HTTP_PORT, ADMIN_PORT):  # curl offers h2 too, and sends the name
-            self.assertIn(b"HTTP/1.1 200", subprocess.check_output(
-                ["curl", "-sSi", "--noproxy", "*", "--cacert", self.ca.file, "--cert", identity[0], "--key", identity[1],
+        # curl offers h2 too, and sends the name. By a name, the admin port needs the token, even with a certificate.
+        for port, password, status in ((HTTP_PORT, [], 200), (ADMIN_PORT, [], 401), (ADMIN_PORT, ["--user", f":{token.text}"], 200)):
+            self.assertIn(b"HTTP/1.1 %d" % status, subprocess.check_output(
+                ["curl", "-sSi", "--noproxy", "*", "--cacert", self.ca.file, "--cert", identity[0], "--key", identity[1], *password,
                  "--resolve", f"starling.test:{port}:{self.address}", f"https://starling.test:{port}/v1/check?principal=alice"]))
         for port in (GRPC_PORT, HTTP_PORT):
             self.assertEqual(self.connect(self.ca.client(identity, ["h2"]), port).selected_alpn_protocol(), "h2")
@@ -95,7 +100,7 @@ class Tls(ClusterCase):
                 self.assertTrue(client.call(limit_path, rate_limit_request("default", principal="alice")))
         words = ["status", "--server", f"https://{self.address}:9090", "--ca-file", self.ca.file, "--cert-file", identity[0],
                  "--cert-key-file", identity[1]]
-        self.assertIn("3 allowed", self.starling(*words).stdout)  # by a name, the admin port only looks
+        self.assertIn("3 allowed", self.starling(*words).stdout)  # with a password, the admin port only looks
         self.assertIn("certificate required", self.starling(*words[:5]).stderr)
         self.assertIn("certificate verify failed", self.starling(*words[:3]).stderr)
         self.assertIn("hostname mismatch", self.starling(*words, "--server-name", "other.test").stderr)
@@ -219,7 +224,7 @@ class Tls(ClusterCase):
         self.start(tls_ports="admin")
         client = ByHand(self.raw(ADMIN_PORT), self.ca.client(), self.address)
         client.until_done(client.tls.do_handshake)
-        client.tls.write(b"GET / HTTP/1.1\r\nHost: a\r\n\r\n" * 150 + b"GET /livez HTTP/1.0\r\n\r\n")
+        client.tls.write(b"GET / HTTP/1.1\r\nHost: localhost\r\n\r\n" * 150 + b"GET /livez HTTP/1.0\r\n\r\n")
         self.assertEqual(client.read_all().count(b"</html>"), 150)
 
     def test_handshakes_that_never_end_or_make_no_sense_displace_no_gateway(self):

@@ -157,7 +157,7 @@ class Top(ClusterCase):
         rule = '{name: plan, match: {user: "*"}, limits: [{requests: 100, per: month}]}'
         (node,) = self.cluster(1, config=self.rules(f"rules: [{rule}]"), headers="none")
         self.count_users(node, 1000)
-        request = b"GET /v1/usage HTTP/1.1\r\nHost: a\r\n\r\n"
+        request = b"GET /v1/usage HTTP/1.1\r\nHost: localhost\r\n\r\n"
         with socket.create_connection((node.address, ADMIN_PORT), 60) as gone:
             gone.sendall(request * 5)
 
