@@ -7,8 +7,8 @@ integration_env = {
 }
 
 # These need root, or much CPU time.
-long_themes = ['advised_rules', 'http_hostile', 'image', 'keys', 'many_gateways', 'network', 'records', 'regions', 'saturated',
-  'saved_counts', 'sent_limits', 'suggest', 'tls', 'top']
+long_themes = ['admin_access', 'advised_rules', 'bind', 'http_hostile', 'image', 'keys', 'listed_networks', 'many_gateways',
+  'network', 'records', 'regions', 'saturated', 'saved_counts', 'sent_limits', 'suggest', 'tls', 'top']
 foreach theme : [
   'discovery',
   'one_limit',
@@ -67,9 +67,13 @@ foreach theme : [
   'keys',
   'network',
   'pods',
+  'listed_nodes',
+  'listed_networks',
+  'bind',
   'regions',
   'overrides',
   'admin_api',
+  'admin_access',
   'customer_overrides',
   'estimates',
   'cli',
@@ -164,7 +168,7 @@ foreach name, part : {
     is_parallel: true)
 endforeach
 
-foreach part : ['Round', 'Finds']
+foreach part : ['Round', 'Stranger', 'Finds']
   test('chaos ' + part.to_lower(),
     python,
     args: [files('test_chaos.py'), part],
