@@ -8,6 +8,7 @@
 #include <tl/expected.hpp>
 #include <vector>
 
+#include "app/place_defaults.hpp"
 #include "app/reference_environment.hpp"
 #include "config/config_watcher.hpp"
 #include "config/settings.hpp"
@@ -20,6 +21,7 @@ namespace starling {
 struct NodeInputs {
   std::optional<ReferenceEnvironment> reference;
   Environment environment;
+  PlaceDefaults defaults = {};
   ConfigWatcher::Understand understand = understand_config;
   std::optional<EnvoyFolder> envoy;
   ConfigTexts texts;

@@ -2,7 +2,8 @@
 ///
 /// `/livez` says only that the event loop runs: a node that waits for its peers must not be restarted for
 /// that. `/readyz` is 200 as soon as the counts of the peers have arrived, and 503 again when the node is
-/// told to stop. `/metrics` is for Prometheus, `/` is the status page (`page_api.hpp`).
+/// told to stop. `/metrics` is for Prometheus, `/` is the status page (`page_api.hpp`). Only probes,
+/// metrics and schemas are public; `access.hpp` decides who gets the rest.
 ///
 /// Frequent requests must not delay the gateways. The JSON text of the rules in `/v1/status` is built in the
 /// thread that reads the rules file (`short_rules.hpp`). The text of `/metrics` is cached for so long that
@@ -53,6 +54,8 @@ class AdminApi final : public http::Handler {
   Access& access() { return access_; }
 
  private:
+  /// If not, it writes the refusal.
+  bool may_read(const http::RequestView& request, http::Response& response) const;
   void route(const http::RequestView& request, http::Response& response);
   void answer_ready(http::Response& response) const;
   void answer_metrics(http::Response& response);

@@ -1,5 +1,5 @@
-/// Reads the secret token that lets clients on other machines change overrides. It is one line in a file. The
-/// node and the command line use the same file.
+/// Reads the secret token that lets any client use the admin API. It is one line in a file. The node
+/// and the command line use the same file.
 ///
 /// A file that every user of the machine can read is refused, not only warned about: anyone who can read it
 /// can change every limit of the cluster.
@@ -11,6 +11,8 @@
 
 namespace starling::admin {
 
+/// The package creates it, and its unit passes it to the node.
+inline constexpr const char* packaged_token_file = "/etc/starling/admin-token";
 inline constexpr std::size_t token_bytes_min = 16;
 inline constexpr std::size_t token_bytes_max = 4096;
 

@@ -1,5 +1,6 @@
 unit_sources = files(
   'after_closing_test.cpp',
+  'client_user_test.cpp',
   'descriptors_test.cpp',
   'loop_test.cpp',
   'memory_limit_test.cpp',
