@@ -58,6 +58,13 @@ TEST_SUITE("sim.chaos") {
     run(Scene::sealed);
   }
 
+  TEST_CASE("nodes that nobody lists change no count, override or decision") {
+    for (const std::uint64_t seed : {1'000'000'001U, 1'000'000'005U, 1'000'000'017U}) {
+      REQUIRE(has_unlisted_nodes(seed));
+      CHECK(run_chaos({.seed = seed}).failure == "");
+    }
+  }
+
   TEST_CASE("nodes that refused different counts of a dead origin soon stop asking each other") {
     for (const std::uint64_t seed : {5'700'332U, 5'700'704U, 80'664U, 90'249U, 90'350U}) {
       const ChaosReport report = run_chaos({.seed = seed});

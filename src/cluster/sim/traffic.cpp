@@ -59,9 +59,12 @@ void Simulation::send(NodeIndex index, Port via, const Endpoint& to, std::span<c
   // Sealing draws no random numbers. So equal bytes mean equal content, sealed with the same key.
   trace(trace_word_of(bytes));
   if (options_.check_every_step) fail_check(nodes_[index].strangers->on_sent(to.address, via, bytes, now_));
+  const Endpoint from{address_of(index, family_of(to)), port_number(via)};
+  if (!target)
+    for (const std::shared_ptr<Tap>& tap : taps_) tap->on_sent_outside(from, via, to, bytes);
   if (!target || to.port != port_number(via)) return;
   Datagram& datagram = outgoing_;
-  datagram.from = Endpoint{address_of(index, family_of(to)), port_number(via)};
+  datagram.from = from;
   datagram.to = *target;
   datagram.port = via;
   datagram.from_estranged = nodes_[index].is_estranged;
