@@ -1,5 +1,6 @@
 membership_sources = files(
   'address_book.cpp',
+  'allow_list.cpp',
   'census.cpp',
   'foreigners.cpp',
   'handshake.cpp',

@@ -59,7 +59,7 @@ class Client {
 
 /// The node of a gateway that may be started while its predecessor on the same machine still drains, and so
 /// still has the ports. Until they are free, a second node on other ports decides. Both gateways are then
-/// members of the cluster and enforce one limit.
+/// members of the cluster and enforce one limit. That needs a gossip key, because no peer lists those ports.
 class Successor {
  public:
   Successor(uv_loop_t* loop, starling::embed::NodeOptions options)

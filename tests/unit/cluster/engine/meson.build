@@ -25,5 +25,6 @@ unit_sources = files(
   'second_addresses_test.cpp',
   'sent_limits_test.cpp',
   'sync_mode_test.cpp',
+  'unlisted_test.cpp',
   'vitals_exchange_test.cpp',
 ) + [other_schemas]

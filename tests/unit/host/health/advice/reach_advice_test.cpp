@@ -59,9 +59,9 @@ TEST_SUITE("health.reach_advice") {
   TEST_CASE("the only address in DNS may be virtual if records do not arrive, unless keys explain that") {
     NodeStatus status = behind_one_address();
     status.state = EngineState::joining;
-    status.held_by = RecordHolder{.has_other_keys = false};
+    status.held_by = RecordHolder{.obstacle = JoinObstacle::lost_packets};
     CHECK(advised(status) == "to_do join_needs_records, check not_headless");
-    status.held_by = RecordHolder{.has_other_keys = true};
+    status.held_by = RecordHolder{.obstacle = JoinObstacle::other_keys};
     CHECK(advised(status) == "to_do join_needs_keys");
   }
 }
