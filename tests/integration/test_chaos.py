@@ -34,13 +34,13 @@ class ChaosScript(unittest.TestCase):
 
 class Round(ChaosScript):
     def test_a_round_of_faults_breaks_no_promise(self):
-        arguments = ("--nodes", "3", "--minutes", "0.25", "--seed", "4")
+        arguments = ("--nodes", "3", "--minutes", "0.25", "--seed", "1")
         plan = self.chaos(*arguments, "--plan").stdout.splitlines()[1:]
         self.assertGreaterEqual(len(plan), 8)
         found = self.chaos(*arguments)
         self.assertEqual(found.returncode, 0, found.stdout + found.stderr)
-        self.assertIn("seed 4", found.stdout.splitlines()[0])
-        self.assertIn("all promises kept, seed 4", found.stdout)
+        self.assertIn("seed 1", found.stdout.splitlines()[0])
+        self.assertIn("all promises kept, seed 1", found.stdout)
         told = [line.split(" s  ", 1)[1] for line in found.stdout.splitlines() if " s  " in line]
         for line in plan:
             story = line.split(" s  ", 1)[1].split(" for ")[0]

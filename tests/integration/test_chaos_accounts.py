@@ -155,6 +155,12 @@ class Judgement(unittest.TestCase):
         cut = fault("alone", first, first + 1, node=2)
         self.assertEqual(judge.judge_recoveries([self.recovery(counted=9)], [cut], 1), [])
 
+    def test_only_without_a_key_may_a_fault_of_dns_delay_who_comes_back(self):
+        late, dns = [self.recovery(5.0)], [fault("dns", first, first + 4)]
+        self.assertEqual(judge.judge_recoveries(late, dns, 1, is_sealed=False), [])
+        self.assert_one(judge.judge_recoveries(late, dns, 1), "5.00 s after its start")
+        self.assert_one(judge.judge_recoveries(late, [], 1, is_sealed=False), "5.00 s after its start")
+
     def memory(self, growth_kib=0, descriptors=0, threads=0):
         rows = [Sample(second, 20_000 + growth_kib * second // 300, 20 + (second > 150) * descriptors, 6 + (second > 150) * threads,
                        second % 50 == 40) for second in range(300)]

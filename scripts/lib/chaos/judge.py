@@ -86,10 +86,11 @@ def is_calm(recovery, faults):
                    bounds.overlaps(fault, recovery.began, recovery.ready_at, after=bounds.heal_tail_s) for fault in faults)
 
 
-def judge_recoveries(recoveries, faults, patience):
+def judge_recoveries(recoveries, faults, patience, is_sealed=True):
     reasons = []
     for each in recoveries:
-        if each.seconds() > ready_s_max * patience:
+        # Without a key, a node joins only when DNS answers on both sides. After other faults, the convergence bounds that.
+        if each.seconds() > ready_s_max * patience and (is_sealed or is_calm(each, faults)):
             reasons.append(f"{each.name}: ready {each.seconds():.2f} s after its start, expected at most {ready_s_max * patience:g} s")
         for what, counted, floor in (("hits", each.counted, each.floor), ("counters", each.counters, each.crowd)):
             if is_calm(each, faults) and counted < floor:
