@@ -67,7 +67,6 @@ foreach theme : [
   'keys',
   'network',
   'pods',
-  'listed_nodes',
   'listed_networks',
   'bind',
   'regions',
@@ -98,6 +97,20 @@ foreach theme : [
     timeout: 120,
     priority: theme == 'regions' ? 2 : 0,
     is_parallel: theme != 'regions')  # waiting for a CPU adds to the 40 ms that its bound is meant for
+endforeach
+
+foreach name, parts : {
+  'listed nodes': ['Stranger', 'Lists'],
+  'listed nodes rollouts': ['Rollouts'],
+}
+  test(name,
+    python,
+    args: [files('test_listed_nodes.py'), parts],
+    env: integration_env,
+    depends: starling_exe,
+    suite: ['integration'] + ('Rollouts' in parts ? ['long'] : []),
+    timeout: 240,
+    is_parallel: true)
 endforeach
 
 test('operator story',

@@ -424,7 +424,7 @@ class ManyOverrides(ClusterCase):
 
     def test_ten_thousand_overrides_and_not_one_more(self):
         rules = self.one_rule(100)
-        nodes = self.cluster(2, config=rules, log_level="warn")
+        nodes = self.cluster(2, config=rules, log_level="warn", neighborhood_host=self.neighborhood(3))
         with nodes[0].session() as session:
             plain = self.median(session)
         bytes_before = resident_bytes(nodes[0])
