@@ -20,6 +20,7 @@ is_rewriting = os.environ.get("STARLING_REWRITE_DOCS") == "1"
 # Slow buckets keep the verdicts independent of the machine's speed. Output for the page needs the real times.
 slow_minute = {} if is_rewriting else {"1m": "12h"}
 slow_minute_s = 12 * 3600
+no_sudo = {"sudo": "env"}  # the node runs as the test's own user
 bucket_level = r"bucket, \d+ per 1m (\d+)"
 reset_time = rf"({duration}) allows"
 
@@ -43,7 +44,7 @@ class GuideCase(ClusterCase):
 
 class Setup(GuideCase):
     def test_the_installed_rules_allow_a_check(self):
-        with Transcript(self, "docs/install.md") as guide:
+        with Transcript(self, "docs/install.md", stand_ins=no_sudo) as guide:
             self.serve(installed_rules)
             guide.run(varies=[reset_time])
 
@@ -108,7 +109,7 @@ class Limits(GuideCase):
 
     @repeat_if_window_ends(slow_minute_s)
     def test_the_sixth_login_is_banned_until_the_ban_is_lifted(self):
-        with Transcript(self, "docs/bans.md", stand_ins=slow_minute) as guide:
+        with Transcript(self, "docs/bans.md", stand_ins=slow_minute | no_sudo) as guide:
             node = self.serve(guide.block("yaml"))
             guide.run("for i in")
             guide.run("curl -si")

@@ -12,6 +12,7 @@ minute_s, hour_s, day_s = 60, 3600, 86400
 node_columns = ["RULES", "DECIDED/S", "DENIED/S", "MEMORY"]
 rates = [r"(?<![\w.])([\d.]+)(?: \w+)?/s\b"]
 json_times = [r'"(?:\w+_ms|rtt_us|ends_in_s|window_id)": ?([^,}\n]+)']
+no_sudo = {"sudo": "env"}  # the node runs as the test's own user
 
 
 class GuideCase(ClusterCase):
@@ -27,7 +28,7 @@ class Guides(GuideCase):
     @repeat_if_window_ends(minute_s)
     def test_first_limit(self):
         """tests/package/readme.py follows the steps that need root and nginx."""
-        with Transcript(self, "docs/first-limit.md", stand_ins={"/etc/starling": self.directory}) as guide:
+        with Transcript(self, "docs/first-limit.md", stand_ins={"/etc/starling": self.directory} | no_sudo) as guide:
             packaged = (tree / "src/install/rules.yaml").read_text(encoding="utf-8")
             config = self.rules(re.sub(r"(?m)^rules:\n(?: .*\n)+", guide.block("yaml"), packaged))
             node = self.node(1, config=config).wait_ready()
@@ -62,7 +63,7 @@ class Guides(GuideCase):
             (node,) = self.start(guide)
             node.hit(60, user="alice")
             guide.run_remaining(columns=["ENDS IN"])
-        with Transcript(self, "docs/blocks.md", "", "Public lists") as guide:
+        with Transcript(self, "docs/blocks.md", "", "Public lists", stand_ins=no_sudo) as guide:
             for words in ("printf", "echo 192", "--dry-run", "<html>"):
                 guide.run(words)
             guide.run("block load", code=1)

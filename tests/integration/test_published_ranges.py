@@ -71,7 +71,7 @@ class PublishedRanges(Case):
         self.assertEqual(self.blocked(), set())
 
     def test_the_printed_conversion_takes_every_network_of_a_cloud(self):
-        with Transcript(self, "docs/blocks.md", "The ranges of clouds") as guide:
+        with Transcript(self, "docs/blocks.md", "The ranges of clouds", stand_ins={"sudo": "env"}) as guide:
             self.file(clouds["AWS"], "ip-ranges.json")
             convert = guide.block("console", "jq").splitlines()[0].removeprefix("$ ")
             guide.run_remaining()

@@ -202,7 +202,7 @@ class NginxAndTraefik(Case):
     def test_the_page(self):
         self.install()
         answers = self.publish()
-        with Transcript(self, "docs/crawlers.md", environment={"no_proxy": "*"}) as guide:
+        with Transcript(self, "docs/crawlers.md", stand_ins={"sudo": "env"}, environment={"no_proxy": "*"}) as guide:
             code, said = guide.shell("bash job.sh")
             self.assertEqual(code, 0, said)
             self.wait_overrides(8)

@@ -36,6 +36,8 @@ class Plans(ModuleCase):
     def setUp(self):
         super().setUp()
         self.followed = set()
+        self.token_file = self.rules("t" * 32 + "\n", "admin-token")
+        os.chmod(self.token_file, 0o600)
         now = datetime.datetime.now(datetime.UTC)
         if (now + datetime.timedelta(minutes=5)).day != now.day:
             self.skipTest("some customers' months end at midnight in UTC")
@@ -48,6 +50,8 @@ class Plans(ModuleCase):
             state_dir=state_dir,
             state_interval="1s",
             log_level="info",
+            admin_token_file=self.token_file,
+            admin_token_required="on",  # so the webhook needs it, as that of another user does
             neighborhood_host=self.neighborhood(3),
         )
 
@@ -59,9 +63,11 @@ class Plans(ModuleCase):
 
     def shell(self, command, node):
         command = command.replace("127.0.0.1", node.address).replace("/var/lib/starling", "state2")
+        command = command.replace("/etc/starling/admin-token", self.token_file).replace("sudo ", "")
         path = f"{pathlib.Path(binary()).parent}:{os.environ['PATH']}"
         environment = free_of_settings() | {"PATH": path, "STARLING_SERVER": node.address, "no_proxy": "*"}
         environment |= {"PGHOST": self.subnet.host(postgres_host), "PGUSER": "postgres", "PSQLRC": "/dev/null"}
+        environment["STARLING_ADMIN_TOKEN_FILE"] = self.token_file
         done = subprocess.run(
             ["sh", "-c", command],
             cwd=self.directory,
@@ -116,6 +122,8 @@ class Plans(ModuleCase):
         self.rules(
             printed("plans", "Set a plan from a webhook", "sh").replace("127.0.0.1", first.address), "send-plan.sh"
         )
+        self.assertEqual(self.shell(printed("plans", "Set a plan from a webhook", "bash"), first), (0, ""))
+        self.assertEqual((self.directory / "token.header").stat().st_mode & 0o777, 0o600)
         self.follow("Set a plan from a webhook", first)
         self.wait_quota(300, 0)
         self.assertEqual((self.requests(1, 300), self.requests(1, 1)), ({200}, {429}))

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Follows docs/first-limit.md to the letter on bare machines, up to the 429: `readme.py BASES [unittest arguments]`.
+"""Follows docs/first-limit.md to the letter on bare machines, as a user with sudo: `readme.py BASES [unittest arguments]`.
 
 Each machine builds the last commit. `scripts/check readme` calls this file. Needs root, and the network for Debian's packages.
 """
@@ -54,6 +54,9 @@ class Readme(unittest.TestCase):
         bare_debian.wait_until("a minute with time left", lambda: int(machine.shell("date +%S")) < 55)
         self.assertEqual(enter(last), expected)
         self.assertIn("429", expected)
+        self.assertIn("client_ip=127.0.0.1", enter(re.search(r"\$ (.*starling top)", text)[1]))
+        print_password, = commands(text, "**5.", "To remove")
+        self.assertIn("<title>", enter(f'curl -fsu ":$({print_password})" http://127.0.0.1:9090/'))
 
     def test_debian_12(self):
         self.follow("bookworm")
