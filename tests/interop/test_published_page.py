@@ -7,13 +7,15 @@ import http.client
 import json
 import os
 import re
+import subprocess
 
 from gateways import main, need, wait_until
 from gateways.printed import printed
 from gateways.process import Process, program, tree
 from harness import ClusterCase, patience
 
-token = "t" * 32
+heading = "Publish the status page"
+token = "t" * 64  # as long as that of the package, which `base64` would wrap
 login = "Basic " + base64.b64encode(b"reader:secret").decode()
 caller = {"rule": "each", "match": {"principal": "alice"}}
 changes = (("PUT", "/v1/overrides", {"kind": "learning", "learning": True}), ("DELETE", "/v1/overrides", {"kind": "learning"}),
@@ -22,10 +24,16 @@ changes = (("PUT", "/v1/overrides", {"kind": "learning", "learning": True}), ("D
 
 class PublishedPage(ClusterCase):
     def publish(self, location, **settings):
-        self.behind = self.node(1, config=self.one_rule(10), **settings).wait_ready()
+        def here(text):
+            return re.sub("/etc/(nginx|starling)", str(self.directory), text).replace("127.0.0.1", self.behind.address)
+
+        token_file = self.rules(token + "\n", "admin-token")
+        os.chmod(token_file, 0o600)
+        self.behind = self.node(1, config=self.one_rule(10), admin_token_file=token_file, **settings).wait_ready()
         self.behind.hit(3, principal="alice")
-        location = location.replace("127.0.0.1", self.behind.address)
-        location = location.replace("/etc/nginx/starling.htpasswd", self.rules("reader:{PLAIN}secret\n", "htpasswd"))
+        subprocess.run(["sh", "-ec", here(printed("securing", heading, "sh")).replace("sudo ", "")], check=True)
+        self.rules("reader:{PLAIN}secret\n", "starling.htpasswd")
+        location = here(location)
         folders = "".join(f"{kind}_temp_path {kind};" for kind in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
         conf = self.rules(f"daemon off; master_process off; pid pid; error_log stderr; events {{}} http {{ access_log off; {folders}"
                           f"server {{ listen {self.subnet.host(2)}:8000; {location} }} }}", "nginx.conf")
@@ -48,8 +56,9 @@ class PublishedPage(ClusterCase):
         self.assertEqual(self.behind.total(principal="alice"), 3)
         self.assertEqual(self.behind.status()["overrides"]["used"], 0)
 
-    def test_the_printed_location_serves_the_whole_page_and_is_read_only_even_without_a_token(self):
-        self.publish(printed("securing", "Publish the status page", "nginx"))
+    def test_the_printed_location_serves_the_whole_page_and_is_read_only(self):
+        self.publish(printed("securing", heading, "nginx"))
+        self.assertEqual((self.directory / "starling-token.conf").stat().st_mode & 0o777, 0o600)
         page = "".join(path.read_text(encoding="utf-8") for kind in ("js", "html") for path in tree.glob(f"src/api/admin/page/*.{kind}"))
         paths = set(re.findall(r'(?:readJson\(|href=)["`](/v1/\w+)', page))
         self.assertIn("/v1/page", paths)
@@ -59,10 +68,12 @@ class PublishedPage(ClusterCase):
         self.assertEqual(self.send("GET", "/v1/usage", Authorization=login), 404)
         self.assert_nothing_changes((404, 405), Authorization=login)
 
+    def test_the_printed_token_allows_no_change_even_if_the_location_passes_everything(self):
+        self.publish("location / { include /etc/nginx/starling-token.conf; proxy_pass http://127.0.0.1:9090; }")
+        self.assert_nothing_changes((403,))
+
     def test_a_required_token_holds_behind_a_bare_proxy_pass(self):
-        file = self.rules(token, "token")
-        os.chmod(file, 0o600)
-        self.publish("location / { proxy_pass http://127.0.0.1:9090; }", admin_token_file=file, admin_token_required="on")
+        self.publish("location / { proxy_pass http://127.0.0.1:9090; }", admin_token_required="on")
         self.assert_nothing_changes((403,))
         self.assertEqual(self.send(*changes[0], Authorization="Bearer " + token), 200)
 
