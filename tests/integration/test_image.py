@@ -14,9 +14,22 @@ import subprocess
 import tempfile
 import unittest
 
-from harness import ClusterCase, DnsServer, binary, main, patience, request, skip, wait_equal, wait_until
+from harness import (
+    ClusterCase,
+    DnsServer,
+    binary,
+    main,
+    patience,
+    request,
+    skip,
+    wait_equal,
+    wait_until,
+)
 from harness.case import dns_host
 from harness.container import Container, node_uid, why_not
+from harness.namespaces import NetworkCase
+from harness.namespaces import why_not as why_no_network
+from package import oci_archive
 
 tree = pathlib.Path(__file__).resolve().parents[2]
 build = pathlib.Path(binary()).resolve().parents[2]
@@ -309,6 +322,30 @@ class Running(ImageCase):
             answer = request(self.subnet.host(1), 9090, "/v1/overrides", "PUT", body,
                              {"Content-Type": "application/json", **shown})
             self.assertEqual(answer.status, status, answer)
+
+
+@unittest.skipIf(why_no_network(), "needs network namespaces")
+class Defaults(NetworkCase, ImageCase):
+    """The image with only its own variables, under a runtime that leaves no mark of a container, such as bare containerd."""
+
+    nodes_count = 1
+
+    def test_another_machine_reaches_the_check_port_and_reads_no_callers(self):
+        settings = oci_archive.settings((tree / "k8s/Dockerfile").read_text(encoding="utf-8"))
+        network, address = self.subnet, self.subnet.host(1)
+
+        class OnItsOwnMachine(Container):
+            def _enter(self):
+                network.enter(1)
+                super()._enter()
+
+        container = OnItsOwnMachine(self.root, dict(each.split("=", 1) for each in settings["Env"]))
+        process = container.start([*settings["Entrypoint"], *settings["Cmd"]], self.directory / "log")
+        self.addCleanup(process.wait)
+        self.addCleanup(process.kill)
+        wait_until("`docker exec starling status` to succeed", lambda: container.run("/usr/bin/starling", "status").returncode == 0)
+        asked = ((8080, "/v1/check?principal=alice"), (9090, "/readyz"), (9090, "/metrics"), (9090, "/v1/top"))
+        self.assertEqual([request(address, port, target).status for port, target in asked], [200, 200, 200, 403])
 
 
 if __name__ == "__main__":
