@@ -25,8 +25,8 @@ spec:
   ports:
     - {name: grpc, port: 8081}
 ---
-# Without this, any pod can read API keys at port 9090, count at 8080, and send false counts by UDP. The kubelet's probes,
-# `kubectl exec` and `kubectl port-forward` need no rule.
+# Without this, any pod can charge or refund any caller at port 8080. The kubelet's probes, `kubectl exec` and
+# `kubectl port-forward` need no rule.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:

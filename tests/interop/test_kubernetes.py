@@ -11,6 +11,7 @@ import re
 import subprocess
 import sys
 import tempfile
+import textwrap
 import unittest
 
 from envoy_proxy import Envoy, envoy_binary, replaced
@@ -27,7 +28,7 @@ from kubernetes import (
 )
 from kubernetes.checks import nodes, pod_of, rollouts, starts, workloads
 from kubernetes.kubelet import Kubelet
-from kubernetes.platforms import allows, take_ids
+from kubernetes.platforms import allows, open_ports, take_ids
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "integration"))
 
@@ -249,7 +250,7 @@ class OwnKustomizations(ManifestCase):
 
     def test_two_installations_share_a_namespace(self):
         for overlay, policy in (("overlays/envoy-ratelimit", ["networkpolicy"]), ("overlays/saved-counts", ["networkpolicy"]),
-                                ("overlays/sidecar-nginx", [])):
+                                ("overlays/sidecar-nginx", []), ("base", [])):
             with self.subTest(overlay=overlay):
                 files = {f"{name}/kustomization.yaml": self.text(overlay, "own-selectors", *policy, namePrefix=f"{name}-") for name in "ab"}
                 documents = kustomize.build_text("resources: [a, b]\n", files)
@@ -277,6 +278,54 @@ class OwnKustomizations(ManifestCase):
                                   capture_output=True, text=True, timeout=60, check=False)
             self.assertEqual(done.returncode, 0, done.stderr[-500:])
             self.assertIn(f"loading {clusters} cluster(s)", done.stderr)
+
+
+class Policies(ManifestCase):
+    """Who reaches which port of a node, if the network plugin enforces policies."""
+
+    def reach(self, documents, namespace, labels):
+        (workload, _), = nodes(documents)
+        policy, = of_kind(documents, "NetworkPolicy")
+        return open_ports(policy, pod_of(workload), namespace, labels)
+
+    def test_by_default_only_the_own_namespace_and_labelled_pods_reach_the_ports_for_gateways(self):
+        of_gateways = {"http", "grpc", "admin"}
+        for overlay in sorted(set(overlays()) - {"overlays/sidecar-nginx"}):
+            with self.subTest(overlay=overlay):
+                documents = self.sets[overlay]
+                of_nodes = pod_of(nodes(documents)[0][0])["metadata"]["labels"]
+                self.assertEqual(self.reach(documents, "gateways", of_nodes), of_gateways | {"rate-limit-dc", "dc-heartbeat"})
+                self.assertEqual(self.reach(documents, "gateways", {}), of_gateways)
+                self.assertEqual(self.reach(documents, "shop", {"starling-client": "true"}), of_gateways)
+                for labels in ({}, {"starling-client": "false"}, of_nodes):
+                    self.assertEqual(self.reach(documents, "shop", labels), {"admin"})
+                self.assertEqual(of_kind(documents, "NetworkPolicy")[0]["spec"]["policyTypes"], ["Ingress"])
+
+    def test_labels_in_selectors_lock_out_no_gateway(self):
+        documents = kustomize.build_text(OwnKustomizations.text("base", labels=[{"pairs": {"team": "edge"}, "includeSelectors": True}]))
+        for namespace, labels in (("gateways", {}), ("shop", {"starling-client": "true"})):
+            self.assertEqual(self.reach(documents, namespace, labels), {"http", "grpc", "admin"})
+
+    def test_the_component_leaves_nothing_of_the_default_policy(self):
+        """Policies add up. Under another name, the wider one would stay in the cluster."""
+        alone = kustomize.build_text("components: ['{k8s}/components/networkpolicy']\n")
+        narrowed = self.sets["base + components/networkpolicy"]
+        self.assertEqual(of_kind(narrowed, "NetworkPolicy"), alone)
+        self.assertEqual(alone[0]["metadata"]["name"], of_kind(self.sets["base"], "NetworkPolicy")[0]["metadata"]["name"])
+        self.assertEqual([self.reach(narrowed, namespace, {}) for namespace in ("gateways", "shop", "monitoring")], [set(), set(), {"admin"}])
+
+    def test_the_patches_of_the_reference_have_their_effect(self):
+        text = (tree / "k8s/reference.md").read_text(encoding="utf-8")
+        opens, removes = map(textwrap.dedent, re.findall(r"(?m)^    patches:\n(?:     .*\n)+", text))
+        opened, = of_kind(kustomize.build_text("resources: ['{k8s}/base']\n" + opens), "NetworkPolicy")
+        self.assertEqual([allows(opened, "ingress", namespace, {}, 8082) for namespace in ("gateways", "shop")], [True, False])
+        self.assertEqual(kustomize.build_text("resources: ['{k8s}/base']\n" + removes),
+                         [each for each in self.sets["base"] if each["kind"] != "NetworkPolicy"])
+
+    def test_only_a_sidecar_keeps_its_ports_for_gateways_on_loopback(self):
+        for overlay in overlays():
+            (_, container), = nodes(self.sets[overlay])
+            self.assertEqual(environment_of(container, "pod").get("STARLING_BIND"), "local" if "sidecar" in overlay else None, overlay)
 
 
 class EnvoyGateway(ManifestCase):
@@ -452,7 +501,7 @@ class Pods(Kubelet, ManifestCase):
                     sources = {each["name"]: each["source"] for each in status["settings"]}
                     for variable in pods[0][1]:
                         flag = self.facts.variables[variable].removeprefix("--")
-                        if flag != "config":
+                        if flag not in ("config", "bind"):  # the harness gives each node its address as a flag
                             self.assertNotIn(sources[flag], ("default", "flag"), flag)
                     for node in started:
                         self.assertEqual(node.terminate(), 0)

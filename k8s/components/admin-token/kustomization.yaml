@@ -1,4 +1,4 @@
-# Allows clients with a token to change overrides from outside the pod (`starling override set --server ... --token-file ...`).
+# Lets clients with a token read and change things on port 9090 from outside the pod (`starling top --server ... --token-file ...`).
 # Create the Secret yourself, so that no token is stored in these files:
 #     kubectl -n gateways create secret generic starling-admin-token --from-literal=token="$(openssl rand -hex 32)"
 # Nodes read it only at start. After a change, run kubectl rollout restart.

@@ -1,4 +1,4 @@
-# Allows gossip only between these pods, because it is not authenticated. Outgoing connections are not restricted.
+# Opens nginx to all, gossip to these pods, and port 9090 to the namespace `monitoring`. Outgoing connections are not restricted.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:

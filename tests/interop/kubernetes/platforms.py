@@ -7,7 +7,11 @@ def allows(policy, side, namespace, labels, port, protocol="TCP"):
     """Whether `side` (ingress or egress) of a policy in `gateways` is open for a pod with `labels` in `namespace`."""
 
     def selects(selector, given):
-        return selector.get("matchLabels", {}).items() <= given.items()
+        expressions = selector.get("matchExpressions", [])
+        assert all(each["operator"] == "In" for each in expressions), expressions
+        return selector.get("matchLabels", {}).items() <= given.items() and all(
+            given.get(each["key"]) in each["values"] for each in expressions
+        )
 
     def names_the_pod(peer):
         key = "kubernetes.io/metadata.name"
@@ -20,6 +24,16 @@ def allows(policy, side, namespace, labels, port, protocol="TCP"):
         and any((each["port"], each.get("protocol", "TCP")) == (port, protocol) for each in rule["ports"])
         for rule in policy["spec"][side]
     )
+
+
+def open_ports(policy, pod, namespace, labels):
+    """The names of the ports of `pod` that the policy opens to another pod with `labels` in `namespace`."""
+    return {
+        port["name"]
+        for container in containers_of(pod)
+        for port in container["ports"]
+        if allows(policy, "ingress", namespace, labels, port["containerPort"], port.get("protocol", "TCP"))
+    }
 
 
 def take_ids(documents):

@@ -37,7 +37,7 @@ spec:
   template:
     metadata:
       labels:
-        starling-client: "true"  # components/networkpolicy allows pods with this label to ask
+        starling-client: "true"  # the nodes' NetworkPolicy admits pods with this label from any namespace
     spec:
       serviceAccountName: gateway
       automountServiceAccountToken: false

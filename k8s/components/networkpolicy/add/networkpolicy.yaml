@@ -26,8 +26,8 @@ spec:
       ports:
         - {protocol: TCP, port: 8080}
         - {protocol: TCP, port: 8081}
-    # From the namespace `monitoring`: metrics and the status page. The kubelet's probes and `kubectl port-forward` need no rule,
-    # because they come from the pod's own machine.
+    # From the namespace `monitoring`: metrics, and clients with the token. The kubelet's probes and `kubectl port-forward`
+    # need no rule, because they come from the pod's own machine.
     - from:
         - namespaceSelector:
             matchLabels: {kubernetes.io/metadata.name: monitoring}
