@@ -70,15 +70,22 @@ def entrance(site: Installation) -> Iterator[Entrance]:
         return
     relay = f"relay-{site.workload.name}"
     _ensure_relay(site.namespace, relay, relay_settings.format(address=f"[{address}]" if ":" in address else address, port=site.workload.port))
-    command = site.namespace.command("kubectl", "port-forward", "--address", "127.0.0.1", f"pod/{relay}", ":8000")
-    log = site.namespace.folder / f"{relay}.log"
+    with forwarded(site, relay, 8000) as port:
+        yield Entrance("127.0.0.1", port, is_relay=True)
+
+
+@contextlib.contextmanager
+def forwarded(site: Installation, pod: str, port: int) -> Iterator[int]:
+    """The port of 127.0.0.1 that `kubectl port-forward` leads to this port of a pod."""
+    command = site.namespace.command("kubectl", "port-forward", "--address", "127.0.0.1", f"pod/{pod}", f":{port}")
+    log = site.namespace.folder / f"{pod}.log"
     with open(log, "wb") as file, subprocess.Popen(command, stdout=file, stderr=file, env=site.cluster.environment()) as forward:
         try:
             site.namespace.wait("a forwarded port", lambda: forward.poll() is not None or "Forwarding" in log.read_text(encoding="utf-8"))
             found = re.search(r"127\.0\.0\.1:(\d+)", log.read_text(encoding="utf-8"))
             if not found or forward.poll() is not None:
                 raise Failure(f"expected a forwarded port, found: {log.read_text(encoding='utf-8')}")
-            yield Entrance("127.0.0.1", int(found[1]), is_relay=True)
+            yield int(found[1])
         finally:
             forward.terminate()
 

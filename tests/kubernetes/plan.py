@@ -14,6 +14,7 @@ import time
 import traceback
 from collections.abc import Callable
 
+import access_scenarios
 import guide_scenarios
 import key_scenarios
 import pod_scenarios
@@ -58,6 +59,8 @@ scenarios = {
     "name-prefix": Scenario(setup_scenarios.name_prefix, ("deployment", "sidecar", "envoy"), installs=True, spoils=True),
     "change-keys": Scenario(key_scenarios.change_keys, ("deployment", "chart"), installs=True, spoils=True),
     "cluster-name": Scenario(key_scenarios.change_cluster_name, ("chart",), installs=True, spoils=True),
+    "one-variable": Scenario(access_scenarios.one_variable, ("deployment",), installs=True, spoils=True),
+    "add-policy": Scenario(access_scenarios.add_policy, ("chart",), installs=True, spoils=True),
     "sealed": Scenario(setup_scenarios.sealed, ("sidecar",), installs=True, spoils=True),
 }
 

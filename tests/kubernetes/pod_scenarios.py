@@ -61,7 +61,10 @@ def upgrade(site: Installation, tally: Tally) -> None:
     site.install(site.cluster.released)
     with under_load(site, tally):
         before = _uids(site)
-        site.apply(site.cluster.current)
+        if site.workload.folder == "chart" and not site.namespace.get("networkpolicies"):  # the chart demands a choice
+            site.namespace.helm(*site.helm_upgrade(site.cluster.current, "--set", "networkPolicy.enabled=true"))
+        else:
+            site.apply(site.cluster.current)
         _wait_until_replaced(site, before)
 
 
