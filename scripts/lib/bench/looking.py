@@ -140,9 +140,11 @@ class Site:
         return self._start(binary, 0, state_dir=self._folder / "state", state_interval=interval)
 
     def _start(self, binary: pathlib.Path, index: int, **settings: object) -> Node:
-        # The first node does not wait for the second one, whose port is closed until it joins.
+        # The first node must list the second one to admit it later. The time of its start has no wait for that node.
         neighborhood = ",".join(self._addresses)
         usual = {"max_counters": 2 * self._callers_count, "headers": "none", "state_names": "on"}
+        if index == 0:
+            usual["join_timeout"] = "1ms"
         node = Node(binary, self._addresses[index], self._folder, neighborhood, self._config, **usual, **settings)
         try:
             node.wait("readiness", Node.ready, wait_s_max)
