@@ -44,6 +44,8 @@ class DrawnStarts {
     Instant in_dns_until{};
     Instant next_lookup{};
     std::map<std::size_t, Instant> lists_since;
+    std::uint64_t ring = 0;
+    std::map<std::size_t, Instant> refused_until;  // by the neighbor that does not list it
     Instant due{};  // without a guard, as in 0.6.0
     Instant holds_since = never;
     Instant holder_seen_at{};
@@ -60,7 +62,7 @@ class DrawnStarts {
     if (random_.chance(0.15)) ring_ = random_.below(4);
     if (!at.engine) {
       rack_.start(at, ring_);
-      run = {.in_dns_until = never, .due = rack_.now + (has_dns_ ? 25s : 0s) + 2s};
+      run = {.in_dns_until = never, .ring = ring_, .due = rack_.now + (has_dns_ ? 25s : 0s) + 2s};
       return;
     }
     const std::uint64_t event = random_.below(has_records_ ? 7 : 4);
@@ -132,14 +134,46 @@ class DrawnStarts {
       if (run.was_ready && !kept_.contains(each) && rack_.call(at, each, 0) > 0) kept_.insert(each);
   }
 
+  /// Returns when the join must end that begins after the last refusal. A refusal counts for 15 s, unless
+  /// that neighbor becomes a peer.
+  Instant follow_refusals(const Machine& at, Run& run) {
+    if (run.ring != 0) return {};
+    for (const auto& [index, since] : run.lists_since) {
+      const Run& neighbor = runs_[index];
+      if (&neighbor == &run || !rack_.machines[index].engine) continue;
+      Instant& until = run.refused_until[index];
+      const bool reads_plain = neighbor.ring == 0 || neighbor.ring == 3;
+      if (!neighbor.lists_since.contains(at.address.address.bytes[15])) {
+        if (reads_plain) until = rack_.now + 15s;
+      } else if (neighbor.ring == 0) {
+        until = std::min(until, rack_.now + 500ms);
+      }
+    }
+    Instant last{};
+    for (const auto& [index, until] : run.refused_until) last = std::max(last, until);
+    return last + 2s;
+  }
+
+  /// A refusal does not tell of budgets, and any ready peer ends the wait (protocol/README.md, "Operations").
+  bool may_overlook_budgets(const Machine& at, const Run& run, std::size_t holder) const {
+    const auto refusal = run.refused_until.find(holder);
+    if (refusal == run.refused_until.end() || refusal->second <= rack_.now) return false;
+    if (rack_.machines[holder].engine->lifecycle().has_records()) return false;
+    return std::ranges::any_of(at.engine->peers(rack_.now), [&](const PeerView& peer) {
+      return peer.state == "alive" && runs_.at(peer.heartbeat.address.bytes[15]).was_ready;
+    });
+  }
+
   void judge_start(Machine& at, Run& run) {
     const Instant now = rack_.now;
+    const Instant due = std::max(run.due, follow_refusals(at, run));
     bool could_know = false;
     for (const auto& [index, since] : run.lists_since) {
       const Instant holds_since = runs_[index].holds_since;
       if (&runs_[index] == &run || !rack_.machines[index].engine || holds_since == never) continue;
       run.holder_seen_at = now;
       if (rack_.machines[index].engine->lifecycle().has_records()) run.records_seen_at = now;
+      if (may_overlook_budgets(at, run, index)) continue;
       // The first question takes a round trip, and later ones are up to 5.5 s apart.
       could_know = could_know ||
                    (runs_[index].was_ready && now > (holds_since < since ? since + 100ms : holds_since + 6s));
@@ -153,7 +187,7 @@ class DrawnStarts {
     // A node that reads plain packets can get stray counts from a holder that is no peer. They are no copy.
     if (!has_rows_of_peer(at, run)) run.lacked_copy_at = now;
     // In 0.6.0 too, a transfer from a peer may stall for 5 s.
-    if (now < run.due + (at.engine->sizes().peers > 0 ? 5200ms : 200ms)) return;
+    if (now < due + (at.engine->sizes().peers > 0 ? 5200ms : 200ms)) return;
     // A holder that has fallen silent may only pause, so its last word counts for 15 s.
     if (now < run.holder_seen_at + 15500ms && std::max(run.holds_since, run.lacked_copy_at) > now - 6s)
       tally_.held += std::exchange(run.was_held, true) ? 0 : 1;
@@ -180,7 +214,8 @@ class DrawnStarts {
 }  // namespace
 
 TEST_SUITE("sim.starts") {
-  TEST_CASE("an empty node waits beside a holder that it lists, and for nobody else") {
+  TEST_CASE(
+      "an empty node waits beside a holder that it lists, or until it is listed, and for nothing else") {
     DrawnStarts::Tally all;
     for_each_start_seed("1:200", [&](std::uint64_t seed) {
       const DrawnStarts::Tally tally = DrawnStarts(seed).live();
@@ -194,6 +229,10 @@ TEST_SUITE("sim.starts") {
 
   TEST_CASE("a count that reaches a ready peer and a starting node at once is no early start") {
     CHECK(DrawnStarts(1074).live().too_early == 0);
+  }
+
+  TEST_CASE("an empty ready peer ends the wait for a neighbor that refuses, and has only budgets") {
+    CHECK(DrawnStarts(717).live().too_early == 0);
   }
 
   TEST_CASE("a node waits while the port for counts is closed, also if it answers checks meanwhile") {

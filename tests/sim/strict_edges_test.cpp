@@ -57,6 +57,7 @@ TEST_SUITE("sim.strict") {
     for (const bool were_listed : {false, true}) {
       CAPTURE(were_listed);
       EdgeCluster cluster(edge_options(1, 5, 100, WhenIsolated::deny));
+      share_key(cluster);
       cluster.list_in_dns(were_listed ? cluster.all() : std::vector<NodeIndex>{0, 1});
       for (const NodeIndex node : cluster.all()) cluster.start(node);
       cluster.pass(seconds(3));

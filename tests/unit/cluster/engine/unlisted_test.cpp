@@ -77,6 +77,28 @@ TEST_SUITE("engine.unlisted") {
     CHECK(net.third().engine->state() == EngineState::ready);
   }
 
+  TEST_CASE("a ready peer of another cluster does not end the wait for a neighbor's overrides") {
+    for (const bool has_override : {false, true}) {
+      Net net(one_limit(10, 3600));
+      Net::Side& holder = net.add();
+      Net::Side& empty = net.add();
+      for (Net::Side* side : {&holder, &empty})
+        side->engine->on_resolved({&side->address, 1}, net.now, *side);
+      net.pass(std::chrono::milliseconds(500));
+      const RuntimeOverride learning{.kind = RuntimeOverride::Kind::learning, .learning = true};
+      if (has_override)
+        REQUIRE(holder.engine->admin().set_override(learning, {}, "me", net.now, net.wall(), holder));
+
+      Net::Side& young = net.add();
+      const std::vector<Endpoint> all{holder.address, empty.address, young.address};
+      young.engine->on_resolved(all, net.now, young);
+      empty.engine->on_resolved(std::span(all).last(2), net.now, empty);
+      net.pass(std::chrono::seconds(5));
+      REQUIRE(young.engine->counts().nodes_count == 2);
+      CHECK(young.engine->state() == (has_override ? EngineState::joining : EngineState::ready));
+    }
+  }
+
   TEST_CASE("the wait ends when the ports of the refusing nodes close") {
     Newcomer net;
     net.pass(std::chrono::seconds(3));
