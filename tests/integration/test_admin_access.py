@@ -23,7 +23,7 @@ from harness import (
 from harness.machine import MachineCase, node_uid, other_uid, root_uid
 
 # isort: split
-from cluster.network import middle_host
+from cluster.network import middle_host, run
 from launch.gateways import Gateways
 from launch.process import Process, stop_all
 
@@ -143,6 +143,14 @@ class Clients(Case):
         refused = self.command("status", "--server", "gw1", uid=other_uid)
         self.assertEqual((refused.returncode, refused.stdout), (1, ""))
         self.assertIn("sudo", refused.stderr)
+
+    def test_root_may_use_a_second_address_of_its_machine(self):
+        """Such a connection comes from the first address."""
+        second = self.subnet.host(middle_host - 1)
+        run("ip", "address", "add", f"{second}/24", "dev", "bridge")
+        self.serve()
+        self.succeeds("status", "--server", second)
+        self.assertIn("another user", self.command("status", "--server", second, uid=other_uid).stderr)
 
     def test_another_user_who_closes_the_connection_at_once_is_not_taken_for_root(self):
         node = self.serve()

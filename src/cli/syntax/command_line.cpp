@@ -46,7 +46,7 @@ void arrange(CLI::App& app) {
   app.footer(
       "Examples:\n"
       "  starling node --bind 127.0.0.1       run one node; --neighborhood-host adds peers\n"
-      "  starling status --server 10.0.0.7    state of a node, and what to do next\n"
+      "  sudo starling status                 state of a node, and what to do next\n"
       "  starling doctor                      check DNS, ports, keys, clocks, rules and the gateway\n"
       "  starling check principal=alice       is this request allowed? Counts one hit\n"
       "  starling top --watch                 callers nearest to their limits, until Ctrl-C\n\n"

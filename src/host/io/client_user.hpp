@@ -20,7 +20,7 @@ enum class ClientUser : std::uint8_t {
   own_or_root,  ///< the user of this process, or root
 };
 
-/// Costs several system calls for a local client.
+/// Costs several system calls.
 ClientUser user_of(const ClientStream& stream);
 
 /// Why the kernel names no users to this process; empty if it does. `listener` is a TCP port of this process.
