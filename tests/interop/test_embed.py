@@ -299,11 +299,13 @@ class Mixed(EmbedCase):
 
     def test_a_gateway_may_start_while_the_one_that_it_replaces_still_runs(self):
         limit = 1000
-        old, nodes = self.mixed(limit, sync_interval="10ms")
+        key = self.rules(self.starling("keygen").stdout, "keys")
+        os.chmod(key, 0o600)
+        old, nodes = self.mixed(limit, sync_interval="10ms", key_file=key)
         self.ask(old, 5)
         self.wait_totals(nodes, 5, principal="alice")
         new = self.gateway(1, name="new", http=gateway_port + 1, rules=self.one_rule(limit), neighborhood=self.neighborhood(3),
-                           **{"sync-interval": "10ms"}).wait_ready()
+                           **{"sync-interval": "10ms", "key-file": key}).wait_ready()
         self.wait_remaining(new, limit - 5)
         self.ask(new, 5)
         self.ask(old, 5)

@@ -12,6 +12,7 @@ from gateways.client import Client
 from gateways.printed import printed
 from harness import long_window, patience
 from harness.burst import together
+from launch.admin_token import AdminToken
 
 spellings = ("/login", "/login/", "/LOGIN")
 
@@ -30,7 +31,8 @@ class Logins:
         self.start_with(rules, nodes_count)
 
     def start_with(self, rules, nodes_count):
-        self.nodes = self.cluster(nodes_count, config=rules, max_counters="10000", strict_wait="5s", **self.node_settings)
+        token = {"admin_token_file": AdminToken(self.directory).path, "admin_token_required": "on"}
+        self.nodes = self.cluster(nodes_count, config=rules, max_counters="10000", strict_wait="5s", **token, **self.node_settings)
         for number, node in enumerate(self.nodes, 1):
             self.gateway(node, number)
 
@@ -51,9 +53,9 @@ class Logins:
                        lambda node=node: {each["rule"]: each["used"] for each in node.counters(**entries)}, expected)
 
     def denial(self, node, source):
-        """A client behind a proxy may only look, so this begins no ban."""
+        """A client without the required token may only look, so this begins no ban."""
         with Client(node.address, node.admin_port) as client:
-            answer = client.get("/v1/check?explain=1&" + urlencode(self.entries(source)), Via="1.1 proxy")
+            answer = client.get("/v1/check?explain=1&" + urlencode(self.entries(source)))
         self.assertEqual(answer.headers["Starling-Counted"], "false")
         return next(each["denial"] for each in answer.json()["limits"] if each["rule"] == "login")
 

@@ -259,7 +259,8 @@ int main(int argc, char** argv) {
                                          .cluster = given["cluster"],
                                          .node_name = given["name"],
                                          .rules_path = given["rules"]};
-    if (!given["sync-interval"].empty()) options.settings["sync-interval"] = given["sync-interval"];
+    for (const char* setting : {"sync-interval", "key-file"})
+      if (!given[setting].empty()) options.settings[setting] = given[setting];
     options.log = [](starling::embed::LogLevel, std::string_view line) {
       std::fprintf(stderr, "%.*s\n", static_cast<int>(line.size()), line.data());
     };
