@@ -7,6 +7,7 @@ from that release and rolls back to it. test_listed_networks.py has the setups t
 
 import json
 import os
+import signal
 
 from harness import ClusterCase, DnsServer, binary, main, wait_equal, wait_until
 
@@ -97,7 +98,8 @@ class Stranger(Case):
 
     def test_an_unlisted_node_fetches_no_bill(self):
         self.cluster(2, config=self.config)[0].hit(7, customer="acme")
-        stranger = self.listing(9, 1, 2, join_timeout="1s").wait_ready()
+        stranger = self.listing(9, 1, 2, join_timeout="1s")
+        self.assert_held_back(stranger)
         self.assertNotIn("acme", self.starling("usage", "--server", stranger.address, "-o", "csv").stdout)
         self.assertEqual((stranger.total(customer="acme"), stranger.alive_peers()), (0, []))
 
@@ -237,6 +239,21 @@ class Rollouts(Deployment):
     def test_new_pods_that_find_each_other_first_do_not_become_a_cluster_of_their_own(self):
         self.begin()
         self.add(4, 5, 6, has_own_cache=True)
+        self.assert_nothing_is_lost()
+
+    def test_a_rollout_without_a_readiness_probe_loses_nothing(self):
+        self.begin()
+        *first, last = self.pods
+        self.pods = [self.pod(number) for number in (4, 5, 6)]
+        for pod in self.pods:
+            self.assert_held_back(pod)
+        for pod in first:
+            self.assertEqual(pod.terminate(), 0)
+        last.signal(signal.SIGTERM)
+        last.wait_log("DNS does not list a starting node yet")
+
+        self.expire_cache()  # the stopping pod is no longer listed
+        self.assertEqual(last.wait_exit(), 0)
         self.assert_nothing_is_lost()
 
     def test_without_a_cache_a_new_pod_joins_with_everything(self):

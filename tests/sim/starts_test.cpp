@@ -45,7 +45,8 @@ class DrawnStarts {
     Instant next_lookup{};
     std::map<std::size_t, Instant> lists_since;
     std::uint64_t ring = 0;
-    std::map<std::size_t, Instant> refused_until;  // by the neighbor that does not list it
+    std::map<std::size_t, Instant> refused_until;
+    std::map<std::size_t, Instant> asks_until;
     Instant due{};  // without a guard, as in 0.6.0
     Instant holds_since = never;
     Instant holder_seen_at{};
@@ -92,6 +93,7 @@ class DrawnStarts {
       if (cached_[i]) {
         listed.push_back(rack_.machines[i].address);
         run.lists_since.try_emplace(i, rack_.now);
+        run.asks_until[i] = rack_.now + 60s;
       } else {
         run.lists_since.erase(i);
       }
@@ -135,10 +137,13 @@ class DrawnStarts {
   }
 
   /// Returns when the join must end that begins after the last refusal. A refusal counts for 15 s, unless
-  /// that neighbor becomes a peer.
+  /// that neighbor becomes a peer. A neighbor that has refused is asked for a minute after its last listing.
   Instant follow_refusals(const Machine& at, Run& run) {
     if (run.ring != 0) return {};
-    for (const auto& [index, since] : run.lists_since) {
+    for (const auto& [index, asks_until] : run.asks_until) {
+      const bool is_asked = run.lists_since.contains(index) ||
+                            (run.refused_until[index] != Instant{} && rack_.now < asks_until);
+      if (!is_asked) continue;
       const Run& neighbor = runs_[index];
       if (&neighbor == &run || !rack_.machines[index].engine) continue;
       Instant& until = run.refused_until[index];

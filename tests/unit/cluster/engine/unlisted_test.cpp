@@ -29,7 +29,66 @@ struct Newcomer : Net {
   std::uint32_t nodes_at(std::size_t index) { return sides[index].engine->counts().nodes_count; }
 };
 
+/// The last old pod of a rollout is told to stop, while its DNS cache still lacks the new pod.
+struct LastOldPod : Net {
+  explicit LastOldPod(bool is_join_timeout_hard = false) : Net(one_limit(10, 3600)) {
+    for (const std::uint64_t origin : {1U, 2U}) {
+      EngineOptions options = options_for(OriginId{origin});
+      options.unlisted_timeout = std::chrono::seconds(25);
+      options.is_join_timeout_hard = is_join_timeout_hard;
+      Side& side = add(options);
+      list_only(old(), side);
+    }
+    REQUIRE(ask(old(), "alice", 8));
+    run(std::chrono::seconds(3));
+    old().engine->begin_leave(now, old());
+    old().engine->finish_leave(now + std::chrono::seconds(10));
+  }
+
+  void list_only(const Side& listed, Side& at) { at.engine->on_resolved({&listed.address, 1}, now, at); }
+  void run(Duration duration) {
+    for (const Instant end = now + duration; now < end; now += std::chrono::milliseconds(10))
+      pass(std::chrono::microseconds(1));
+  }
+  Side& old() { return sides[0]; }
+  Side& young() { return sides[1]; }
+};
+
 TEST_SUITE("engine.unlisted") {
+  TEST_CASE("the last old pod hands its counts over when DNS lists its successor, and no longer itself") {
+    for (const bool is_join_timeout_hard : {false, true}) {
+      LastOldPod net(is_join_timeout_hard);
+      net.list_only(net.young(), net.young());
+      net.run(std::chrono::seconds(27));
+      REQUIRE(net.old().engine->state() == EngineState::leaving);
+      REQUIRE(net.young().engine->state() == EngineState::joining);
+
+      net.list_only(net.young(), net.old());
+      net.run(std::chrono::seconds(3));
+      CHECK(net.old().engine->state() == EngineState::left);
+      CHECK(net.young().engine->state() == EngineState::ready);
+      CHECK(net.total(net.young(), "alice") == 8);
+    }
+  }
+
+  TEST_CASE("a node that is never listed delays a stop by at most the unlisted timeout") {
+    LastOldPod net;
+    net.run(std::chrono::milliseconds(35'100));
+    CHECK(net.old().engine->state() == EngineState::left);
+    CHECK(net.total(net.young(), "alice") == 0);
+  }
+
+  TEST_CASE("an unlisted node delays no stop if the neighborhood has only addresses") {
+    Newcomer net;
+    net.pass(std::chrono::milliseconds(100));
+    for (const std::size_t index : {0U, 1U}) {
+      net.sides[index].engine->begin_leave(net.now, net.sides[index]);
+      net.sides[index].engine->finish_leave(net.now + std::chrono::seconds(10));
+      net.pass(std::chrono::milliseconds(500));
+      CHECK(net.sides[index].engine->state() == EngineState::left);
+    }
+  }
+
   TEST_CASE("an unlisted node stays unready, gets only bare headers, and changes nothing") {
     Newcomer net;
     net.copies = [](const Net::Datagram& datagram, std::size_t to) {
