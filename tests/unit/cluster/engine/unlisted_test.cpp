@@ -71,6 +71,17 @@ TEST_SUITE("engine.unlisted") {
     }
   }
 
+  TEST_CASE("a successor that has been let in, and stops too, delays no stop") {
+    LastOldPod net;
+    net.list_only(net.young(), net.old());
+    net.run(std::chrono::milliseconds(30));
+    REQUIRE(net.old().engine->counts().nodes_count == 2);
+    net.young().engine->begin_leave(net.now, net.young());
+    net.young().engine->finish_leave(net.now + std::chrono::seconds(10));
+    net.run(std::chrono::seconds(2));
+    for (const Net::Side& side : net.sides) CHECK(side.engine->state() == EngineState::left);
+  }
+
   TEST_CASE("a node that is never listed delays a stop by at most the unlisted timeout") {
     LastOldPod net;
     net.run(std::chrono::milliseconds(35'100));
