@@ -19,8 +19,8 @@ spec:
       # STARLING_HTTP_PORT=tcp://..., which the node reads as its own settings.
       enableServiceLinks: false
       # Must be longer than preStop (5 s) plus --drain-timeout (10 s by default). If you raise STARLING_DRAIN_TIMEOUT, raise this
-      # too.
-      terminationGracePeriodSeconds: 30
+      # too. Without a key, the last pod may also wait for a DNS cache of 30 s, to hand its counts to a new pod.
+      terminationGracePeriodSeconds: 60
       securityContext:
         runAsNonRoot: true
         runAsUser: 65532

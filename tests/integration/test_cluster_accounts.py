@@ -122,6 +122,7 @@ class Manifest(unittest.TestCase):
         self.assertEqual((template.surge_max, template.unavailable_max), (1, 0))
         self.assertGreater(template.pre_stop_s, 2, "pods must outlast the news that they go")
         self.assertGreaterEqual(template.grace_s, template.pre_stop_s + 10, "--drain-timeout is 10 s")
+        self.assertGreaterEqual(template.grace_s, 30 + 15, "the last pod may wait for a DNS cache of 30 s")
 
     def test_yaml_is_read_as_it_is_meant(self):
         text = ("---\n# a comment\na: 1  # 'one'\nb:\n  - {x: y, z: [1, two, {n: null}]}\n  - name: 'q # r'\n    up: true\n"

@@ -53,7 +53,7 @@ spec:
       serviceAccountName: {{ include "starling.name" . }}
       automountServiceAccountToken: false
       enableServiceLinks: false
-      terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds | default (ternary 40 (.Values.dnsClients | default false | ternary 65 30) $nginx) }}
+      terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds | default (.Values.dnsClients | default false | ternary 65 60) }}
       securityContext:
         {{- $ids := ternary (dict) (dict "runAsUser" 65532 "runAsGroup" 65532) $nginx }}
         {{- if or .Values.keysSecret .Values.adminTokenSecret (.Values.tls).secret .Values.extraVolumes $stateful }}
