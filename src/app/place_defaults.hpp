@@ -11,8 +11,8 @@ namespace starling {
 
 struct PlaceDefaults {
   SettingDefaults settings;
-  std::string
-      token_fault;  ///< why the token that systemd has passed cannot be used; empty: there is no fault
+  /// Why the token that systemd has passed cannot be used. Empty if there is no fault.
+  std::string token_fault;
 };
 
 PlaceDefaults find_place_defaults(const Environment& environment, bool as_reference);
