@@ -97,7 +97,12 @@ class Case(GatewayCase):
         self.sites = [proxies.start(name, node) for name, node in zip(self.gateway_names, self.nodes, strict=False)]
         self.connections = [None] * len(self.sites)
         self.turns = itertools.cycle(range(len(self.sites)))
-        self.addCleanup(lambda: [each.close() for each in self.connections if each])
+        self.addCleanup(self.disconnect)
+
+    def disconnect(self):
+        for each in filter(None, self.connections):
+            each.close()
+        self.connections = [None] * len(self.sites)
 
     def connect(self, turn):
         return Client(self.sites[turn % len(self.sites)].direct, gateway_port, self.subnet.host(balancer_host))
@@ -146,6 +151,11 @@ class Case(GatewayCase):
         for node in self.nodes:
             wait_until("the edited rules", lambda node=node: node.status()["rules_digest"] != digest)
 
+    def wait_for_next_minute(self):
+        self.disconnect()  # A gateway may close an idle connection during the wait.
+        minute = time.time() // 60
+        wait_until("the next minute", lambda: time.time() // 60 > minute, 90)
+
     def within_one_minute(self, check):
         """Repeats the check, from the start of a minute, if a minute has ended during it."""
         for _ in range(3):
@@ -155,8 +165,7 @@ class Case(GatewayCase):
             except AssertionError:
                 if time.time() // 60 == minute:
                     raise
-            minute = time.time() // 60
-            wait_until("the next minute", lambda minute=minute: time.time() // 60 > minute, 90)
+            self.wait_for_next_minute()
         return check()
 
     def assert_held(self, rule, addresses, path="/", agent=browser):
@@ -228,8 +237,7 @@ class NginxAndTraefik(Case):
             learning = {self.status("198.18.0.1", agent=gptbot) for _ in range(amounts["named-crawlers"] + 10)}
             self.assertEqual(learning, {200})
             self.enforce()
-            minute = time.time() // 60
-            wait_until("a minute without counts", lambda: time.time() // 60 > minute, 90)
+            self.wait_for_next_minute()
 
             for addresses in crawled_from.values():
                 self.within_one_minute(functools.partial(self.assert_held, "per-network", addresses))
