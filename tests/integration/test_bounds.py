@@ -173,7 +173,9 @@ class ManyCallers(ClusterCase):
         self.flood(nodes[0], range(100, 3 * count))
         for node in nodes:
             page = node.metrics()
-            self.assertLessEqual(page.value("starling_counters"), count)
+            # A window that ends during the flood leaves a mark, which is a counter in the cluster's own reserve.
+            self.assertLessEqual(max(page.values("starling_counters_fullest_rule").values()), count)
+            self.assertLessEqual(page.value("starling_counters"), count + count // 8)
             self.assertEqual(node.alive_peers(), sorted(each.name for each in nodes if each is not node))
         figure("resident MB before, after", [round(each / 1e6) for each in before + [resident_bytes(node) for node in nodes]])
         figure("longest turn of the loop, s, at most", [longest_turn_at_most(node) for node in nodes])
