@@ -38,7 +38,8 @@ std::string StrangerAccount::on_sent(const Address& to, Port port, std::span<con
   if (account.vouched) {
     account.asked_since = std::min(account.asked_since, now);
     const auto asked = static_cast<std::uint64_t>((now - account.asked_since) / own_accord_interval);
-    allowed += (2 + asked) * wire::datagram_bytes_max;
+    allowed += std::max<std::uint64_t>((2 + asked) * wire::datagram_bytes_max,
+                                       (greetings_max + asked) * greeting_bytes_max);
   }
   if (account.bytes_out <= allowed) return {};
   return fmt::format(

@@ -4,7 +4,8 @@
 /// Otherwise an attacker who forges a sender address could make nodes flood a victim. An address is proven
 /// by a heartbeat from it that names this node as recipient and echoes a clock value that this node sent to
 /// that address. In addition, a node may send heartbeats without being asked to addresses that DNS lists or
-/// that a proven peer names: one per heartbeat interval, none larger than the maximum datagram.
+/// that a proven peer names: one per heartbeat interval, none larger than the maximum datagram. While strict
+/// requests wait for a newly listed node, the first ones come faster (`protocol/claims.md`).
 ///
 /// There is one account per node. It is computed from the datagrams alone, not from the state of the
 /// engine.
@@ -25,6 +26,8 @@ namespace starling::sim {
 class StrangerAccount {
  public:
   static constexpr std::uint64_t factor_max = 3;
+  static constexpr std::uint64_t greetings_max = 12;
+  static constexpr std::uint64_t greeting_bytes_max = 512;  ///< it lists no peers and no holdings
   /// Below the heartbeat interval of 200 ms with its jitter of 10 %.
   static constexpr Duration own_accord_interval = std::chrono::milliseconds(150);
 
