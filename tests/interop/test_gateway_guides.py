@@ -141,12 +141,12 @@ class Envoy(shipped.Envoy, Case):
             | self.places("http://gateway.shop.svc")
             | {
                 "/tmp/token": token,
-                "kubectl -n gateways exec deploy/starling -- starling": binary(),
+                "kubectl -n gateways exec statefulset/starling -- starling": binary(),
                 "kubectl -n monitoring exec starling-tools -- starling": binary(),
             }
         )
-        for number, pod in enumerate(("4xk2p", "9tq7w", "m5zr8"), 1):
-            places |= {f"starling-7c9d6b5f4-{pod}": f"n{number}", f"10.244.0.{number + 4}": self.subnet.host(number)}
+        for number in (1, 2, 3):
+            places |= {f"starling-{number - 1}": f"n{number}", f"10.244.0.{number + 4}": self.subnet.host(number)}
         with Transcript(self, "k8s/README.md", stand_ins=places, environment={"node": self.subnet.host(1)}) as guide:
             rules = re.search(r"(?s)    # rules.yaml\n.*?\n\n", text_of("k8s/README.md"))[0]
             access = {"admin_token_file": str(token), "admin_token_required": "on"}  # as for a client in another pod

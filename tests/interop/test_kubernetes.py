@@ -385,11 +385,17 @@ class Guide(unittest.TestCase):
         documents = kustomize.build_text("\n".join(line[4:] for line in lines).replace("k8s/", "{k8s}/"),
                                          {"rules.yaml": "rules: []\n"})
         self.assertEqual({each["metadata"]["namespace"] for each in documents}, {"gateways"})
-        container = node_container(pod_of(of_kind(documents, "Deployment")[0]), "registry.example/starling")
+        workload, = workloads(documents)
+        container = node_container(pod_of(workload), "registry.example/starling")
+        claim, = workload["spec"]["volumeClaimTemplates"]
+        self.assertIn({"name": claim["metadata"]["name"], "mountPath": environment_of(container, "pod")["STARLING_STATE_DIR"]},
+                      container["volumeMounts"])
+        self.assertLess(text.index("kubectl get storageclass"), text.index("### With Helm"))
+        self.assertEqual(set(re.findall(r"-n gateways .* (\w+)/starling\b", text)), {workload["kind"].lower()})
         self.assertEqual(container["image"], "registry.example/starling:0.12.0")
         self.assertIn({"rules.yaml": "rules: []\n"}, [each["data"] for each in of_kind(documents, "ConfigMap")])
         self.assertEqual(len(of_kind(documents, "NetworkPolicy")), 1)
-        volumes = pod_of(of_kind(documents, "Deployment")[0])["spec"]["volumes"]
+        volumes = pod_of(workload)["spec"]["volumes"]
         self.assertEqual({each["secret"]["secretName"] for each in volumes if "secret" in each},
                          set(re.findall(r"create secret generic (\S+)", text)))
 
@@ -423,7 +429,7 @@ class Guide(unittest.TestCase):
         text = "".join(page.read_text(encoding="utf-8") for page in sorted(tree.glob("k8s/*.md")))
         commands = re.findall(r"(?:kubectl|helm) [^|&#\n]*", "\n".join(re.findall(r"(?m)^(?:    |\$ ).*", text)))
         self.assertGreater(len(commands), 20)
-        self.assertEqual([each for each in commands if not re.search(r" -n |create namespace|apply -k (\.|k8s/example-gateway)", each)], [])
+        self.assertEqual([each for each in commands if not re.search(r" -n |create namespace|get storageclass|apply -k (\.|k8s/example-gateway)", each)], [])
 
     def test_the_dockerfile_passes_a_linter(self):
         linter = next((path for path in sorted(tree.glob("build*/interop/node_modules/.bin/dockerfilelint"))), None)

@@ -1,5 +1,5 @@
-# A StatefulSet whose pods save counts of longer windows to volumes of their own, so that budgets per day or month survive when all
-# pods are gone at once. docs/saved-counts.md says when you want this.
+# A StatefulSet with a volume for each pod, so that plans, blocks and bills survive when all pods are gone at once
+# (docs/saved-counts.md). Without a default StorageClass, the pods stay Pending; see k8s/reference.md#volumes.
 #
 # The volumes need not follow the pods: a node reads whatever it finds, and its peers send the rest.
 apiVersion: kustomize.config.k8s.io/v1beta1

@@ -1,5 +1,5 @@
 # The base as a StatefulSet: the pods starling-0, starling-1, ... keep their names after a restart, which makes logs and `starling
-# peers` easier to read. Nodes need no fixed identity and no disk, so the base is a Deployment.
+# peers` easier to read. These pods have no volumes and save nothing; ../saved-counts adds them.
 #
 # podManagementPolicy is Parallel: otherwise each pod would be started only after the one before is ready, and the first would wait
 # for its peers until --join-timeout. With Parallel, minReadySeconds has an effect only from Kubernetes 1.34 on.
