@@ -189,6 +189,21 @@ class Recipe(ImageCase):
             done = subprocess.run([self.root / "usr/bin/starling", *arguments.split()], input=text, capture_output=True, text=True, check=False)
             self.assertEqual(done.returncode, code, done.stdout + done.stderr)
 
+    def test_its_state_directory_is_a_volume_also_in_the_archive(self):
+        self.assertIn(f"STATE_DIRECTORY={self.last('VOLUME')}", self.all("ENV"))
+        root, file = self.directory / "empty", self.directory / "image.tar"
+        root.mkdir()
+        subprocess.run([tree / "scripts/lib/package/oci_archive.py", root, tree / "k8s/Dockerfile", "starling:1", "amd64", file],
+                       env={**os.environ, "SOURCE_DATE_EPOCH": "1"}, check=True)
+        parts = oci_archive.unpack(file.read_bytes())
+        config = json.loads(parts[json.loads(parts["manifest.json"])[0]["Config"]])["config"]
+        self.assertEqual(config["Volumes"], {"/state": {}})
+        self.assertIn("STATE_DIRECTORY=/state", config["Env"])
+
+    def test_the_archive_reads_each_form_of_volume(self):
+        settings = oci_archive.settings('FROM scratch\nVOLUME /a /b\nVOLUME ["/c", "/d e"]\n')
+        self.assertEqual(list(settings["Volumes"]), ["/a", "/b", "/c", "/d e"])
+
     def test_its_label_has_the_version_of_the_binary(self):
         self.assertIn(f'org.opencontainers.image.version="{self.starling("--version").stdout.split()[1]}"', self.last("LABEL"))
 
@@ -322,6 +337,49 @@ class Running(ImageCase):
             answer = request(self.subnet.host(1), 9090, "/v1/overrides", "PUT", body,
                              {"Content-Type": "application/json", **shown})
             self.assertEqual(answer.status, status, answer)
+
+
+class Volume(ImageCase):
+    """The image with its own variables and a read-only root. Like Docker, the test copies each volume from the image, with its owner."""
+
+    def setUp(self):
+        super().setUp()
+        self.settings = oci_archive.settings((tree / "k8s/Dockerfile").read_text(encoding="utf-8"))
+        self.directory.chmod(0o755)
+        self.volumes = {path: self.directory / path.lstrip("/") for path in self.settings["Volumes"]}
+        for path, volume in self.volumes.items():
+            subprocess.run(["cp", "--archive", f"{self.root}{path}", volume], check=True)
+        self.address = self.subnet.host(1)
+
+    def start(self, **more):
+        environment = {**dict(each.split("=", 1) for each in self.settings["Env"]), "STARLING_BIND": self.address, **more}
+        container = Container(self.root, environment, self.volumes, writable=self.volumes)
+        process = container.start([*self.settings["Entrypoint"], *self.settings["Cmd"]], self.directory / "node.log")
+        self.addCleanup(process.wait)
+        self.addCleanup(process.kill)
+        wait_until("the node to be ready", lambda: request(self.address, 9090, "/readyz").status == 200)
+        return process
+
+    def block(self):
+        done = self.starling("block", "add", "principal=eve", "--server", self.address)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        return done
+
+    def test_a_block_survives_a_killed_container(self):
+        process = self.start()
+        self.assertNotIn("save", self.block().stderr)
+        process.kill()
+        process.wait()
+        self.start()
+        self.assertIn("principal=eve", self.starling("block", "list", "--server", self.address).stdout)
+
+    def test_a_pod_saves_nothing_there_and_says_so(self):
+        """The image's volume ends with the pod, so a change in it is not safe."""
+        process = self.start(KUBERNETES_SERVICE_HOST=self.subnet.host(2))
+        self.assertIn("save", self.block().stderr)
+        process.terminate()
+        self.assertEqual(process.wait(20 * patience()), 0)
+        self.assertEqual(os.listdir(self.volumes["/state"]), [])
 
 
 @unittest.skipIf(why_no_network(), "needs network namespaces")

@@ -56,6 +56,7 @@ def starling(store: pathlib.Path, name: str, binary: pathlib.Path) -> Image:
     image = _begin(store, name, oci_archive.settings((tree / "k8s/Dockerfile").read_text(encoding="utf-8")))
     programs.run("strip", "-o", image.root / "usr/bin/starling", binary)
     (image.root / "bin/ratelimit").symlink_to("../usr/bin/starling")
+    (image.root / "state").mkdir()  # the image's volume
     (image.root / "etc/passwd").write_text("starling:x:65532:65532::/:/sbin/nologin\n", encoding="ascii")
     (image.root / "etc/group").write_text("starling:x:65532:\n", encoding="ascii")
     return image

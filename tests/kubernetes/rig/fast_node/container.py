@@ -121,6 +121,7 @@ class Container:
         fields = {f"metadata.{key}": metadata[key] for key in ("name", "namespace", "uid")} | {"status.podIP": self._around.sandbox.address}
         fields |= {f"metadata.{kind}['{key}']": value for kind in ("labels", "annotations") for key, value in metadata.get(kind, {}).items()}
         variables: dict[str, str] = dict(each.split("=", 1) for each in self._image.settings()["Env"])
+        variables["KUBERNETES_SERVICE_HOST"] = "10.96.0.1"  # the kubelet sets it in every pod, and a node's defaults depend on it
         for each in self.spec.get("env", []):
             source = each.get("valueFrom")
             variables[each["name"]] = fields[source["fieldRef"]["fieldPath"]] if source else _expand(each.get("value", ""), variables)
