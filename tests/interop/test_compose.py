@@ -2,16 +2,20 @@
 """k8s/compose without a container engine: docker-compose reads the file; then its nodes, its nginx and its curl loop run on this
 machine, with names that resolve as Docker's DNS answers them: that of a service has the addresses of all its containers."""
 
+import csv
 import os
 import pathlib
 import re
 import subprocess
+import tempfile
+import time
 
 from gateways import Backend, GatewayCase, Process, main, need, nginx_conf
 from harness import long_window, skip, wait_until
 from harness.case import binary, free_of_settings
 from harness.container import why_not
 from kubernetes import Facts
+from package import oci_archive
 
 try:
     import yaml
@@ -30,7 +34,9 @@ class Compose(GatewayCase):
     def setUpClass(cls):
         done = subprocess.run([compose, "-f", file, "config"], stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False)
         assert (done.returncode, done.stderr) == (0, ""), done.stderr
-        cls.services = yaml.safe_load(done.stdout)["services"]
+        config = yaml.safe_load(done.stdout)
+        cls.services, cls.volumes = config["services"], config.get("volumes", {})
+        cls.image = oci_archive.settings((tree / "k8s/Dockerfile").read_text(encoding="utf-8"))
 
     def test_it_names_files_and_a_version_that_exist(self):
         node = self.services[service]
@@ -42,7 +48,24 @@ class Compose(GatewayCase):
         self.assertGreater(int(node["stop_grace_period"].removesuffix("s")), facts.drain_seconds({}))
         for each in self.services.values():
             for volume in each.get("volumes", []):
-                self.assertTrue(pathlib.Path(volume.split(":")[0]).is_dir(), volume)
+                source = volume.split(":")[0]
+                self.assertTrue(source in self.volumes or pathlib.Path(source).is_dir(), volume)
+
+    def test_a_block_and_a_named_bill_survive_down_and_up(self):
+        rules = self.rules('rules: [{name: plan, match: {customer: "*"}, limits: [{requests: 100, per: month}]}]')
+        month = time.gmtime().tm_mon
+        nodes = self.start_nodes(self.services[service], rules)
+        for node in nodes:
+            self.assertEqual(self.starling("check", "customer=acme", "--hits", "9", "--server", node.address).returncode, 0)
+        self.assertEqual(self.starling("block", "add", "customer=eve", "--server", nodes[0].address).returncode, 0)
+        for node in nodes:
+            self.assertEqual(node.terminate(), 0)
+        for node in self.start_nodes(self.services[service], rules):
+            self.assertIn("customer=eve", self.starling("block", "list", "--server", node.address).stdout)
+            bill = self.starling("usage", "--rule", "plan", "-o", "csv", "--server", node.address).stdout
+            if time.gmtime().tm_mon != month:
+                self.skipTest("a new month has begun")
+            self.assertEqual([(row["principal"], row["used"]) for row in csv.DictReader(bill.splitlines())], [("customer=acme", "27")])
 
     def test_the_sixth_request_within_a_minute_is_denied(self):
         if missing := why_not(binary()):
@@ -82,10 +105,20 @@ class Compose(GatewayCase):
         self.assertTrue(name.startswith(f"{service}."))
         self.dns().set(name, addresses)
         environment = {**node["environment"], "NEIGHBORHOOD_HOST": f"{name}.", "STARLING_CONFIG": rules}
+        environment["STATE_DIRECTORY"] = self.state_directory(node)
         pods = [self.node(number, environment=environment, dns_servers=self.dns().server, max_counters="10000")
                 for number in range(1, len(addresses) + 1)]
         self.wait_together(pods)
         return pods
+
+    def state_directory(self, node):
+        """The folder behind the image's STATE_DIRECTORY. Only a named volume is the same one after `down` and `up`."""
+        inside = dict(each.split("=", 1) for each in self.image["Env"])["STATE_DIRECTORY"]
+        for name in self.volumes:
+            if f"{name}:{inside}:rw" in node["volumes"]:
+                (self.directory / name).mkdir(exist_ok=True)
+                return str(self.directory / name)
+        return tempfile.mkdtemp(dir=self.directory)
 
     def start_nginx(self, proxy, names):
         """By the command of the service, with /etc/hosts in place of Docker's DNS. Only paths, the address and timeouts differ."""
