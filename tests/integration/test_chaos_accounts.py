@@ -160,6 +160,8 @@ class Judgement(unittest.TestCase):
         self.assertEqual(judge.judge_recoveries(late, dns, 1, is_sealed=False), [])
         self.assert_one(judge.judge_recoveries(late, dns, 1), "5.00 s after its start")
         self.assert_one(judge.judge_recoveries(late, [], 1, is_sealed=False), "5.00 s after its start")
+        frozen = [fault("stop", first, first + 4)]
+        self.assert_one(judge.judge_recoveries(late, frozen, 1, is_sealed=False), "5.00 s after its start")
 
     def memory(self, growth_kib=0, descriptors=0, threads=0):
         rows = [Sample(second, 20_000 + growth_kib * second // 300, 20 + (second > 150) * descriptors, 6 + (second > 150) * threads,

@@ -152,10 +152,12 @@ class Deployment(Case):
             wait_equal(f"the overrides of {pod.name}", lambda pod=pod: self.overrides(pod), self.plan_and_block)
         self.traffic()
 
+    def pod_settings(self, cache=None):
+        return {"config": self.config, "neighborhood_host": "peers", "dns_servers": (cache or self.dns()).server}
+
     def pod(self, number, program=None, cache=None):
-        settings = {"config": self.config, "neighborhood_host": "peers", "dns_servers": (cache or self.dns()).server}
         # The usual --unlisted-timeout outlasts a cache of 30 s. With this one, only the refusal holds a pod back.
-        return self.node(number, POD_RESOLVER, program, unlisted_timeout="2s", **settings).wait_live()
+        return self.node(number, POD_RESOLVER, program, unlisted_timeout="2s", **self.pod_settings(cache)).wait_live()
 
     def expire_cache(self, *added):
         self.dns().set(SERVICE, self.addresses(*added))
@@ -254,6 +256,20 @@ class Rollouts(Deployment):
 
         self.expire_cache()  # the stopping pod is no longer listed
         self.assertEqual(last.wait_exit(), 0)
+        self.assert_nothing_is_lost()
+
+    def test_a_pod_that_restarts_while_dns_is_down_is_not_ready_without_the_counts(self):
+        self.begin()
+        self.pods[0].kill()
+        self.dns().pause()
+        self.addCleanup(self.dns().resume)
+        self.pods[0] = pod = self.node(1, POD_RESOLVER, **self.pod_settings(), unlisted_timeout="7s").wait_live()
+        wait_until(f"{pod.name} to say why it waits", lambda: pod.ready() or self.advice(pod, "join_needs_dns"))
+        wait_until("its timeout", lambda: pod.status()["node"]["uptime_ms"] > 7500)
+        self.assertFalse(pod.ready())
+
+        self.dns().resume()
+        self.assert_has_everything(pod.wait_ready())
         self.assert_nothing_is_lost()
 
     def test_without_a_cache_a_new_pod_joins_with_everything(self):

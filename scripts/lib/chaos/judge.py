@@ -80,17 +80,17 @@ def judge_ledger(kind, said, held, before, faults, nodes, delay_s):
     return []
 
 
-def is_calm(recovery, faults):
-    """Whether no other fault was active when this node restarted."""
-    return not any(fault.kind in (*bounds.disturbing, "stop", "clock", "kill", "restart") and fault is not recovery.fault and
+def is_calm(recovery, faults, kinds=(*bounds.disturbing, "stop", "clock", "kill", "restart")):
+    """Whether no other fault of these kinds was active when this node restarted."""
+    return not any(fault.kind in kinds and fault is not recovery.fault and
                    bounds.overlaps(fault, recovery.began, recovery.ready_at, after=bounds.heal_tail_s) for fault in faults)
 
 
 def judge_recoveries(recoveries, faults, patience, is_sealed=True):
     reasons = []
     for each in recoveries:
-        # Without a key, a node joins only when DNS answers on both sides. After other faults, the convergence bounds that.
-        if each.seconds() > ready_s_max * patience and (is_sealed or is_calm(each, faults)):
+        # Without a key, a node joins only when DNS answers on both sides. After a fault of the network, the convergence bounds that.
+        if each.seconds() > ready_s_max * patience and (is_sealed or is_calm(each, faults, bounds.disturbing)):
             reasons.append(f"{each.name}: ready {each.seconds():.2f} s after its start, expected at most {ready_s_max * patience:g} s")
         for what, counted, floor in (("hits", each.counted, each.floor), ("counters", each.counters, each.crowd)):
             if is_calm(each, faults) and counted < floor:
