@@ -4,4 +4,5 @@ unit_sources = files(
   'override_entry_test.cpp',
   'override_sync_test.cpp',
   'override_table_test.cpp',
+  'tombstones_test.cpp',
 )
