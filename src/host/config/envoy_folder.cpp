@@ -6,20 +6,9 @@
 #include <set>
 #include <system_error>
 
+#include "config/folder_entries.hpp"
+
 namespace starling {
-namespace {
-
-std::vector<std::filesystem::path> entries_of(const std::filesystem::path& directory) {
-  std::vector<std::filesystem::path> entries;
-  std::error_code error;
-  for (std::filesystem::directory_iterator item(directory, error), end; !error && item != end;
-       item.increment(error))
-    entries.push_back(item->path());
-  std::sort(entries.begin(), entries.end());
-  return entries;
-}
-
-}  // namespace
 
 std::vector<std::string> EnvoyFolder::files_below(const std::string& directory, std::size_t files_max) const {
   namespace fs = std::filesystem;
