@@ -46,6 +46,8 @@ class OverrideCatalog {
   /// The first one that is not before this subject.
   Sorted::const_iterator from(RuntimeOverride subject) const;
   const KeyCounts<Group>& groups() const { return groups_; }
+  /// How many name each rule, by its name as it is stored.
+  KeyCounts<std::string> counts_by_rule() const;
   /// The window lengths and calendars of their limits.
   const KeyCounts<std::pair<std::uint32_t, CalendarId>>& windows() const { return windows_; }
   /// For each rule, when callers were made unlimited without an expiry, in ms since the epoch. An override of

@@ -1,6 +1,8 @@
 unit_sources = files(
   'engine_options_test.cpp',
   'released_state_test.cpp',
+  'evicted_bills_test.cpp',
+  'save_waiters_test.cpp',
   'saved_file_test.cpp',
   'service_manager_test.cpp',
   'state_keeper_test.cpp',
