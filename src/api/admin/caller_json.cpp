@@ -80,6 +80,7 @@ Json limit_view_document(const LimitView& limit) {
                    {"remaining", limit.remaining ? Json(*limit.remaining) : Json(nullptr)},
                    {"reset_ms", limit.resets_at ? Json(limit.reset_ms) : Json(nullptr)},
                    {"resets_at", limit.resets_at ? Json(time_text(*limit.resets_at)) : Json(nullptr)}};
+  if (limit.only_bills) document["only_bills"] = true;
   if (limit.burst > 0) document["burst"] = limit.burst;
   if (limit.vendor_used > 0) document["vendor_used"] = limit.vendor_used;
   if (limit.banned_for_ms > 0) document["banned_for_ms"] = limit.banned_for_ms;

@@ -46,17 +46,19 @@ void append_explanation(std::string& out, const Decision& decision, const Explai
     out += first ? R"({"rule":)" : R"(,{"rule":)";
     first = false;
     append_json_string(out, limit.rule);
+    const auto amount = [&](std::uint64_t hits) { return limit.only_bills ? "null" : std::to_string(hits); };
     fmt::format_to(append,
                    R"(,"source":"{}","hits":{},"unlimited":{},"limit":{},"window_s":{},"window_id":{},)"
                    R"("used":{},"remaining":{},"reset_ms":{},"allowed":{},"denial":"{}","enforced":{},)"
                    R"("contradiction":{},"counted":{},"exceeded":{},"unit":"{}","held":{})",
-                   name(limit.source), limit.hits, limit.unlimited, limit.limit, limit.window_s,
-                   limit.window_id, limit.used, limit.remaining, limit.reset_ms, limit.allowed,
+                   name(limit.source), limit.hits, limit.unlimited, amount(limit.limit), limit.window_s,
+                   limit.window_id, limit.used, amount(limit.remaining), limit.reset_ms, limit.allowed,
                    name(limit.denial), limit.enforced, limit.contradiction, limit.counted, limit.exceeded,
                    name(limit.unit), limit.held);
     if (limit.kind() == LimitKind::calendar) fmt::format_to(append, R"(,"period":"{}")", name(limit.period));
     if (limit.rate > 0) fmt::format_to(append, R"(,"rate":{},"per_s":{})", limit.rate, limit.per_s);
     if (limit.shrunk_by > 0) fmt::format_to(append, R"(,"shrunk_to":{})", limit.limit - limit.shrunk_by);
+    if (limit.only_bills) out += R"(,"only_bills":true)";
     if (limit.paused_ms > 0) out += R"(,"paused":true)";
     if (!decision.allowed && &limit == decision.tightest) out += R"(,"decides":true)";
     out += '}';

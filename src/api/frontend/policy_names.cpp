@@ -50,6 +50,11 @@ void append_number(std::string& out, std::uint64_t number) {
   out.append(digits.data(), digits.size());
 }
 
+/// Clients are told only of the limits that can deny them.
+bool is_told(const LimitStatus& limit) {
+  return !limit.unlimited && !limit.only_bills;
+}
+
 void append_window(std::string& out, const LimitStatus& limit) {
   out += '-';
   if (limit.kind() == LimitKind::fixed) {
@@ -74,12 +79,12 @@ void PolicyNames::make() const {
     const LimitStatus& limit = limits_[i];
     const std::size_t begin = bytes_.size();
     places_[i] = {begin, 0, true};
-    if (limit.unlimited) continue;
+    if (!is_told(limit)) continue;
     const std::string_view rule = limit.rule.empty() ? nameless : limit.rule;
     const unsigned need = need_of(rule);
     places_[i].quotable = (need & escape) == 0;
     const bool shared = std::any_of(limits_.begin(), limits_.end(), [&](const LimitStatus& other) {
-      return &other != &limit && !other.unlimited && other.rule == limit.rule;
+      return &other != &limit && is_told(other) && other.rule == limit.rule;
     });
     append_printable(bytes_, rule, need);
     if (shared) append_window(bytes_, limit);

@@ -6,7 +6,7 @@ namespace starling {
 
 RankedLimits::RankedLimits(const Decision& decision) {
   for (const LimitStatus& limit : decision.limits) {
-    if (limit.unlimited || count_ == limits_.size()) continue;
+    if (limit.unlimited || limit.only_bills || count_ == limits_.size()) continue;
     limits_[count_++] = &limit;
     if (!limit.is_bypassed) ++heeded_count_;
   }
