@@ -22,6 +22,8 @@ foreach theme : [
   'starts',
   'saturated',
   'saved_counts',
+  'default_state',
+  'confirmed_changes',
   'counters',
   'secrets',
   'hidden_keys',
@@ -125,7 +127,7 @@ test('operator story',
 # libfaketime cannot set the clock of a static binary.
 starling_dynamic = executable('starling-dynamic', objects: starling_exe.extract_all_objects(recursive: false),
   dependencies: starling_deps)
-foreach theme : ['usage', 'rolling_window']
+foreach theme : ['usage', 'kept_bills', 'rolling_window']
   test(theme.replace('_', ' '),
     python,
     args: files('test_' + theme + '.py'),

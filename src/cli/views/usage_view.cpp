@@ -96,7 +96,7 @@ std::vector<std::string> UsageView::warnings() const {
   if (unnamed_ > 0)
     lines.push_back(fmt::format(
         "rows without a name: {}; either the names are still on their way, or the nodes that knew them "
-        "have stopped without --state-names on",
+        "have stopped without saving them (--state-names)",
         unnamed_));
   if (without_limit_ > 0 && !member_of(first_, "above").is_null())
     lines.push_back(fmt::format("rows whose limit is not known: {}; they are listed, but may be below {}%",

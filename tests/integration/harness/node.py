@@ -2,6 +2,7 @@
 
 import contextlib
 import signal
+import tempfile
 import threading
 import time
 from urllib.parse import urlencode
@@ -12,9 +13,18 @@ from launch.waiting import wait_until
 from launch.web import Session
 
 from .exposition import Page
+from .shared import states
 
 
 class Node(launch.node.Node):
+    def start(self, **how):
+        """Each run gets an empty default state directory, so that a restarted node has its counts from its peers. A test of files
+        names `state_dir`, or an XDG_STATE_HOME of its own."""
+        environment = self._how["environment"]
+        if environment.get("XDG_STATE_HOME") == states.name:
+            how.setdefault("environment", environment | {"XDG_STATE_HOME": tempfile.mkdtemp(dir=states.name)})
+        return super().start(**how)
+
     def get(self, target, port=None):
         """An answer from /metrics is never older than this call.
 
