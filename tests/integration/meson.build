@@ -44,6 +44,8 @@ foreach theme : [
   'headers',
   'image',
   'reports',
+  'plain_budgets',
+  'refused_overrides',
   'running_calls',
   'abandoned_checks',
   'prices',
