@@ -22,7 +22,9 @@ from .manifests import tree
 def released_chart(version: str, folder: pathlib.Path) -> pathlib.Path | None:
     """Writes the chart of a released version below `folder`, and returns its path; None without the git history."""
     commits = dict(map(str.split, (tree / "tests/releases/list").read_text(encoding="ascii").splitlines()))
-    done = subprocess.run(["git", "-C", tree, "archive", commits[version], "k8s/chart"], capture_output=True, check=False)
+    done = subprocess.run(
+        ["git", "-C", tree, "archive", commits[version], "k8s/chart"], capture_output=True, check=False
+    )
     if done.returncode != 0:
         return None
     with tarfile.open(fileobj=io.BytesIO(done.stdout)) as archive:
@@ -45,11 +47,21 @@ class Release:
         history.write_text(json.dumps(self._revisions), encoding="utf-8")
         environment = {**os.environ, "HELM_DRIVER": "memory", "HELM_MEMORY_DRIVER_DATA": str(history)}
         with Api(self.objects, self._folder) as api:
-            done = self._helm.run("upgrade" if self._revisions else "install", "starling", chart, "--namespace", "gateways",
-                                  "--output", "json", *api.address_flags, *flags, environment=environment)
+            done = self._helm.run(
+                "upgrade" if self._revisions else "install",
+                "starling",
+                chart,
+                "--namespace",
+                "gateways",
+                "--output",
+                "json",
+                *api.address_flags,
+                *flags,
+                environment=environment,
+            )
         if done.returncode != 0:
             return done.stderr
-        revision = json.loads(done.stdout[done.stdout.index('{"name":"starling"'):])
+        revision = json.loads(done.stdout[done.stdout.index('{"name":"starling"') :])
         self._revisions = [revision]
         self.objects = self._load(revision["manifest"])
         for each in self.objects:
