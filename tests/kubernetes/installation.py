@@ -36,6 +36,7 @@ class Workload:
     service: str = "starling"  # what the load asks
     port: int = 8080
     rules: str = "starling-rules"
+    values: tuple[str, ...] = ()  # of the chart
 
 
 workloads = {
@@ -44,7 +45,8 @@ workloads = {
     "sidecar": Workload("overlays/sidecar-nginx", name="gateway", service="gateway", port=80, rules="gateway-rules"),
     "envoy": Workload("overlays/envoy-ratelimit", service="gateway", port=80),
     "saved-counts": Workload("overlays/saved-counts", kind="statefulset"),
-    "chart": Workload("chart"),
+    "chart": Workload("chart", kind="statefulset"),
+    "chart-deployment": Workload("chart", values=("savedCounts.enabled=false",)),
 }
 
 
@@ -90,8 +92,10 @@ class Installation:
 
     def helm_upgrade(self, version: Version, *more: str) -> list[str]:
         repository, _, tag = version.image.rpartition(":")
+        known = (version.manifests / "chart/values.yaml").read_text(encoding="utf-8")  # an old chart refuses newer values
+        values = [f"--set={value}" for value in self.workload.values if value.partition(".")[0] in known]
         return ["upgrade", "--install", self.workload.name, str(version.manifests / "chart"), "--timeout", f"{deadline_s}s",
-                "--set-string", f"image.repository={repository},image.tag={tag}", "--set-file", f"rules={self.rules_file}", *more]
+                "--set-string", f"image.repository={repository},image.tag={tag}", "--set-file", f"rules={self.rules_file}", *values, *more]
 
     def wait_for_rollout(self) -> None:
         self.namespace.kubectl("rollout", "status", self.target, f"--timeout={deadline_s}s")

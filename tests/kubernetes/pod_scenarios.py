@@ -1,6 +1,5 @@
 """What Kubernetes does to pods in ordinary operation. Limits must hold through all of it."""
 
-import dataclasses
 import json
 import random
 import secrets
@@ -80,7 +79,6 @@ def reuse_values(site: Installation, tally: Tally, *flags: str) -> None:
 
 def reuse_volumes(site: Installation, tally: Tally) -> None:
     """The same with saved counts. Kubernetes refuses a change of their volumeClaimTemplates."""
-    site.workload = dataclasses.replace(site.workload, kind="statefulset")
     reuse_values(site, tally, "--set", "savedCounts.enabled=true")
 
 

@@ -22,7 +22,7 @@ def reused_address(site: Installation, tally: Tally) -> None:
 
 def reused_address_next_door(site: Installation, tally: Tally) -> None:
     """The same with a release of the chart in the same namespace."""
-    _stay_apart(site, Installation(site.namespace, dataclasses.replace(workloads["chart"], name="staging-starling")), tally)
+    _stay_apart(site, Installation(site.namespace, dataclasses.replace(workloads["chart-deployment"], name="staging-starling")), tally)
 
 
 def _stay_apart(site: Installation, staging: Installation, tally: Tally) -> None:
