@@ -70,7 +70,7 @@ class Overrides(ClusterCase):
         self.assertRegex(said, "(?s)applies again: .*500 usd.* per month.* on no bill.*ignore add")
         self.assertRegex(override("list"), "unlimited .*\n.*burst.* 6.*500 usd.* again from ")
         self.assertIn("the permanent one applies again", override("delete --match user=a"))
-        self.assertRegex(override("set --match user=a --limit 9usd/day"), "(?s)it replaces: .*500 usd.* on no bill")
+        self.assertRegex(override("set --match user=a --limit 9usd/day"), "(?s)it replaces: .*500 usd.*no limit per month; a bill .* goes on")
         self.assertRegex(override("delete --match user=a"), "(?s)it was: 9 usd.*nothing counts these callers per day")
         self.assertIn('unless the gateway sends the key "usr"', override("set --match usr=a --limit 0/month"))
         override("set --match usr=a --limit 1usd/month --expires 1h")
