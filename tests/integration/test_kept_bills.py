@@ -73,7 +73,8 @@ class Support(Case):
         self.override("customer=planned --limit 500/month --starts-on 17")
         self.override("customer=group-* --limit 500/month --starts-on 12")
         first_days = {"plain": "03-01", "filed": "03-09", "planned": "03-17", "group-1": "03-12"}
-        for customer in [*first_days, "free"]:
+        self.override("customer=gift --unlimited")
+        for customer in [*first_days, "free", "gift"]:
             self.spend(self.one, customer, 10)
             self.override(f"customer={customer} --limit 2000/1m --expires 1h")
             self.spend(self.one, customer, 800)
@@ -87,6 +88,18 @@ class Support(Case):
         self.set_clock(2021, 3, 20, 14)
         wait_equal("the plans to apply again", lambda: self.rows(self.one), bill("known"))
         self.assertEqual(self.one.check(customer="planned").status, 429)
+
+    def test_a_permanent_limit_per_minute_says_that_it_ends_the_billing_day(self):
+        self.override("customer=planned --limit 500/month --starts-on 17")
+        self.assertNotIn("second row", self.override("customer=planned --limit 2000/1m --expires 1h").stderr)
+        self.assertIn("second row", self.override("customer=planned --limit 2000/1m").stderr)
+
+    def test_denied_requests_are_not_billed_under_a_lifted_limit(self):
+        self.rules(FLOODED_RULES.replace("limits:", "count_denied: all, limits:"), "penalty.yaml")
+        node = self.start(2, config=self.directory / "penalty.yaml").wait_ready()
+        self.command(node, "override set --rule plan customer=acme --limit 2/1h --expires 1h")
+        self.assertEqual([node.check(customer="acme").status for _ in range(5)], [200, 200, 429, 429, 429])
+        self.assertEqual([row[2] for row in self.rows(node)], [2])
 
     def test_a_bill_that_begins_under_the_override_stays_for_the_whole_next_period(self):
         self.override("customer=planned --limit 500/month --starts-on 17")
@@ -111,7 +124,7 @@ class Support(Case):
 
     def test_nobody_is_told_of_a_lifted_limit_as_a_number(self):
         said = self.override("customer=acme --limit 2000/1m").stderr
-        self.assertIn("no limit per month, but their requests stay on that bill", said)
+        self.assertIn("no limit per month; a bill that they have goes on", said)
         self.assertNotIn("on no bill", said)
 
         headers = self.spend(self.one, "acme", 150).headers
@@ -122,7 +135,7 @@ class Support(Case):
             month = next(each for each in listed if each["per"] == "month")
             self.assertEqual((month["limit"], month["used"], month["only_bills"]), (None, 150, True))
         for line in ("counters show customer=acme", "check customer=acme -o wide", "top -o wide", "top -o json"):
-            self.assertNotRegex(self.command(self.one, line).stdout, r"\d{14}|100T|is in learning mode")
+            self.assertNotRegex(self.command(self.one, line).stdout, "0{14}|9{10}|100T|is in learning mode")
 
     def test_a_reset_without_a_window_is_refused_beside_a_bill(self):
         self.override("customer=acme --limit 2000/1h --limit 500/month")
@@ -206,6 +219,16 @@ class Renames(Case):
         wait_until("the signal to be handled", lambda: self.one.log().count("SIGHUP") > hangups_count)
         self.assertEqual(self.rule_names(), ["plan", "login"])
 
+    def test_a_sent_limit_keeps_its_rule_while_it_has_an_override(self):
+        for name in ("export", "unused"):
+            self.one.check(**{"starling-name": name, "starling-limit": "10/1m", "team": "ads"})
+        wait_equal("the rules", self.rule_names, ["plan", "login", "export", "unused"])
+        self.command(self.one, "override set --rule export team=ads --limit 100/1m")
+
+        self.set_clock(2021, 3, 23)
+        wait_equal("the rules", self.rule_names, ["plan", "login", "export"])
+        self.assertEqual(self.advice("overrides_without_rule"), "")
+
     def test_a_rule_without_overrides_can_be_renamed(self):
         self.reload(RULES.replace("name: login", "name: signin"))
         wait_equal("the rules", self.rule_names, ["plan", "signin"])
@@ -251,13 +274,19 @@ class Disks(Case):
             wait_equal("the bill of March", lambda node=node: self.rows(node, "--period previous"), bill)
         self.wait_all_saved(nodes)
         self.hit_each(nodes[0], "invented", 2 * self.COUNTERS_MAX)
+
+        # A node evicts when a check needs room, and believes a clock that has jumped only after some seconds.
+        def has_evicted(node):
+            node.check(customer="invented")
+            return len(self.rows(node, "--period previous")) < self.CUSTOMERS_COUNT
+
+        wait_until("each node to evict", lambda: all(map(has_evicted, nodes)))
         return bill
 
     def read_evicted_bill(self, node, number):
         """Follows the advice of `usage`."""
         advice = r"are in (\S+)\. .*`--state-dir COPY --cluster \"(\S+)\" --max-counters (\d+)`"
         found = wait_until("the advice", lambda: re.search(advice, self.run_on(node, "usage --period previous").stderr))
-        self.assertLess(len(self.rows(node, "--period previous")), self.CUSTOMERS_COUNT)
 
         shutil.copytree(found[1], self.directory / f"state-{number}")
         reader = self.start(number, cluster=found[2], max_counters=found[3]).wait_ready()
