@@ -55,18 +55,18 @@ class Writer:
 
         kind = number % 5
         if kind == 0:
-            unsaved, state = send("PUT", "/v1/overrides", plan(customer, 1000 + number)), (1000 + number, False, 0)
+            unsaved, state = (send("PUT", "/v1/overrides", plan(customer, 1000 + number)), (1000 + number, False, 0))
         elif kind == 1:
             batch = {"overrides": [plan(customer, 1000 + number)]}
-            unsaved, state = send("PUT", "/v1/overrides/batch", batch), (1000 + number, False, 0)
+            unsaved, state = (send("PUT", "/v1/overrides/batch", batch), (1000 + number, False, 0))
         elif kind == 2:
-            unsaved, state = send("PUT", "/v1/overrides", block(customer)), (100, True, 0)
+            unsaved, state = (send("PUT", "/v1/overrides", block(customer)), (100, True, 0))
         elif kind == 3:
             send("PUT", "/v1/overrides", block(customer))
-            unsaved, state = send("DELETE", "/v1/overrides", block(customer)), (100, False, 0)
+            unsaved, state = (send("DELETE", "/v1/overrides", block(customer)), (100, False, 0))
         else:
             self._node.check(customer=customer, hits="50")
-            unsaved, state = send("PUT", "/v1/counters", correction(customer, 7)), (100, False, 7)
+            unsaved, state = (send("PUT", "/v1/counters", correction(customer, 7)), (100, False, 7))
 
         if not unsaved:
             self.confirmed[customer] = state
@@ -157,9 +157,9 @@ class BadDisks(ClusterCase):
             answer = pool.submit(self.put, "/v1/overrides", block("mallory"))
             wait_until("the block to apply", lambda: self.one.check(customer="mallory").status == 429)
             self.one.hit(50, customer="acme")
-            self.assertEqual(answer.result()["unsaved"], "the disk has not confirmed it yet")
+            self.assertEqual(answer.result()["unsaved"], "its file is still being written")
 
-        self.assertEqual(self.put("/v1/overrides", block("eve"))["unsaved"], "the disk has not confirmed it yet")
+        self.assertEqual(self.put("/v1/overrides", block("eve"))["unsaved"], "its file is still being written")
         self.one.hit(50, customer="acme")
         self.assertIsNone(self.one.status()["saved"]["last_ms_ago"])
 

@@ -22,7 +22,7 @@ class SaveWaiters {
 
   /// Commands wait 5 s for an answer.
   static constexpr Duration timeout = std::chrono::seconds(3);
-  static constexpr std::string_view disk_is_late = "the disk has not confirmed it yet";
+  static constexpr std::string_view write_is_late = "its file is still being written";
 
   void add(OnSaved on_saved, Instant now) { waiters_.push_back({now, std::move(on_saved)}); }
   bool empty() const { return waiters_.empty(); }

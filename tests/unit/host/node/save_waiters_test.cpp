@@ -50,7 +50,7 @@ TEST_SUITE("node.save_waiters") {
 
     changes.waiters.on_tick(late);
     changes.waiters.on_pass_saved();
-    CHECK(changes.answers == Answers{"a:the disk has not confirmed it yet"});
+    CHECK(changes.answers == Answers{"a:its file is still being written"});
   }
 
   TEST_CASE("a failed write is told to all who wait") {
