@@ -24,7 +24,11 @@ class PlainBudgets(ClusterCase):
 
     def wait_used(self, used, **caller):
         for node in (self.one, self.two):
-            wait_equal(f"the count at {node.name}", lambda node=node: node.counters(**caller)[0]["used"], used)
+            wait_equal(
+                f"the count at {node.name}",
+                lambda node=node: [each["used"] for each in node.counters(**caller)],
+                [used],
+            )
 
     def spend(self, cost, hits, **caller):
         """Makes calls until one is denied, and reports each twice, at the other node. Returns how many have passed."""

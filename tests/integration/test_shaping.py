@@ -236,9 +236,9 @@ class Shaping(ClusterCase):
             self.log_in(node, "-")
         wait_until("the advice", lambda: "statuses_missing" in json.dumps(node.status()))
 
-    def test_a_network_as_a_name_gets_a_warning(self):
+    def test_a_pattern_as_a_name_gets_a_warning(self):
         node, = self.cluster(1)
-        self.assertIn("--match KEY=10.0.0.0/8", self.command(node, "ignore", "add", "10.0.0.0/8"))
+        self.assertIn("--match KEY=bot-*", self.command(node, "ignore", "add", "bot-*"))
 
     def test_simulate_takes_a_burst(self):
         done = self.starling("simulate", "--burst", "20", "--limit", "100/1s", "--admission", "strict", "--windows", "5", "-o", "json")
