@@ -25,6 +25,7 @@ from gateways import (
     wait_until,
 )
 from gateways.case import first_gateway_host, gateway_port
+from gateways.printed import printed
 from gateways.process import program
 from gateways.service import Service
 from gateways.sites import files, password
@@ -267,6 +268,74 @@ class Directives(ModuleCase):
         client = self.begin(target="/pixel")
         client.shutdown(socket.SHUT_WR)
         self.assertEqual(client.recv(12), b"HTTP/1.1 200")
+
+
+class Redirects(ModuleCase):
+    """Each request to /posts goes on to /index.php."""
+
+    timeout = "20s"
+
+    def start(self, in_server, in_php, *, in_first="", **amounts):
+        """Each key of `amounts` has a rule."""
+        self.lines = f"""{in_server} root {self.directory};
+                         location /posts {{ {in_first} try_files $uri /index.php; }}
+                         location = /index.php {{ {in_php} proxy_pass http://backend; }}"""
+        node = self.with_rules(self.rule_for_each(**amounts))
+        self.gateway(node)
+        return node
+
+    @staticmethod
+    def rule_for_each(**amounts):
+        return "rules:" + "".join(f'\n  - {{name: {key}, match: {{{key}: "*"}}, at_once: 1, lease: 10m,'
+                                  f" limits: [{{requests: {amount}, per: year}}]}}" for key, amount in amounts.items())
+
+    def wait_calls_ended(self, node, count):
+        wait_equal("the ended calls", lambda: node.metrics().sum("starling_calls_total", result="ended"), count)
+
+    def test_the_example_of_the_manual_has_the_limits_of_both_locations(self):
+        self.lines = f"root {self.directory};" + printed("nginx", "Internal redirects", "nginx").replace("location / ", "location /posts ")
+        node = self.with_rules(self.rule_for_each(client_ip=9, php=2))
+        self.gateway(node)
+        self.assertEqual(self.statuses(3, "/posts"), [200, 200, 429])
+        self.assertEqual((node.total(client_ip="127.0.0.1"), node.total(php="127.0.0.1")), (3, 2))
+        self.wait_calls_ended(node, 5)
+
+    def test_a_directive_that_repeats_a_key_is_left_out_and_the_others_run(self):
+        node = self.start("starling_limit a=1 hits=1;", "starling_limit a=1 b=1; starling_limit c=1 hits=1 before_auth;", a=9, b=9, c=2)
+        self.assertEqual(self.statuses(3, "/posts"), [200, 200, 429])
+        self.assertEqual([node.total(**{key: "1"}) for key in "abc"], [3, 0, 2])
+
+    def test_directives_that_the_first_location_has_replaced_stay_off(self):
+        node = self.start("starling_limit a=1;", "", in_first="starling_limit b=1;", a=1, b=9)
+        self.assertEqual(self.statuses(2, "/posts"), [200, 200])
+        self.assertEqual([node.total(a="1"), node.total(b="1")], [0, 2])
+
+    def test_a_block_inside_the_next_location_does_not_lift_its_limit(self):
+        self.start("starling_limit a=1;", "starling_limit b=1; if ($http_x_api_key) { set $has_key 1; }", a=9, b=1)
+        self.assertEqual(self.statuses(2, "/posts"), [200, 429])
+
+    def test_each_location_may_have_eight_directives(self):
+        first, second = ("".join(f"starling_limit {letter}{number}=1;" for number in range(8)) for letter in "ab")
+        node = self.start(first, second, **{f"{letter}{number}": 9 for letter in "ab" for number in range(8)} | {"b7": 1})
+        self.assertEqual(self.statuses(2, "/posts"), [200, 429])
+        self.wait_calls_ended(node, 16 + 15)
+
+    def test_each_call_ends_at_the_node_that_has_begun_it(self):
+        other = self.node(2, config=self.rules(self.rule_for_each(b=9), "other.yaml"), max_counters="10000").wait_ready()
+        node = self.start("starling_limit a=1;", f"starling_limit b=1; starling_node {other.address};", a=9)
+        self.assertEqual(self.statuses(3, "/posts"), [200] * 3)
+        for each in (node, other):
+            self.wait_calls_ended(each, 3)
+
+    def test_the_next_location_chooses_what_happens_without_its_node(self):
+        self.start("starling_limit a=1;", f"starling_limit b=1; starling_node {self.subnet.host(2)}; starling_fail closed;", a=9)
+        self.assertEqual(self.statuses(1, "/posts"), [503])
+
+    def test_the_error_page_of_a_refusal_still_sends_the_path_as_the_manual_does(self):
+        self.lines = printed("website", "2. Connect nginx", "nginx") + """
+            error_page 403 = @app; location @app { proxy_pass http://backend; } location /login { deny all; }"""
+        self.gateway(self.with_rules("rules: [{name: login, match: {path: /login}, limits: [{requests: 1, per: year}]}]"))
+        self.assertEqual(self.statuses(2, "/login"), [200, 429])
 
 
 class Faults(ModuleCase):
