@@ -400,6 +400,8 @@ class Plugin(Rules):
     def test_a_configuration_that_would_not_limit_is_refused(self):
         for config, words in (({}, "expected one of second"), ({"year": 1, "limit_by": "header"}, "expected header_name"),
                               ({"rules": True, "read_request": True}, "expected `usage: true`"),
+                              ({"rules": True, "ask_usage": True}, "expected `usage: true`"),
+                              ({"rules": True, "usage": True, "follow_vendor": True}, "expected `read_request: true`"),
                               ({"year": 1, "usage": True}, "expected `rules: true`"), ({"year": 1, "node": "gw"}, "expected HOST:PORT")):
             with self.assertRaisesRegex(AssertionError, words):
                 self.start(starling(**config))

@@ -209,7 +209,6 @@ class Nginx(Llama, ByNginx, EnvoyCase):
         return super().copy({**substitutes, **dict(self.edits), **{f"{name} = false": f"{name} = true" for name in self.options}})
 
     def test_the_default_streams_of_langchain_are_exact_with_ask_usage(self):
-        self.options = ("read_request", "ask_usage")
         self.start(rules())
         model = langchain_openai.ChatOpenAI(
             base_url=f"http://{self.address}:{gateway_port}/v1", api_key="sk-alice", model="tiny", max_tokens=20,

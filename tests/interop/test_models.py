@@ -28,6 +28,7 @@ served = {
     "nothing": Answer("application/json", [], ""),
 }
 body = b" " * request_bytes
+stream_request = b'{"model": "m", "stream": true, "messages": []}'
 
 
 def rules(limit="{tokens: 10M, per: year}", at_once=50):
@@ -40,6 +41,7 @@ class StandIn(AppServer):
     def __init__(self, address):
         self.waiting_count, self._ended = 0, threading.Event()
         self.arrived = []  # the headers of each request
+        self.bodies = []  # of those with a length
         server = self
 
         class Handler(http.server.BaseHTTPRequestHandler):
@@ -48,10 +50,12 @@ class StandIn(AppServer):
 
             def do_POST(self):
                 server.arrived.append(self.headers.items())
-                self.rfile.read(int(self.headers.get("Content-Length", 0)))
+                server.bodies.append(self.rfile.read(int(self.headers.get("Content-Length", 0))))
                 while self.headers["Transfer-Encoding"] and len(self.rfile.read(int(self.rfile.readline(), 16) + 2)) > 2:
                     pass
                 name, _, how = self.path[1:].partition("?")
+                if name == "v1/chat/completions":  # as OpenAI, it sends the counts of a stream only if it is asked
+                    name = "chat-stream" if b'"include_usage":true' in server.bodies[-1] else "chat-stream-without-usage"
                 self.close_connection = True
                 if how == "before":
                     server.wait()
@@ -196,6 +200,43 @@ class Nginx(Models, ByNginx, EnvoyCase):
 
     def copy(self, substitutes):
         return super().copy({**substitutes, **dict(self.edits)})
+
+    def stream(self, target="/v1/chat/completions", key="alice"):
+        return self.call(target, key, body=stream_request, **{"Content-Type": "application/json"})
+
+    def test_a_stream_costs_its_real_tokens_and_its_client_gets_no_further_event(self):
+        self.start(rules())
+        answer = self.stream()
+        self.assertEqual(json.loads(self.server.bodies[-1])["stream_options"], {"include_usage": True})
+        self.assertIn(b"[DONE]", answer.body)
+        self.assertNotIn(b'"choices": []', answer.body)
+        self.wait_used("alice", "tokens", 150)
+        self.stream("/responses-stream")
+        self.assertEqual(self.server.bodies[-1], stream_request)
+
+    def test_a_denial_does_not_wait_for_the_body(self):
+        self.start(rules("{tokens: 0, per: year}"))
+        with socket.create_connection((self.address, gateway_port), 20 * patience()) as client:
+            client.sendall(b"POST /v1/chat/completions HTTP/1.1\r\nHost: a\r\nX-Api-Key: alice\r\nContent-Length: 999\r\n\r\n{")
+            self.assertEqual(client.recv(12), b"HTTP/1.1 429")
+
+    def test_the_log_names_the_remedy_once_if_the_server_refuses_the_edited_streams(self):
+        self.start(rules())
+        self.assertEqual(self.stream("/chat?400").status, 400)
+        self.wait_calls_ended(1)
+        self.assertNotIn("ask_usage", self.gateway.log())
+        self.assertEqual([self.stream("/v1/chat/completions?400").status for _ in range(2)], [400, 400])
+        self.wait_calls_ended(3)
+        self.assertEqual(self.gateway.log().count("set `ask_usage = false`"), 1)
+
+    def wait_calls_ended(self, count):
+        wait_equal("the ended calls", lambda: self.nodes[0].metrics().sum("starling_calls_total", result="ended"), count)
+
+    def test_without_ask_usage_a_stream_stays_as_it_is(self):
+        self.edits = {"ask_usage = true": "ask_usage = false"}
+        self.start(rules())
+        self.assertEqual(self.stream().status, 200)
+        self.assertEqual(self.server.bodies, [stream_request])
 
     def test_a_call_ends_also_on_an_error_page(self):
         self.site_lines = "error_page 502 /sorry; location = /sorry { return 200 sorry; }"
