@@ -7,10 +7,11 @@ static bool names_a_credential(ngx_str_t source) {
   return false;
 }
 
-/// False for fixed texts, and for the variables that say what is asked for and not who asks.
+/// False for fixed texts, and for the variables that say what is asked for and not who asks. The manual keeps
+/// the path before any rewrite in $starling_path.
 static bool can_name_a_caller(ngx_str_t source) {
-  static const char* const facts[] = {"$uri",  "$request_uri", "$request_method",
-                                      "$host", "$server_name", "$scheme"};
+  static const char* const facts[] = {"$uri",         "$request_uri", "$request_method", "$host",
+                                      "$server_name", "$scheme",      "$starling_path"};
   for (size_t i = 0; i < sizeof facts / sizeof *facts; ++i)
     if (starling_equals(source, facts[i])) return false;
   return starling_contains(source, "$");

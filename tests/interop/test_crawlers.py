@@ -87,7 +87,7 @@ class Case(GatewayCase):
         unchecked = printed("crawlers", "5. Enforce", "nginx")
         edits = {
             "site.conf": {
-                "path=$uri": f"path=$uri {code_in_row('nginx')}",
+                "path=$starling_path": f"path=$starling_path {code_in_row('nginx')}",
                 "location / {": f"location = {challenge}-unchecked {{ {unchecked} proxy_pass http://backend; }}\n"
                 "location / {",
             },

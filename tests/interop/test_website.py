@@ -20,7 +20,13 @@ from website import applications
 from website.applications import password
 from website.case import SiteCase, login_window_s, office_host
 from website.forgeries import forgeries
-from website.page import attempts_max, logins_page, requests_per_minute, row_of
+from website.page import (
+    attempts_max,
+    logins_page,
+    requests_per_minute,
+    row_of,
+    shipped_path_line,
+)
 from website.proxies import BALANCER, NOTHING, section
 
 try:
@@ -139,7 +145,7 @@ class SharedPath(Case):
     application_class, gateway_names = applications.JupyterLab, ("nginx", "haproxy")
 
     def write_login_rule(self):
-        self.edit('path: "/login*"', row_of("MediaWiki").path_line)
+        self.edit(shipped_path_line, row_of("MediaWiki").path_line)
         self.edit(
             "admission: strict", re.search(r"`(count_statuses: .*?)`", logins_page)[1] + "\n    admission: strict"
         )

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The table of applications in docs/logins.md, and the guides' advice on rewrites, before the real applications.
+"""The table of applications in docs/logins.md, and sites that rewrite their login, before the real applications.
 
 test_website.py runs the rows of Django and Gitea.
 """
@@ -8,6 +8,7 @@ import collections
 import fnmatch
 import functools
 import itertools
+import types
 import unittest
 
 from gateways import main, need, nginx_module, skip
@@ -15,8 +16,8 @@ from gateways.case import gateway_port
 from website import applications, php_applications, unpacked
 from website.applications import password, user
 from website.case import SiteCase
-from website.page import Row, page, row_of, rows
-from website.proxies import NOTHING, blocks, connecting, for_a_website, section
+from website.page import Row, row_of, rows
+from website.proxies import NOTHING
 from website.tomcat import Tomcat
 
 try:
@@ -151,13 +152,13 @@ class Rewrites(Case):
     application_class, gateway_names = php_applications.Symfony, ("nginx", "caddy")
     entrances = (Form("/login"),)
     path_line = 'path: "/login*"'
+    edits = types.MappingProxyType({"site.conf": {}, "Caddyfile": {}})
 
     def row(self):
         return Row(f"`{self.path_line}`")
 
-    def start_with(self, nginx, caddy, nginx_edits=()):
+    def start_with(self, nginx, caddy):
         self.routing = {"nginx": nginx, "caddy": caddy}
-        self.nginx_edits = dict(nginx_edits)
         self.start()
 
     def site_edits(self):
@@ -165,37 +166,36 @@ class Rewrites(Case):
         php = f"root * {site.document_root}\n{self.routing['caddy']}\nphp_fastcgi unix/{site.php_socket}\n#"
         return {
             "site.conf": {"location / {": site.nginx_lines(self.routing["nginx"]) + "location /unused {"}
-            | self.nginx_edits,
-            "Caddyfile": {f"reverse_proxy {site.address}": php},
+            | self.edits["site.conf"],
+            "Caddyfile": {f"reverse_proxy {site.address}": php} | self.edits["Caddyfile"],
         }
 
     def test_try_files_in_nginx_and_php_fastcgi_in_caddy_need_nothing(self):
         self.start_with(self.application_class.routing, "")
         self.assert_all_entrances_are_limited()
 
-    def test_a_path_that_is_rewritten_to_the_login_is_counted(self):
-        self.entrances = (Form("/de/login"), Form("/login"))
+    def test_a_path_that_is_rewritten_to_the_login_is_counted_under_its_own_name(self):
+        self.entrances, self.path_line = (Form("/de/login"), Form("/login")), 'path: ["/login*", "/*/login"]'
         self.start_with("rewrite ^/de(/.*) $1;" + self.application_class.routing, "rewrite /de/login /login")
         self.assert_all_entrances_are_limited()
 
-    def test_the_site_of_a_multisite_is_counted_without_a_leading_star(self):
+    def test_the_row_of_wordpress_counts_the_sites_of_a_multisite(self):
         self.application_class = php_applications.WordPress
-        self.entrances, self.path_line = (Form("/x/wp-login.php"), Form("/wp-login.php")), 'path: "/wp-login.php*"'
-        self.start_with(self.application_class.routing, "rewrite /x/wp-login.php /wp-login.php")
-        self.assert_all_entrances_are_limited()
-
-    def test_the_remedies_of_the_page_count_a_login_that_is_rewritten_away(self):
-        self.assertIn("`path=$starling_path`", page)
-        self.assertIn("`route { }`", section("caddy", for_a_website))
-        first_line = blocks("website", connecting, "nginx")[1]
+        self.entrances, self.path_line = WordPress.entrances, row_of("WordPress").path_line
         self.start_with(
-            to_index["nginx"],
-            f"route {{\n{to_index['caddy']}\n}}",
-            {"server {": "server {\n" + first_line, "path=$uri": "path=$starling_path"},
+            self.application_class.routing, "rewrite /x/wp-login.php /wp-login.php\nrewrite /x/xmlrpc.php /xmlrpc.php"
         )
         self.assert_all_entrances_are_limited()
 
-    def test_without_the_remedies_verify_names_the_path(self):
+    def test_a_login_that_is_rewritten_away_is_counted(self):
+        self.start_with(**to_index)
+        self.assert_all_entrances_are_limited()
+
+    def test_verify_names_the_path_if_a_gateway_sends_the_rewritten_one(self):
+        self.edits = {
+            "site.conf": {"path=$starling_path": "path=$uri"},
+            "Caddyfile": {"header_up X-Forwarded-Uri {http.request.orig_uri}": ""},
+        }
         self.start_with(**to_index)
         for node, address in zip(self.nodes, self.addresses, strict=False):
             url, keys = f"http://{address}:{gateway_port}/login", ("client_ip=127.0.0.1", "method=POST", "path=/login")

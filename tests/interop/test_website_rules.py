@@ -67,6 +67,13 @@ class Logins(Case):
         self.override("login", 25)
         self.assert_only_attempts_count("203.0.113.8", 25)
 
+    def test_the_usual_logins_count_and_pages_about_logins_do_not(self):
+        self.start(enforced)
+        logins = ("/login.json", "/index.php/login", "/de/login", "/accounts/login/")
+        others = ("/acme/login-service/issues", "/wiki/Login_page", "/account/login-history")
+        found = [self.passing(30, f"203.0.113.{host}", "POST", path) for host, path in enumerate(logins + others, start=1)]
+        self.assertEqual(found, [attempts_max] * len(logins) + [30] * len(others))
+
     def test_learning_mode_counts_attempts_but_no_form(self):
         self.start(shipped)
         self.assertEqual([self.passing(30, "203.0.113.7", method) for method in ("GET", "POST")], [30, 30])

@@ -7,7 +7,7 @@ import time
 from gateways import GatewayCase, gateways, wait_until
 from gateways.case import backend_host
 
-from .page import attempts_max, page, row_of, without_rule
+from .page import attempts_max, page, row_of, shipped_path_line, without_rule
 from .proxies import Proxies, trusted_hops
 
 login_window_s = 600
@@ -39,7 +39,7 @@ class SiteCase(GatewayCase):
 
     def write_login_rule(self):
         row = self.row()
-        self.edit('path: "/login*"', row.path_line)
+        self.edit(shipped_path_line, row.path_line)
         self.edit(f"requests: {attempts_max},", f"requests: {row.attempts_max},")
         if row.deleted_rule:
             self.text = without_rule(self.text, row.deleted_rule)

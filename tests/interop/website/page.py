@@ -8,6 +8,7 @@ from gateways.process import tree
 
 page = (tree / "docs/website.md").read_text(encoding="utf-8")
 logins_page = (tree / "docs/logins.md").read_text(encoding="utf-8")
+shipped_path_line = re.search(r"&login \{(path: .*?\])", logins_page)[1]
 requests_per_minute = int(re.search(r"\| ([\d,]+) requests a minute", page)[1].replace(",", ""))
 attempts_max = int(re.search(r"\| (\d+) attempts in ten minutes", page)[1])
 
