@@ -17,7 +17,7 @@ class NginxModule(Addresses, shipped.NginxModule, GatewayCase):
     page = "nginx"
 
     def follow(self, step):
-        self.edits = {"starling_limit principal=$remote_addr;": re.search("starling_limit .*;", step)[0]}
+        self.edits = {self.directive: re.search("starling_limit .*;", step)[0]}
         return {}
 
 
@@ -26,12 +26,12 @@ class NginxAuthRequest(Addresses, shipped.NginxAuthRequest, GatewayCase):
 
 
 class NginxLua(Addresses, shipped.NginxLua, GatewayCase):
-    edits = (("--#address ", ""),)
+    pass
 
 
 class Models(Addresses, shipped.NginxLua, GatewayCase):
     page, file = "models", "nginx-lua/calls.conf"
-    edits = (("--#address ", ""), ('"127.0.0.1", port = 8080', '"unix:/run/starling/http.sock"'))
+    edits = (('"127.0.0.1", port = 8080', '"unix:/run/starling/http.sock"'),)
     test_the_second_step_also_limits_keys = None  # it has one step, whose budgets test_gateway_guides.py spends
 
     def follow(self, step):
@@ -39,8 +39,6 @@ class Models(Addresses, shipped.NginxLua, GatewayCase):
 
 
 class HaProxyLua(Addresses, shipped.HaProxy, GatewayCase):
-    edits = (("#address ", ""),)
-
     def test_an_ipv6_network_is_one_client(self):
         self.edits = (*self.edits, ("#balancer ", ""), ("10.0.0.0/8", "127.0.0.0/8"))
         self.start_step(self.steps()[0])
@@ -54,7 +52,7 @@ class HaProxyCalls(HaProxyLua):
 
 class HaProxySpoe(Addresses, shipped.HaProxy, GatewayCase):
     page, file = "haproxy", "haproxy/spoe.cfg"
-    edits, spoe_edits = test_gateway_guides.HaProxy.edits, test_gateway_guides.HaProxy.spoe_edits
+    edits = test_gateway_guides.HaProxy.edits
 
     def follow(self, step):
         return {"spoe_port": "8082"}
@@ -79,7 +77,7 @@ class Envoy(Addresses, shipped.Envoy, GatewayCase):
 
 class EnvoyTokens(Envoy):
     file = "envoy/token-budget.yaml"
-    edits = (("#address ", ""), ("domain: ai", "domain: gateway"), ("/etc/envoy", f"{gateways}/envoy"))
+    edits = (("domain: ai", "domain: gateway"), ("/etc/envoy", f"{gateways}/envoy"))
 
     def status(self, source, key=None, **headers):
         return super().status(source, key or next(self.keys), **headers)  # this file refuses calls without a key
@@ -98,12 +96,7 @@ class KongPlugin(Addresses, test_features.Kong):
 
 
 class KongPostFunction(KongPlugin):
-    options = test_kong.PostFunction.options
-
-    def by_rules(self, **options):
-        plugin = test_kong.PostFunction.by_rules(self, **options)
-        plugin["config"]["access"][0] = plugin["config"]["access"][0].replace("--#address ", "")
-        return plugin
+    options, by_rules = test_kong.PostFunction.options, test_kong.PostFunction.by_rules
 
 
 class Middleware(Addresses, test_applications.Commands):

@@ -45,14 +45,14 @@ class Nginx(FromFile):
         login = f"auth_basic staff; auth_basic_user_file {users};" if name == "staff" else ""
         if name == "shop":
             text = re.sub("log_format starling.*", "", text)  # nginx refuses a second one
-        text = text.replace("limit principal=", f"limit site={name} principal=")
+        text = text.replace("limit client_ip=", f"limit site={name} client_ip=")
         text = text.replace("starling.limit({", f'starling.limit({{ site = "{name}",')
         return text.replace("backend", name).replace("\nserver {", f"\nserver {{ {login}")
 
 
 class NginxModule(Nginx, shipped.NginxModule, GatewayCase):
     row = "nginx module"
-    edits = (("#starling_cost", "starling_cost"), ("limit principal=$remote_addr", "limit principal=$http_x_api_key"))
+    edits = (("#starling_cost", "starling_cost"), ("principal=$remote_addr", "principal=$http_x_api_key"))
 
 
 class NginxLua(Nginx, shipped.NginxLua, GatewayCase):

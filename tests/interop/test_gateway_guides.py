@@ -66,7 +66,7 @@ class Nginx(shipped.NginxModule, Case):
 
     def test_verify_explains_a_misspelled_key(self):
         with Transcript(self, "docs/verify.md", stand_ins=self.places()) as guide:
-            self.edits = {"limit principal=$remote_addr": "limit principle=$http_x_api_key"}
+            self.edits = {self.directive: "starling_limit principle=$http_x_api_key;"}
             self.gateway(self.start_node(api_rule))
             guide.run(code=3)
 
@@ -83,7 +83,6 @@ class NginxAuthRequest(shipped.NginxAuthRequest, Case):
 class HaProxy(shipped.HaProxy, Case):
     file = "haproxy/spoe.cfg"
     edits = (("timeout check 1s", "timeout check 10s"), ("fall 2", "fall 100"))
-    spoe_edits = (("#address ", ""),)
 
     def test_guide(self):
         with Transcript(self, "docs/haproxy.md", stand_ins=self.places()) as guide:
@@ -216,9 +215,6 @@ class Completion(http.server.BaseHTTPRequestHandler):
 
 
 class Models(for_models.ByNginx, Case):
-    def copy(self, substitutes):
-        return super().copy({"--#address ": "", **substitutes})
-
     def test_guide(self):
         # Shortly before a budget resets, a denial has another code, so that SDKs retry.
         wait_until("a day that does not end soon", lambda: -time.time() % 86400 > 180, 200)

@@ -47,7 +47,7 @@ class ModuleCase(GatewayCase):
 
     def command(self, node_address, listen, scratch, variant):
         substitutes = {**self.substitutes(node_address, listen), "starling_timeout 1s": f"starling_timeout {self.timeout}",
-                       "starling_limit principal=$remote_addr;": self.lines,
+                       nginx_module.shipped_directive: self.lines,
                        "server {": "log_format told '$status $starling_limit_status $starling_limit_time';\n"
                                    f"{self.maps} server {{ listen {listen}:8001 http2; access_log {self.directory}/access told;"}
         if variant == "unix":

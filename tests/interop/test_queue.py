@@ -290,7 +290,7 @@ class NginxModule(Waits, NoticesLeavers, test_contract.NginxModule):
 
     def test_only_the_check_that_waits_is_repeated(self):
         self.edits = {
-            "limit principal=$remote_addr;": "limit early=1; starling_limit holds=slot; starling_limit late=1;"
+            self.directive: "starling_limit early=1; starling_limit holds=slot; starling_limit late=1;"
         }
         rules = {key: {"match": {key: "*"}, "limits": per_year(9)} for key in ("early", "late")}
         self.start_node(gpu={"match": {"holds": "slot"}, "at_once": 1, "lease": "1h", "queue": "5m"}, **rules)

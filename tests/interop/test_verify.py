@@ -50,7 +50,7 @@ class Nginx(shipped.NginxModule, Case):
 
     def start(self, *rules, lines=check, **settings):
         self.start_nodes(*rules, **settings)
-        self.edits = {"starling_limit principal=$remote_addr;": lines}
+        self.edits = {self.directive: lines}
         self.gateway(self.nodes[0])
 
 
@@ -259,7 +259,7 @@ class Safety(Nginx):
         self.edits = {
             "upstream backend": "map $http_connection $is_flood { keep-alive 1; }\n"
             "limit_req_zone $is_flood zone=flood:1m rate=1000r/s;\nupstream backend",
-            "starling_limit principal=$remote_addr;": f"limit_req zone=flood burst=10000; {check}",
+            self.directive: f"limit_req zone=flood burst=10000; {check}",
         }
         self.gateway(self.nodes[0])
         self.set_override("--limit", "70/year")

@@ -123,7 +123,7 @@ class Floods(Nginx):
         self.start_nodes()
         self.edits = {
             "upstream backend": "limit_req_zone $server_port zone=slow:1m rate=5r/m;\nupstream backend",
-            "starling_limit principal=$remote_addr;": in_place_of_denials(
+            self.directive: in_place_of_denials(
                 "limit_req zone=slow burst=9; try_files /none =429;"
             ).replace("x_api_key", "x_user"),
         }

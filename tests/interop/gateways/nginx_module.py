@@ -7,6 +7,7 @@ import subprocess
 from .process import build, installed, program, tree
 
 missing = "expected nginx and nginx-dev, found not both; run scripts/interop --install --only nginx-module"
+shipped_directive = "starling_limit client_ip=$remote_addr principal=$remote_addr;"  # of site.conf
 
 
 def can_build():

@@ -42,6 +42,7 @@ def _nginx(scratch, modules, environment=None):
 @unittest.skipUnless(nginx_module.can_build(), nginx_module.missing)
 class NginxModule(_Shipped):
     file = "nginx-module/site.conf"
+    directive = nginx_module.shipped_directive
 
     def start_proxy(self, node_address, listen, scratch, variant):
         self.copy(listen, scratch / "site.conf", {NODE: node_address, "starling_timeout 1s": f"starling_timeout {self.timeout_s()}s"})
@@ -80,7 +81,6 @@ class NginxAuthRequest(_Shipped):
 class HaProxy(_Shipped):
     file = "haproxy/haproxy.cfg"
     more_arguments = ""  # for SPOE
-    spoe_edits = ()
 
     def start_proxy(self, node_address, listen, scratch, variant):
         shutil.copytree(gateways / "haproxy", scratch, dirs_exist_ok=True)
@@ -88,7 +88,7 @@ class HaProxy(_Shipped):
         calls = {"#calls ": ""} if "#calls " in dict(self.edits) else {}
         timeouts = {f"processing {shipped_s}s": f"processing {self.timeout_s(shipped_s)}s" for shipped_s in (1, 3)}
         copied("haproxy/starling-spoe.conf", scratch / "starling-spoe.conf",
-               {**dict(self.spoe_edits), **calls, **timeouts, "principal=src": f"principal=src {self.more_arguments}"})
+               {**calls, **timeouts, "principal=src": f"principal=src {self.more_arguments}"})
         config = self.copy(listen, scratch / "site.cfg", {"/etc/haproxy": str(scratch), "127.0.0.1:": f"{node_address}:"})
         return Process([program("haproxy"), "-db", "-n", "500", "-f", config], scratch.with_suffix(".log"))
 

@@ -88,7 +88,7 @@ class Proxies:
         if self._front in (TCP_BALANCER, CDN):
             lines += code_in_row(self._front, "nginx")[-1].replace("listen ", f"listen {listen}:")
         edits |= {
-            "starling_limit principal=$remote_addr;": self._local(lines),
+            nginx_module.shipped_directive: self._local(lines),
             'proxy_set_header Connection "";': nginx_site,
             "starling_timeout 1s": "starling_timeout 10s",
             GATEWAY: f"{listen}:{gateway_port}",
@@ -99,7 +99,7 @@ class Proxies:
 
     def haproxy(self, node, listen, scratch, edits):
         arguments, lines = blocks("haproxy", for_a_website, "haproxy")
-        spoe_edits = {"#address args client_ip=src": arguments, "processing 1s": "processing 10s"}
+        spoe_edits = {"args client_ip=src": arguments, "processing 1s": "processing 10s"}
         self._edit_for_site(copied("haproxy/starling-spoe.conf", scratch / "starling-spoe.conf", spoe_edits), node)
         if self._front == TCP_BALANCER:
             lines = f"{self._local(code_in_row(TCP_BALANCER, 'HAProxy')[-1])}\n{lines}"
