@@ -158,11 +158,11 @@ class Rules:
                 self.assertEqual(client.request("POST", target, body=body, Content_Type="application/json").status, 200)
             wait_tokens(node, "m", input=count * 120, output=count * 30)
 
-    def test_usage_under_a_rule_without_a_lease_is_in_the_log(self):
-        self.start_node(tokens_rule.replace(", expected_cost: 7", ""))
+    def test_usage_under_a_rule_that_counts_no_tokens_is_in_the_log(self):
+        self.start_node('rules: [{name: calls, match: {principal: "*"}, limits: [{requests: 9, per: year}]}]')
         self.start(login, self.by_rules(usage=True), vendor=True)
         self.assertEqual(self.chat("/chat", "alice").status, 200)
-        wait_until("the advice", lambda: "give their rule `expected_cost`" in self.kong.log())
+        wait_until("the advice", lambda: "a rule with a limit in tokens or money" in self.kong.log())
 
     def test_x_tokens_of_a_buffered_answer_counts(self):
         node, proxy = self.start_node(tokens_rule), self.ai_proxy("chat")
