@@ -319,6 +319,21 @@ class Plugin(Rules):
         self.start(login, starling(year=3, rules=True, rule_headers=["X-Team"]))
         self.assertEqual([self.passed(apikey="alice", X_Team="a"), self.passed("/chat", apikey="bob", X_Team="a")], [3, 1])
 
+    def test_the_bill_hides_only_the_rule_headers_that_are_credentials_or_secret_keys(self):
+        shown, hidden = ["X-Team", "X-Token-Class", "X-Key"], ["X-Api-Key", "apikey", "X_Auth_Token", "X-Badge"]
+        names = shown + hidden
+        rules = [{"name": name, "match": {f"header.{name.lower()}": "*"}, "limits": [{"requests": 9, "per": "year"}]} for name in names]
+        node = self.start_node(json.dumps({"rules": rules}), secret_keys="header.x-badge")
+        self.start(starling(rules=True, rule_headers=names))
+        self.assertEqual(self.get(**{name: f"value-of-{name}" for name in names}).status, 200)
+
+        def billed():
+            rows = json.loads(self.starling("usage", "-o", "json", "--server", node.address).stdout)["rows"]
+            return {row["rule"]: row["principal"].partition("=")[2] for row in rows}
+
+        values = {name: f"value-of-{name}" for name in names}
+        wait_equal("the bill", billed, values | {name: self.fingerprint(values[name]) for name in hidden})
+
     def test_its_own_limit_denies_a_grpc_client_with_resource_exhausted(self):
         self.start_node(http_listen=f"unix:{self.socket_path()}")
         self.node_address = self.subnet.host(9)  # so that only the field leads to the node
@@ -429,6 +444,15 @@ class PluginInKong(Plugin, KongCase):
 @with_kong
 class PostFunctionInKong(PostFunction, KongCase):
     kind = RealKong
+
+
+class Credentials(unittest.TestCase):
+    def test_the_plugin_knows_the_same_headers_as_the_node(self):
+        def endings(path):
+            return re.findall(r'"(\w+)"', re.search(r"(?s)endings(?: = )?{(.*?)}", path.read_text(encoding="utf-8"))[1])
+
+        self.assertIn("apikey", endings(gateways / "kong/handler.lua"))
+        self.assertCountEqual(endings(gateways / "kong/handler.lua"), endings(tree / "src/base/secret_keys.cpp"))
 
 
 class Rock(unittest.TestCase):
