@@ -11,7 +11,16 @@ import shutil
 import signal
 import threading
 
-from harness import ADMIN_PORT, ClusterCase, NodeEnded, Session, main, request, wait_equal, wait_until
+from harness import (
+    ADMIN_PORT,
+    ClusterCase,
+    NodeEnded,
+    Session,
+    main,
+    request,
+    wait_equal,
+    wait_until,
+)
 
 RULES = 'rules: [{name: plan, match: {customer: "*"}, limits: [{requests: 100, per: year}]}]'
 JSON = {"Content-Type": "application/json"}

@@ -148,8 +148,8 @@ class Guide(AzureCase):
     def test_another_counter_key(self):
         line = html.escape(printed("azure", "Keys", "csharp"))
         edited = policy.replace(")</set-url>", line + ")</set-url>", 1)
-        self.start(rules(r=f'match: {{client_ip: "*"}}, {three}'), edited)
-        self.assertEqual([self.passed(2), self.passed(2, subscription="bob"), self.passed(2, address="::1")], [2, 1, 2])
+        self.start(rules(r=f'match: {{team: "*"}}, {three}'), edited)
+        self.assertEqual([self.passed(2), self.passed(2, subscription="bob"), self.passed(2, team="search")], [2, 1, 2])
 
 
 class Policy(AzureCase):
@@ -164,8 +164,17 @@ class Policy(AzureCase):
         self.assertEqual(self.passed(4, subscription=text, api=text, operation=text, product=text), 3)
         self.assertEqual(
             dict(parse_qsl(self.gateway.sent[0].query)),
-            dict.fromkeys(("principal", "api", "operation", "product"), text),
+            dict.fromkeys(("principal", "api", "operation", "product"), text) | {"client_ip": "192.0.2.1"},
         )
+
+    def test_a_blocked_address_is_denied_whatever_its_subscription(self):
+        self.start(rules(r=three))
+        self.assertEqual(self.starling("block", "add", "client_ip=192.0.2.1", "--server", self.one.address).returncode, 0)
+        self.assertEqual([self.passed(2), self.passed(2, subscription="bob"), self.passed(2, address="::1")], [0, 0, 2])
+
+    def test_an_ipv6_network_is_one_client(self):
+        self.start(rules(r=f'match: {{client_ip: "*"}}, {three}'))
+        self.assertEqual([self.passed(2, address=f"2001:db8::{host}") for host in (1, 2)], [2, 1])
 
     def test_without_a_subscription_the_address_counts(self):
         self.start(rules(r=three))

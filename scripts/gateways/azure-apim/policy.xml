@@ -15,7 +15,7 @@
         <set-header name="Starling-Secret" exists-action="override"><value>principal</value></set-header>
   - Without a subscription it counts the address. Set STARLING_ADDRESS_KEYS=principal, so that an IPv6 network is one client. Behind
     a load balancer, replace context.Request.IpAddress by the last value of X-Forwarded-For, or these clients share one limit.
-  - For limits and blocks by address, the guide adds the key client_ip.
+  - client_ip is for limits and blocks by address. Behind a load balancer, it needs the same replacement.
   - EscapeDataString: without it, a client could add parameters to the check through its key.
   - Split: the ID of an API can end in ";rev=2". All revisions must share its limits.
 
@@ -31,12 +31,15 @@
         <send-request mode="new" response-variable-name="starling" timeout="1" ignore-error="true">
           <set-url>@("http://127.0.0.1:8090/v1/check?principal="
             + System.Uri.EscapeDataString(context.Subscription != null ? context.Subscription.Id : context.Request.IpAddress)
+            + "&amp;client_ip=" + System.Uri.EscapeDataString(context.Request.IpAddress ?? "")
             + "&amp;api=" + System.Uri.EscapeDataString(context.Api.Id.Split(';')[0])
             + (context.Operation != null ? "&amp;operation=" + System.Uri.EscapeDataString(context.Operation.Id) : "")
             + (context.Product != null ? "&amp;product=" + System.Uri.EscapeDataString(context.Product.Id) : ""))</set-url>
           <set-method>GET</set-method>
           <!-- An `exact` rule need not list these keys. -->
-          <set-header name="Starling-Optional" exists-action="override"><value>api,operation,product</value></set-header>
+          <set-header name="Starling-Optional" exists-action="override"><value>api,operation,product,client_ip</value></set-header>
+          <!-- An IPv6 network is one client. -->
+          <set-header name="Starling-Address" exists-action="override"><value>client_ip</value></set-header>
           <!-- The report of the caller's last call may still be under way. -->
           <set-header name="Starling-Ask-Twice" exists-action="override"><value>1</value></set-header>
         </send-request>

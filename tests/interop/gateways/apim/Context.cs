@@ -68,7 +68,7 @@ static partial class Policy {
       object value = expressions[int.Parse(call["expression"])](new Context {
         Subscription = NamedOf(call["subscription"]), Api = NamedOf(call["api"]),
         Operation = NamedOf(call["operation"]), Product = NamedOf(call["product"]),
-        Request = new Request { IpAddress = call["address"], Headers = HeadersOf("Content-Length=" + call["request_bytes"]) },
+        Request = new Request { IpAddress = call["address"], Headers = HeadersOf("Content-Length=" + call["request_bytes"] + "&X-Team=" + call["team"]) },
         Response = (IResponse)ValueOf(call["response"]),
         LastError = call["error"] == "" ? null : new Error { Reason = call["error"] },
         Variables = Parse(call["variables"]).ToDictionary(each => each.Key, each => ValueOf(each.Value))

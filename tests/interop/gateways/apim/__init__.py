@@ -45,6 +45,7 @@ class Call:
     product: str = "starter"
     address: str = "192.0.2.1"
     request_bytes: int = 98
+    team: str = "ads"
     status: int = 200
     media_type: str = "application/json"
     body: str = "{}"
