@@ -314,6 +314,15 @@ class Redirects(ModuleCase):
         self.start("starling_limit a=1;", "starling_limit b=1; if ($http_x_api_key) { set $has_key 1; }", a=9, b=1)
         self.assertEqual(self.statuses(2, "/posts"), [200, 429])
 
+    def test_the_limit_of_an_error_page_does_not_erase_a_failed_login(self):
+        self.lines = """starling_limit a=1; proxy_intercept_errors on; error_page 401 /pages/denied;
+                        location /pages/ { starling_limit b=1; proxy_intercept_errors off; proxy_pass http://backend; }"""
+        self.gateway(self.with_rules("""rules:
+          - {name: login, match: {a: "*"}, limits: [{requests: 2, per: year}], count_statuses: [401]}
+          - {name: pages, match: {b: "*"}, limits: [{requests: 1, per: year}]}"""))
+        self.assertEqual(self.statuses(2, "/pages/a"), [200, 429])
+        self.assertEqual(self.statuses(3, "/session"), [401, 401, 429])
+
     def test_each_location_may_have_eight_directives(self):
         first, second = ("".join(f"starling_limit {letter}{number}=1;" for number in range(8)) for letter in "ab")
         node = self.start(first, second, **{f"{letter}{number}": 9 for letter in "ab" for number in range(8)} | {"b7": 1})
