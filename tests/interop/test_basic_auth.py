@@ -51,7 +51,7 @@ class Case(SiteCase):
         return {
             "site.conf": {
                 "upstream backend": nginx_map + "upstream backend",
-                printed("website", connecting, "nginx").splitlines()[1]: directive,
+                printed("website", connecting, "nginx").splitlines()[1]: directive.splitlines()[1],
                 "# These five": f"listen {self.subnet.host(100)}:8002 http2;\n#",
             },
             "site.cfg": {"#calls ": "", "filter spoe": haproxy_lines + "filter spoe"},
