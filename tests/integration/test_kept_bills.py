@@ -219,14 +219,15 @@ class Renames(Case):
         wait_until("the signal to be handled", lambda: self.one.log().count("SIGHUP") > hangups_count)
         self.assertEqual(self.rule_names(), ["plan", "login"])
 
-    def test_a_sent_limit_keeps_its_rule_while_it_has_an_override(self):
-        for name in ("export", "unused"):
-            self.one.check(**{"starling-name": name, "starling-limit": "10/1m", "team": "ads"})
-        wait_equal("the rules", self.rule_names, ["plan", "login", "export", "unused"])
+    def test_the_override_of_an_idle_sent_limit_applies_again_with_its_next_request(self):
+        sent = {"starling-name": "export", "starling-limit": "10/1m", "team": "ads"}
+        self.one.check(**sent)
+        wait_equal("the rules", self.rule_names, ["plan", "login", "export"])
         self.command(self.one, "override set --rule export team=ads --limit 100/1m")
 
         self.set_clock(2021, 3, 23)
-        wait_equal("the rules", self.rule_names, ["plan", "login", "export"])
+        self.assertIn("next request", wait_until("the advice", lambda: self.advice("overrides_without_rule")))
+        wait_equal("the limit", lambda: self.one.check(**sent).headers["x-ratelimit-limit"], "100")
         self.assertEqual(self.advice("overrides_without_rule"), "")
 
     def test_a_rule_without_overrides_can_be_renamed(self):
