@@ -312,6 +312,7 @@ class Disks(Case):
         for _ in range(2):
             node.terminate()
             node = self.start(max_counters=self.COUNTERS_MAX).wait_ready()
+            self.assertIn("evicted-month-", self.run_on(node, "usage --period previous").stderr)
             self.hit_each(node, "again", 500)
         self.assertEqual(self.read_evicted_bill(node, 11), bill)
         self.assertEqual(len(list(self.directory.glob("state-1/evicted-*"))), 1)
