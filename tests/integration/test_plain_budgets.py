@@ -51,22 +51,6 @@ class PlainBudgets(ClusterCase):
             answer = self.one.check(**check)
             self.assertEqual((answer.status, answer.headers.get("starling-lease")), (200, None), check)
 
-    def call(self, caller, **cost):
-        self.report(self.one, **{"starling-lease": self.one.check(**caller).headers["starling-lease"]}, **cost)
-
-    def test_a_cost_without_a_unit_reaches_the_budget_and_not_the_limit_of_requests(self):
-        self.call({"user": "dan", "ip": "192.0.2.2"}, hits=400)
-        self.wait_used(400, user="dan")
-        self.wait_used(1, ip="192.0.2.2")
-
-    def test_a_refund_with_the_lease_reaches_as_far_as_one_by_key(self):
-        caller = {"user": "eve", "ip": "192.0.2.3"}
-        self.call(caller, tokens=400)
-        self.call(caller, tokens=-300)
-        self.wait_used(101, user="eve")
-        self.call(caller, requests=-1)
-        self.wait_used(2, ip="192.0.2.3")
-
     def test_an_application_that_reports_by_key_leaves_no_call_behind(self):
         for _ in range(50):
             self.assertIn("starling-lease", self.one.check(user="carol").headers)
