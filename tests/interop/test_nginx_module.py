@@ -323,6 +323,16 @@ class Redirects(ModuleCase):
         self.assertEqual(self.statuses(2, "/pages/a"), [200, 429])
         self.assertEqual(self.statuses(3, "/session"), [401, 401, 429])
 
+    def test_nor_does_it_with_recursive_error_pages(self):
+        self.lines = f"""starling_limit a=1 before_auth; recursive_error_pages on;
+                         location /login {{ auth_basic site; auth_basic_user_file {self.directory}/users; error_page 401 = /session; }}
+                         location /session {{ starling_limit b=1; proxy_pass http://backend; }}"""
+        self.gateway(self.with_rules("""rules:
+          - {name: login, match: {a: "*"}, limits: [{requests: 2, per: year}], count_statuses: [401]}
+          - {name: pages, match: {b: "*"}, limits: [{requests: 1, per: year}]}"""))
+        self.assertEqual(self.statuses(2, "/session"), [401, 429])
+        self.assertEqual(self.statuses(3, "/login"), [401, 401, 429])
+
     def test_each_location_may_have_eight_directives(self):
         first, second = ("".join(f"starling_limit {letter}{number}=1;" for number in range(8)) for letter in "ab")
         node = self.start(first, second, **{f"{letter}{number}": 9 for letter in "ab" for number in range(8)} | {"b7": 1})
