@@ -32,10 +32,10 @@ healthy = {
     "doctor": [0],
     "status --strict": [0],
     "warnings": [],
-    "notes": ["counts_in_memory"],
+    "notes": [],
 }
 started = healthy | {"start": "ready", "customers": served(5000)}
-defended = healthy | {"notes": ["callers_banned", "counts_in_memory", "denies_many"]}
+defended = healthy | {"notes": ["callers_banned", "denies_many"]}
 first_plans = plans(stays=100, upgrades=100, cancels=100, joins=4000)
 right_bill = {"exit code": 0, "exact": True}
 
@@ -48,8 +48,7 @@ expected = {
     "nightly load": healthy | {"load": 0, "plans": plans(stays=100, upgrades=200, cancels=4000, joins=100)},
     "verify": healthy | {"worst exit code": 0},
     "attack": defended | {"guesses": {"401, limit 5": 200, "429, limit 5": 1400}, "bans": 40},
-    # The last node takes the bill with it, and says so.
-    "stop": {"customers": served(4000), "bill": right_bill, "exit codes": [0, 0, 1]},
+    "stop": {"customers": served(4000), "bill": right_bill, "exit codes": [0, 0, 0]},
 }
 
 

@@ -160,7 +160,7 @@ class Counts(Nginx):
 
     def test_the_check_itself_is_no_cost(self):
         self.start(rule("limits: [{tokens: 1000, per: year}]"))
-        self.assert_next(3, "no_cost", "has `expected_cost` or `lease`")
+        self.assert_next(3, "no_cost", "that the gateway reports it in the rule's unit")
 
     def test_a_failed_request_need_not_have_a_cost(self):
         self.start(rule(budget), lines=check + "starling_cost tokens=0;")
