@@ -324,8 +324,9 @@ class Redirects(ModuleCase):
         self.assertEqual(self.statuses(3, "/session"), [401, 401, 429])
 
     def test_nor_does_it_with_recursive_error_pages(self):
-        self.lines = f"""starling_limit a=1 before_auth; recursive_error_pages on;
-                         location /login {{ auth_basic site; auth_basic_user_file {self.directory}/users; error_page 401 = /session; }}
+        self.lines = f"""starling_limit a=1 before_auth; root {self.directory};
+                         location /login {{ try_files $uri /app; }}
+                         location /app {{ recursive_error_pages on; error_page 401 = /session; return 401; }}
                          location /session {{ starling_limit b=1; proxy_pass http://backend; }}"""
         self.gateway(self.with_rules("""rules:
           - {name: login, match: {a: "*"}, limits: [{requests: 2, per: year}], count_statuses: [401]}
