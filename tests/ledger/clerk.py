@@ -74,7 +74,7 @@ class Clerk:
 
     def _correct(self, step: Correct, applied: list[Terms]) -> None:
         rule, before = self._ledger.policy.rules[step.rule], dict(self._ledger.accounts)
-        limits = [(terms, limit) for terms in applied if terms.rule is rule for limit in terms.limits if step.per in ("", limit.window.per)]
+        limits = [(terms, limit) for terms in applied if terms.rule is rule for limit in terms.counting if step.per in ("", limit.window.per)]
         accepted = self._cluster.correct(step, rule.name)
         for terms, limit in limits:
             self._ledger.correct(terms, limit, step.used)

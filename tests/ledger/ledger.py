@@ -89,8 +89,8 @@ class Ledger:
 
     def check(self, node: int, user: str, hits: int, call: int, passed: bool) -> None:
         applied = self.policy.terms(user)
-        counted = {self.key(terms, limit): terms.charge_of(hits) for terms in applied for limit in terms.limits
-                   if passed or terms.rule.count_denied == "all"}
+        counted = {self.key(terms, limit): terms.charge_of(hits) for terms in applied for limit in terms.counting
+                   if passed or (terms.rule.count_denied == "all" and limit in terms.limits)}
         for key, amount in counted.items():
             self._charge(key, amount, node)
         self._note_terms(applied)
@@ -106,7 +106,7 @@ class Ledger:
             amount = amounts.get(terms.rule.unit, amounts.get("hits"))
             if amount is None:
                 continue
-            for limit in terms.limits:
+            for limit in terms.counting:
                 if amount < 0:
                     self._refund(self.key(terms, limit), -amount, node, REFUND_WAITS_MS)
                 else:
@@ -137,7 +137,7 @@ class Ledger:
                 continue
             if amount >= 0:
                 self._costs.append((terms, amount))
-            for limit in terms.limits:
+            for limit in terms.counting:
                 self._settle(node, lease, terms, limit, amount)
         for call in lease.calls:
             self.calls[call.terms.owner].end(call, self.now)

@@ -2,7 +2,8 @@
 
 from typing import NamedTuple
 
-from rules import Limit, Rule, Rules
+from rules import AMOUNT_MAX, Limit, Rule, Rules
+from windows import PERIODS
 
 LEASE_DEFAULT_S = 60
 Owner = tuple[str, str, bool]  # of counts: the first name of a rule, a principal, and whether `by` differs from the `*` keys
@@ -17,6 +18,11 @@ class Terms(NamedTuple):
     at_once: int
     lease_ms: int  # 0: it does not count calls
     enforced: bool
+    lifted: tuple[Limit, ...]  # calendar limits that a runtime override omits; they count, and deny nothing
+
+    @property
+    def counting(self) -> tuple[Limit, ...]:
+        return self.limits + self.lifted
 
     @property
     def amounts(self) -> list[tuple[int, str]]:
@@ -26,6 +32,11 @@ class Terms(NamedTuple):
     def charge_of(self, hits: int) -> int:
         """What a check costs."""
         return 0 if self.rule.expected_cost else hits
+
+
+def longest_period(limits: tuple[Limit, ...]) -> int:
+    """Its place in PERIODS; -1 without a calendar limit."""
+    return max((PERIODS.index(each.window.per) for each in limits if each.window.per in PERIODS), default=-1)
 
 
 class Policy:
@@ -44,9 +55,14 @@ class Policy:
         runtime = self.limits.get((rule.first_name, user))
         if runtime is None and not own:
             runtime = self.limits.get((rule.first_name, ""))
+        lifted: tuple[Limit, ...] = ()
         if runtime is not None:
             others = tuple(each for other in reversed(rule.overrides) for each in other.limits)
             calendars = {each.window.per: each.window for each in others + rule.limits + limits}
+            of_all = None if own else self.limits.get((rule.first_name, ""))
+            plan = of_all if of_all is not None and (not of_all or longest_period(of_all) > longest_period(runtime)) else limits
+            lifted = tuple(Limit(AMOUNT_MAX, calendars.get(each.window.per, each.window)) for each in plan
+                           if runtime and longest_period((each,)) > longest_period(runtime))
             limits = tuple(Limit(each.amount, calendars.get(each.window.per, each.window)) for each in runtime)
         at_once = (own.at_once if own and own.at_once else rule.at_once) if limits else 0
         counts_calls = limits and (at_once or rule.expected_cost or rule.lease_s or any(each.at_once for each in rule.overrides))
@@ -54,4 +70,4 @@ class Policy:
         choices = (own.learning if own else None, self.learning.get(rule.first_name), rule.learning, False)
         learning = next(each for each in choices if each is not None)
         has_own_keys = rule.by is not None and set(rule.by) != {key for key, value in rule.match if value == "*"}
-        return Terms(rule, user, (rule.first_name, rule.principal(user), has_own_keys), limits, at_once, lease_ms, not learning)
+        return Terms(rule, user, (rule.first_name, rule.principal(user), has_own_keys), limits, at_once, lease_ms, not learning, lifted)

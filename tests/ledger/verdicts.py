@@ -24,6 +24,7 @@ class Verdict:
 
     def compare(self, user: str, applied: list[Terms]) -> None:
         limits = {(terms.rule.name, limit.window.per): (limit.amount, terms.enforced) for terms in applied for limit in terms.limits}
+        limits |= {(terms.rule.name, limit.window.per): (limit.amount, False) for terms in applied for limit in terms.lifted}
         limits |= {(terms.rule.name, AT_ONCE): (terms.at_once, terms.enforced) for terms in applied if terms.at_once}
         expect("limits", user, [limits], {name: (row["limit"], row["enforced"]) for name, row in self._rows.items()})
         self._may_lack_proof = any(map(self._is_held_unseen, applied))

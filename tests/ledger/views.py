@@ -13,7 +13,7 @@ def compare_counters(ledger: Ledger, applied: list[Terms], counters: list[Json],
     rows = {(row["rule"], per_of(row)): row for row in counters if row.get("reset_ms") or per_of(row) == AT_ONCE}
     shown = {}
     for terms in applied:
-        for limit in terms.limits:
+        for limit in terms.counting:
             row, about = rows.get((terms.rule.name, limit.window.per), {}), (terms.user, terms.rule.name, limit)
             key = ledger.key(terms, limit)
             shown[key] = row.get("used", 0)
