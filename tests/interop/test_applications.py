@@ -325,17 +325,23 @@ class Middleware:
             self.assertEqual(status_of(connection), 200)
         wait_equal("the tokens of the month", lambda: (max(counts(node)), sum(counts(node, "held"))), (2400, 0))
 
-    def test_a_cost_is_priced_and_needs_no_lease(self):
+    def test_a_cost_is_priced_under_a_plain_budget(self):
         node, = self.cluster(1, config=self.rules('prices: {usd: {model-x: {input: 2, output: 2}, other: {input: 9, output: 9}}}\n'
                                                   'rules: [{name: api, match: {user: "*"}, limits: [{usd: 5, per: year}]}]'))
         with self.begin(self.app()) as connection:
             self.assertEqual(status_of(connection), 200)
-        wait_equal("the hit of the check and the price", lambda: counts(node), [1 + 2 * 2400])
+        wait_equal("the price", lambda: counts(node), [2 * 2400])
+
+    def test_after_a_check_with_hits_a_cost_is_reported_by_key(self):
+        rules = 'rules: [{name: api, match: {method: "*"}, limits: [{tokens: 1000, per: year}]}]'
+        (node,) = self.cluster(1, config=self.rules(rules))
+        self.assertEqual(ask(self.app(key="hits"), user="1", target="/cost").status, 200)
+        wait_equal("the hit of the check and the tokens", lambda: counts(node, caller="method=POST"), [1 + 101])
 
     def test_a_misspelled_unit_is_logged_and_a_fraction_is_rounded_up(self):
         node, app = self.node_with("limits: [{tokens: 1000, per: year}]"), self.app()
         self.assertEqual(ask(app, target="/cost").status, 200)
-        wait_equal("the hit of the check and the tokens", lambda: counts(node), [1 + 101])
+        wait_equal("the tokens", lambda: counts(node), [101])
         self.assertIn("found total_tokens", app.log())
 
     def test_a_report_with_a_lease_is_repeated_after_the_response(self):
