@@ -208,6 +208,10 @@ class Nginx(Llama, ByNginx, EnvoyCase):
     def copy(self, substitutes):
         return super().copy({**substitutes, **dict(self.edits), **{f"{name} = false": f"{name} = true" for name in self.options}})
 
+    def test_streams_without_usage_and_cut_off_are_estimated(self):
+        self.edits = {"ask_usage = true": "ask_usage = false"}
+        super().test_streams_without_usage_and_cut_off_are_estimated()
+
     def test_the_default_streams_of_langchain_are_exact_with_ask_usage(self):
         self.start(rules())
         model = langchain_openai.ChatOpenAI(
