@@ -70,7 +70,7 @@ class Scanners(shipped.NginxModule, GatewayCase):
         rules = printed("recipes", "Ban scanners", "yaml").replace("per: 1h", f"per: {window}")
         self.nodes = self.cluster(3, config=self.rules(rules), max_counters="10000")
         for number, node in enumerate(self.nodes, 1):
-            self.edits = {"limit principal=": "limit client_ip=",
+            self.edits = {" principal=$remote_addr;": ";",
                           "server {": f"""server {{ listen {self.subnet.host(first_gateway_host + number)}:{tls_port} ssl http2;
                                           ssl_certificate {certificate}; ssl_certificate_key {key};"""}
             self.gateway(node, number)
