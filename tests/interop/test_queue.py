@@ -289,9 +289,7 @@ class NginxModule(Waits, NoticesLeavers, test_contract.NginxModule):
         self.edits = (*self.edits, ("starling_wait 30s", f"starling_wait {f'{wait_ms}ms' if wait_ms else 'off'}"))
 
     def test_only_the_check_that_waits_is_repeated(self):
-        self.edits = {
-            self.directive: "starling_limit early=1; starling_limit holds=slot; starling_limit late=1;"
-        }
+        self.edits = {self.directive: "starling_limit early=1; starling_limit holds=slot; starling_limit late=1;"}
         rules = {key: {"match": {key: "*"}, "limits": per_year(9)} for key in ("early", "late")}
         self.start_node(gpu={"match": {"holds": "slot"}, "at_once": 1, "lease": "1h", "queue": "5m"}, **rules)
         free_slot = take_slot(self.asked)

@@ -123,9 +123,9 @@ class Floods(Nginx):
         self.start_nodes()
         self.edits = {
             "upstream backend": "limit_req_zone $server_port zone=slow:1m rate=5r/m;\nupstream backend",
-            self.directive: in_place_of_denials(
-                "limit_req zone=slow burst=9; try_files /none =429;"
-            ).replace("x_api_key", "x_user"),
+            self.directive: in_place_of_denials("limit_req zone=slow burst=9; try_files /none =429;").replace(
+                "x_api_key", "x_user"
+            ),
         }
         self.key_header = "X-User"  # so that a made-up key is tried too
         self.gateway(self.nodes[0])

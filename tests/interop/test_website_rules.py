@@ -71,7 +71,9 @@ class Logins(Case):
         self.start(enforced)
         logins = ("/login.json", "/index.php/login", "/de/login", "/accounts/login/")
         others = ("/acme/login-service/issues", "/wiki/Login_page", "/account/login-history")
-        found = [self.passing(30, f"203.0.113.{host}", "POST", path) for host, path in enumerate(logins + others, start=1)]
+        found = [
+            self.passing(30, f"203.0.113.{host}", "POST", path) for host, path in enumerate(logins + others, start=1)
+        ]
         self.assertEqual(found, [attempts_max] * len(logins) + [30] * len(others))
 
     def test_learning_mode_counts_attempts_but_no_form(self):
