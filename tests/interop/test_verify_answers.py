@@ -215,7 +215,7 @@ class Blocks(Nginx):
         with subprocess.Popen(self.verify_command(), stderr=subprocess.PIPE, text=True) as process:
             wait_until("the block", self.overrides, 60)
             self.nodes[-1].kill()
-            self.assertIn("stays blocked for up to 100 s", process.stderr.read())
+            self.assertIn("may stay blocked for up to 100 s", process.stderr.read())
         self.assertEqual(process.returncode, 1)
 
     def test_a_node_without_the_needed_figures_is_named_as_too_old(self):
@@ -229,14 +229,19 @@ class Blocks(Nginx):
 class LostRequests(Nginx):
     """If the node misses a request about the block, the command says so, and does not blame the gateway."""
 
-    def assert_loss_is_named(self, *awaited):
-        self.nodes.append(LossyAdmin(self.subnet.host(50), self.nodes[-1], awaited))
+    def assert_loss_is_named(self, *awaited, loses_only_answer=False):
+        self.nodes.append(LossyAdmin(self.subnet.host(50), self.nodes[-1], awaited, loses_only_answer))
         self.addCleanup(self.nodes[-1].close)
         self.assert_next(1, "not_blocked", "could not be blocked: .*closed the connection")
 
     def test_the_look_before_the_block(self):
         self.start()
         self.assert_loss_is_named("GET /v1/rules", "GET /v1/counters")
+        self.assertEqual(self.overrides(), [])
+
+    def test_the_answer_to_the_block(self):
+        self.start()
+        self.assert_loss_is_named("PUT", loses_only_answer=True)
         self.assertEqual(self.overrides(), [])
 
     def test_the_look_after_the_block(self):
