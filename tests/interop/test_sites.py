@@ -21,7 +21,7 @@ from gateways import (
 )
 from gateways.case import backend_host, backend_port, gateway_port
 from gateways.process import lua_modules, program
-from gateways.shipped import flags_at_the_top, start_caddy, traefik_flags
+from gateways.shipped import flags_at_the_top, start_caddy, traefik_flags, wait_for_traefik
 from gateways.sites import Caddy as CaddySite
 from gateways.sites import Site, Visit, envoy_filter, sites
 from gateways.ways import HaProxyWay, NginxWay, Way, second_host
@@ -253,7 +253,8 @@ class Traefik(Way, GatewayCase):
 
     def _start_sites(self, site, nodes):
         started = super()._start_sites(site, nodes)
-        wait_until("Traefik to read its file", lambda: all(request(each, 8001, "/api/http/routers/all@file").status == 200 for each in started))
+        for listen in started:
+            wait_for_traefik(listen, "all@file")
         return started
 
 

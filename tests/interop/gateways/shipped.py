@@ -3,6 +3,7 @@
 Most wait longer for a node than the files say, so that a stalled machine lets no request pass unchecked.
 """
 
+import json
 import re
 import shutil
 import unittest
@@ -135,7 +136,18 @@ def start_caddy(command, config, scratch):
 def traefik_flags(listen, config):
     return [f"--entrypoints.web.address={listen}:8000", f"--entrypoints.traefik.address={listen}:8001", "--api.insecure",
             "--global.checknewversion=false", "--global.sendanonymoususage=false", "--log.level=WARN",
-            "--providers.providersthrottleduration=10ms", f"--providers.file.filename={config}"]
+            "--providers.providersthrottleduration=10ms", f"--providers.file.filename={config}", "--providers.rest.insecure"]
+
+
+def wait_for_traefik(listen, router):
+    """Traefik gives a configuration to its entry points one by one, so its API can show a router that `web` still lacks.
+
+    But it applies one configuration after the other. So the file is in effect once the API shows a later one.
+    """
+    wait_until("Traefik to read the file", lambda: request(listen, 8001, f"/api/http/routers/{router}").status == 200)
+    later = json.dumps({"http": {"middlewares": {"later": {"compress": {}}}}}).encode()
+    wait_until("a second provider", lambda: request(listen, 8001, "/api/providers/rest", "PUT", later).status == 200)
+    wait_until("Traefik to apply it", lambda: request(listen, 8001, "/api/http/middlewares/later@rest").status == 200)
 
 
 def flags_at_the_top(file, listen):
@@ -158,5 +170,5 @@ class Traefik(_Shipped):
         config = copied(self.file, scratch / "dynamic.yaml", {**dict(self.edits), **substitutes})
         process = Process([program("traefik"), *flags, *traefik_flags(listen, config)], scratch.with_suffix(".log"))
         self.addCleanup(process.close)
-        wait_until("Traefik to read the file", lambda: request(listen, 8001, "/api/http/routers/protected@file").status == 200)
+        wait_for_traefik(listen, "protected@file")
         return process

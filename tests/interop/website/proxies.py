@@ -22,8 +22,8 @@ from gateways import (
 from gateways.case import backend_host, backend_port, gateway_port
 from gateways.printed import printed
 from gateways.process import program, tree
-from gateways.shipped import flags_at_the_top, start_caddy, traefik_flags
-from harness import HTTP_PORT, request
+from gateways.shipped import flags_at_the_top, start_caddy, traefik_flags, wait_for_traefik
+from harness import HTTP_PORT
 
 # What stands before a gateway. Each but the first is the heading of a section of docs/load-balancers.md.
 NOTHING, BALANCER, TCP_BALANCER, CDN = "", "X-Forwarded-For", "PROXY protocol", "A CDN before the balancer"
@@ -142,8 +142,7 @@ class Proxies:
         config = self._copy(file, scratch / "dynamic.yaml", node, edits)
         process = Process([program("traefik"), *flags, *traefik_flags(listen, config)], scratch.with_suffix(".log"))
         self._case.addCleanup(process.close)
-        router = "/api/http/routers/protected@file"
-        wait_until("Traefik to read the file", lambda: request(listen, 8001, router).status == 200)
+        wait_for_traefik(listen, "protected@file")
         return process
 
     def traefik_with_relay(self, node, listen, scratch, edits):
