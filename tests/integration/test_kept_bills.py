@@ -8,7 +8,7 @@ import shlex
 import shutil
 import signal
 
-from harness import ClusterCase, main, wait_equal, wait_until
+from harness import HTTP_PORT, ClusterCase, main, request, wait_equal, wait_until
 from harness.clock import FakeClock
 
 RULES = """rules:
@@ -100,6 +100,17 @@ class Support(Case):
         self.command(node, "override set --rule plan customer=acme --limit 2/1h --expires 1h")
         self.assertEqual([node.check(customer="acme").status for _ in range(5)], [200, 200, 429, 429, 429])
         self.assertEqual([row[2] for row in self.rows(node)], [2])
+
+    def test_a_denied_addend_is_billed_under_a_lifted_limit_only_if_it_is_a_cost(self):
+        descriptor = {"entries": [{"key": "customer", "value": "acme"}], "hits_addend": 5}
+        body = json.dumps({"domain": "default", "descriptors": [descriptor]}).encode()
+        for number, (unit, billed) in enumerate((("requests", 10), ("tokens", 20)), start=2):
+            config = self.rules(FLOODED_RULES.replace("requests", unit), f"{unit}.yaml")
+            node = self.start(number, config=config).wait_ready()
+            self.command(node, "override set --rule plan customer=acme --limit 10/1h --expires 1h")
+            for _ in range(4):
+                request(node.address, HTTP_PORT, "/json", "POST", body)
+            self.assertEqual([row[2] for row in self.rows(node)], [billed], unit)
 
     def test_a_bill_that_begins_under_the_override_stays_for_the_whole_next_period(self):
         self.override("customer=planned --limit 500/month --starts-on 17")

@@ -116,9 +116,7 @@ class Claims(Nginx):
 
 class Envoy(shipped.Envoy, Case):
     def test_a_denial_by_grpc_status_and_a_cost_of_another_descriptor(self):
-        # Otherwise the caller's own bill would count the cost of each blocked request too.
-        own = rule("limits: [{requests: 50, per: year}], count_denied: none")
-        self.start_nodes(own, rule("limits: [{requests: 1000, per: year}]", "address", "remote_address"))
+        self.start_nodes(rule(), rule("limits: [{requests: 1000, per: year}]", "address", "remote_address"))
         self.edits = {"domain: gateway": "domain: default"}
         self.gateway(self.nodes[0])
         self.verify(0, "-H", "Content-Type: application/grpc", "--flood", 300)

@@ -47,7 +47,8 @@ class Clerk:
             expect("verdict of hits_addend", step.user, {not any_denies(applied, surely), not any_denies(applied, perhaps)}, allowed)
         for terms in applied:
             if allowed or terms.rule.count_denied != "none":
-                self._ledger.report(step.node, [terms], {"hits": step.hits})
+                is_billed = allowed or terms.rule.unit != "requests"
+                self._ledger.report(step.node, [terms if is_billed else terms._replace(lifted=())], {"hits": step.hits})
             elif terms.rule.expected_cost:
                 self._ledger.note_cost(terms, step.hits, surely_ends_call=False)
 
