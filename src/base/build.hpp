@@ -10,10 +10,10 @@ namespace starling {
 /// were in no repository.
 std::string_view build_commit();
 
-/// The version with the commit, "0.2.0+3f2a1bcdef01". Nodes send it in their heartbeats.
+/// The version with the commit, "1.2.3+3f2a1bcdef01". Nodes send it in their heartbeats.
 std::string_view build_version();
 
-/// The two parts of what another node sent as its `build_version`. Nodes of 0.1.0 send no commit.
+/// The two parts of what another node sent as its `build_version`. The commit may be missing.
 inline std::string_view version_part(std::string_view build) {
   return build.substr(0, build.find('+'));
 }

@@ -129,7 +129,7 @@ test('operator story',
 # libfaketime cannot set the clock of a static binary.
 starling_dynamic = executable('starling-dynamic', objects: starling_exe.extract_all_objects(recursive: false),
   dependencies: starling_deps)
-foreach theme : ['usage', 'kept_bills', 'rolling_window']
+foreach theme : ['usage', 'kept_bills', 'released_files', 'rolling_window']
   test(theme.replace('_', ' '),
     python,
     args: files('test_' + theme + '.py'),

@@ -203,7 +203,7 @@ class Shape(ClusterCase):
         self.assertEqual(version.findall("0.9.0, 0.10.0, 10.0.0.1, starling:0.10.0"), ["0.9.0", "0.10.0"])
         texts = {name: re.sub(r"(?s)```console.*?```", "", text) for name, text in pages.items()}
         naming = {name for name, text in texts.items() if version.search(text)}
-        self.assertEqual(naming, {"CHANGELOG", "upgrading", "upgrading-older", "benchmarks"})
+        self.assertEqual(naming, {"CHANGELOG", "upgrading", "benchmarks"})
 
 
 if __name__ == "__main__":

@@ -18,7 +18,6 @@ from model_answers import answers
 
 policy = (gateways / "azure-apim/policy.xml").read_text()
 shipped_rules = (gateways / "azure-apim/rules.yaml").read_text()
-released_policy = (tree / "tests/interop/released/azure-policy.xml").read_text()
 released_rules = (tree / "tests/interop/released/azure-rules.yaml").read_text()
 guide = (tree / "docs/azure.md").read_text()
 table = dict(re.findall(r"(?m)^\| (.*) \| `(.*)` \|$", guide.partition("## Translate your policies")[2]))
@@ -255,13 +254,11 @@ class Contract(AzureCase):
 
 
 class ShippedRules(AzureCase):
-    files = (shipped_rules, policy)
-
     def start_files(self, quota=10000):
-        self.start(self.files[0].replace("requests: 10000,", f"requests: {quota},"), self.files[1])
+        self.start(shipped_rules.replace("requests: 10000,", f"requests: {quota},"))
 
     def test_the_rules_are_valid(self):
-        checked = self.starling("config", "validate", str(self.rules(self.files[0])))
+        checked = self.starling("config", "validate", str(self.rules(shipped_rules)))
         complaints = [line for line in checked.stderr.splitlines() if ": note: " not in line]
         self.assertEqual((checked.returncode, complaints), (0, []))
 
@@ -287,32 +284,12 @@ class ShippedRules(AzureCase):
         self.assertEqual(self.passed(9, subscription="bob", body=usage(2000)), 3)
 
 
-class ReleasedFiles(ShippedRules):
-    files = (released_rules, released_policy)
-
-
 class Upgrade(AzureCase):
     def test_the_released_rules_limit_through_the_current_policy(self):
         self.start(released_rules)
         self.assertEqual(self.passed(5) + self.passed(10, status=404), 10)
         self.assertEqual([self.used("quota"), self.used("bandwidth")], [10, 500])
         self.assertEqual(self.passed(9, subscription="bob", body=usage(2000)), 3)
-
-    def test_a_quota_keeps_its_count_and_its_refund_in_each_step_of_the_guide(self):
-        def used_after_a_failure_and_a_success():
-            self.assertEqual([self.passed(1, status=500), self.passed(1)], [1, 1])
-            return self.used("quota")
-
-        self.start(released_rules, released_policy)
-        self.assertEqual(used_after_a_failure_and_a_success(), 1)
-        added = re.search(r"2\. Add `(.*?)` and `(.*?)`", guide).groups()
-        self.rules(slowed(released_rules).replace("name: quota", "\n    ".join(("name: quota", *added))))
-        wait_until("the reload", lambda: "count_statuses" in str(self.one.get("/v1/rules").body))
-        self.assertEqual(used_after_a_failure_and_a_success(), 2)
-        self.gateway = self.gateway_with(released_policy, policy)
-        self.assertEqual(used_after_a_failure_and_a_success(), 3)
-        self.gateway = self.gateway_with(policy)
-        self.assertEqual(used_after_a_failure_and_a_success(), 4)
 
     def test_an_exact_rule_for_the_principal_still_applies(self):
         self.start(rules(r=three + ", exact: true"))

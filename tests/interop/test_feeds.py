@@ -133,13 +133,13 @@ class Lists(FeedCase):
             "b.json": "".join(json.dumps({"cidr": each}) + "\n" for each in listed[1:]) + '{"type":"metadata"}\n',
         }
 
-    def run_job(self, fault="good", code=0, second="b.json", job=None):
+    def run_job(self, fault="good", code=0):
         """Each fault has a folder of its own, so that other runs can go on while one hangs."""
         (self.directory / fault).mkdir(exist_ok=True)
         site = f"http://127.0.0.1:{self.server.server_port}"
-        self.rules(f"{site}/good/a.txt\n{site}/{fault}/{second}\n", f"{fault}/lists.txt")
+        self.rules(f"{site}/good/a.txt\n{site}/{fault}/b.json\n", f"{fault}/lists.txt")
         self.rules("# ours\r\n\r\n172.16.0.0/12 # the office\r\n", f"{fault}/own.txt")
-        return self.shell(f"cd {fault}\n{job or printed('blocks', 'Public lists', 'bash')}", code=code)
+        return self.shell(f"cd {fault}\n{printed('blocks', 'Public lists', 'bash')}", code=code)
 
     def test_feeds_restarts_and_an_old_disk_change_no_plan_and_no_block_of_an_operator(self):
         settings = {"config": self.rules(rules), "neighborhood_host": self.neighborhood(3)}
@@ -217,16 +217,6 @@ class Lists(FeedCase):
         answer = node.check(client_ip=networks(0)[0].partition("/")[0])
         self.assertEqual(answer.status, 429)
         self.assertTrue(23 * 3600 < int(answer.headers["Retry-After"]) <= 2 * 86400, answer.headers)
-
-    def test_the_job_of_0_8_0_still_works_and_makes_the_same_blocks(self):
-        (node,) = self.cluster(1, config=self.rules(rules))
-        self.ask_only(node)
-        self.serve_lists()
-        self.publish(0)
-        self.server.lists["a.txt"] += "\n192.0.2.7\n192.0.2.8/31\n192.0.2.10/31\n"
-        self.run_job(second="b.txt", job=pathlib.Path(__file__).with_name("list-job-0.8.0.sh").read_text())
-        self.assertEqual(self.callers_of(node), {"lists": {*networks(0), "192.0.2.7", "192.0.2.8/30"}})
-        self.assertRegex(self.run_job(), r"\b0 added, \d+ changed, 0 deleted")  # the date changes at midnight
 
 
 class Fail2ban(FeedCase):

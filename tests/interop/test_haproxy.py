@@ -2,7 +2,6 @@
 """HAProxy with Lua, as scripts/gateways/haproxy has it."""
 
 import itertools
-import pathlib
 import types
 
 from gateways import NODE, TIMEOUT, Contract, GatewayCase, Process, copied, main, need
@@ -32,14 +31,11 @@ class HaProxy(Contract, Scripted, GatewayCase):
             substitutes[NODE] = f"unix@{self.socket_path()}"
         if variant == "closed":
             substitutes["#fail-closed "] = ""
-        config = self.config(scratch / "haproxy.cfg", substitutes, way)
+        config = copied("haproxy/haproxy.cfg", scratch / "haproxy.cfg", substitutes)
         return Process([haproxy, "-db", "-f", config], self.directory / f"{scratch.name}.log")
 
     def hurried(self, variant):
         return {"relay_timeout_s = 3": "relay_timeout_s = 0.3"} if variant == "cramped" else {}
-
-    def config(self, path, substitutes, way):
-        return copied("haproxy/haproxy.cfg", path, substitutes)
 
     def assert_log_is_quiet(self, process):
         super().assert_log_is_quiet(process)
@@ -47,25 +43,10 @@ class HaProxy(Contract, Scripted, GatewayCase):
         self.assertNotIn("WARNING", process.log())
 
     def test_a_check_that_times_out_while_the_node_answers_is_sent_again(self):
-        if not self.avoids_hung_node:
-            self.skipTest("does not apply: the relay has its own timeouts")
         service, numbers = types.SimpleNamespace(address=self.subnet.host(9)), itertools.count()
         self.addCleanup(Service(service.address, self.beside(1), lambda _: next(numbers) == 0).close)
         self.gateway(service)
         self.assertEqual([self._status("alice") for _ in range(2)], [200, 429])
-
-
-class HaProxyWithRelay(HaProxy):
-    """A site's own haproxy.cfg, written for version 0.2, with today's starling.lua."""
-
-    unchecked_mark = "the request is unchecked"
-    avoids_hung_node = False
-    waits_for_slow_node = False
-
-    def config(self, path, substitutes, way):
-        quiet = ".if version_atleast(3.2)\n tune.lua.bool-sample-conversion normal\n.endif\n lua-load-per-thread"
-        return copied(pathlib.Path(__file__).resolve().parent / "released/haproxy.cfg", path,
-                      {**substitutes, "abns@starling": way, "50ms": TIMEOUT, "lua-load-per-thread": quiet})
 
 
 if __name__ == "__main__":

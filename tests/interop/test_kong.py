@@ -349,7 +349,6 @@ class Plugin(Rules):
         self.start_node(tokens_rule)
         self.assertEqual([self.get(target).status for target in ("/", "/chat")], [200, 500])
         self.assertIn("the node refuses the limit tokens", self.kong.log())
-        self.assertNotIn("too old", self.kong.log())
 
     def test_the_node_is_asked_to_pause_only_if_the_timeout_has_room_for_that(self):
         node, self.node_address, checks = self.start_node(), self.subnet.host(9), []
@@ -405,12 +404,6 @@ class Plugin(Rules):
         self.assertEqual([self.get().status for _ in range(2)], [429, 429])
         is_frozen.set()
         self.assertEqual(self.get().status, 200)
-
-    def test_a_node_that_does_not_know_sent_limits_is_in_the_log(self):
-        self.addCleanup(Backend(self.node_address, HTTP_PORT).close)  # it also answers 200 without rate limit headers
-        self.start(starling(year=1))
-        self.assertEqual(self.passed(), 5)
-        self.assertEqual(self.kong.log().count("the node is too old"), 1)
 
     def test_a_configuration_that_would_not_limit_is_refused(self):
         for config, words in (({}, "expected one of second"), ({"year": 1, "limit_by": "header"}, "expected header_name"),

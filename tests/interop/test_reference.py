@@ -1,8 +1,7 @@
 #!/usr/bin/env python3
 """The real envoyproxy/ratelimit with Redis, and a node under its name, get the same drawn files, edits and requests.
 
-$STARLING_SEED is the first seed, $STARLING_ROUNDS the number of configurations. With $STARLING_RELEASED, the binary of 0.2.0, the
-same is asked of a cluster that has such a node, and of one that has its saved counts."""
+$STARLING_SEED is the first seed, $STARLING_ROUNDS the number of configurations."""
 
 import http.client
 import json
@@ -145,46 +144,6 @@ class Reference(ClusterCase):
                     files[domain] = drawer.edited(files[domain])
         print(f"{len(seeds)} configurations, {len(verdicts)} requests, {verdicts.count('OVER_LIMIT')} denied")
         self.assertGreater(min(verdicts.count("OK"), verdicts.count("OVER_LIMIT")), len(verdicts) / 10)
-
-    def test_counts_of_the_last_release_carry_over_and_a_mixed_cluster_has_one_limit(self):
-        if "STARLING_RELEASED" not in os.environ:
-            self.skipTest("set STARLING_RELEASED to the binary of 0.2.0")
-        (self.directory / "released").mkdir()
-        (self.directory / "released/ratelimit").symlink_to(os.environ["STARLING_RELEASED"])
-        entry = {"rate_limit": {"unit": lasting_units()[0], "requests_per_unit": 9}}
-        named = {"rate_limit": {**entry["rate_limit"], "name": "named"}}
-        top = [{"key": "bare", **entry}, {"key": "bare", "value": "x", **entry}, {"key": "fixed", "value": "x", **entry},
-               {"key": "wild", "value": "x*", **entry}, {"key": "shared", "value": "x*", "share_threshold": True, **entry},
-               {"key": "named", **named}, {"key": "dotted.key", **entry}, {"key": "net", "value": "10.0.0.0/8", **entry}]
-        self.publish({"shop": top}, has_folders=False)
-        self.reload([], [])
-        descriptors = [{"entries": [{"key": each["key"], "value": each.get("value", "y").strip("*")}]} for each in top]
-        sent = {"entries": [{"key": "sent", "value": "x"}], "limit": {"requests_per_unit": 9, "unit": lasting_units()[0].upper()}}
-        questions = [{"domain": "shop", "descriptors": [each]} for each in (*descriptors, sent)]
-
-        def ask_all(node, others=()):
-            asker = self.asker(node.address)
-            for question in questions:
-                self.assertEqual(essence(asker.ask(question), question), self.expected(question), question)
-            for other in others:
-                looks = [{**each, "descriptors": [{**each["descriptors"][0], "hits_addend": 0}]} for each in questions]
-                left = [[essence(each.ask(look), look) for look in looks] for each in [asker]]
-                peer = self.asker(other.address)
-                wait_equal("the counts at the peer", lambda peer=peer, looks=looks: [[essence(peer.ask(look), look) for look in looks]], left)
-
-        both = {"neighborhood_host": self.neighborhood(2), "state_dir": self.directory / "state"}
-        old = self.ratelimit(1, str(self.directory / "released/ratelimit"), **both).wait_ready()
-        ask_all(old)
-        new = self.ratelimit(2, neighborhood_host=self.neighborhood(2))
-        self.wait_together([old, new])
-        self.assertEqual(new.status()["rules_digest"], old.status()["rules_digest"])
-        for asked, other in ((new, old), (old, new), (new, old)):
-            ask_all(asked, [other])
-        new.terminate()
-        old.terminate()
-        heir = self.ratelimit(1, **both).wait_ready()
-        for _ in range(7):
-            ask_all(heir)
 
 
 def connect(host):

@@ -218,13 +218,6 @@ class Blocks(Nginx):
             self.assertIn("may stay blocked for up to 100 s", process.stderr.read())
         self.assertEqual(process.returncode, 1)
 
-    def test_a_node_without_the_needed_figures_is_named_as_too_old(self):
-        self.start(lines="""location /v1/ { default_type application/json; return 200 '{"counters": []}'; }""")
-        self.nodes.append(types.SimpleNamespace(address=f"{self.address}:{gateway_port}"))
-        done = self.run_verify()
-        self.assertEqual(done.returncode, 1)
-        self.assertIn("too old", done.stderr)
-
 
 class LostRequests(Nginx):
     """If the node misses a request about the block, the command says so, and does not blame the gateway."""

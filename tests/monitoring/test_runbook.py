@@ -62,17 +62,6 @@ class Words(unittest.TestCase):
             run(sys.executable, copy / "components/monitoring/generate.py")
             self.assertEqual((copy / "runbook.md").read_bytes(), manual.read_bytes())
 
-    def test_the_links_of_released_alerts_lead_to_their_text(self):
-        guide = (tree / "k8s/README.md").read_text(encoding="utf-8")
-        released = re.findall(r"(?m)^Starling\w+", (tree / "tests/monitoring/released_alerts.txt").read_text(encoding="utf-8"))
-        self.assertTrue(released)
-        for name in released:
-            with self.subTest(alert=name):
-                self.assertIn(f'<a id="{name.lower()}"></a>[{name}](runbook.md#{name.lower()})', guide)
-                self.assertIn(f"`{name}`", runbook(name))
-        # The description of StarlingKeysDiffer names this section.
-        self.assertIn("(changes.md#change-keys)", guide.partition("\n## Keys\n")[2].partition("\n## ")[0])
-
     def test_each_row_has_all_words_of_its_alert(self):
         for group in yaml_here.load(alerts_file.read_text(encoding="utf-8"))["groups"]:
             for rule in group["rules"]:

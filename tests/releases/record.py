@@ -1,15 +1,24 @@
 #!/usr/bin/env python3
-"""Usage: tests/releases/record.py BINARY
+"""Usage: tests/releases/record.py BINARY [PART...]
 
-Lets a released binary save every kind of row, override and lease that it has, into the folder of its version.
-`unit/host/node/released_state_test.cpp` restores these folders. Add the release to `list` too, and never record an
-old one again.
+Lets a released binary write what later versions must read, into the folder of its version. The default is all parts:
+
+    counts    every kind of row, override and lease, for `unit/host/node/released_state_test.cpp`
+    xds       rules from an xDS server and their counts, for `integration/test_released_files.py`; needs python3-grpcio
+    keys      a key file, for the same test
+    packets   the largest packet of each kind between two nodes, for `unit/cluster/wire/recorded_test.cpp`; needs root
+
+Add the release to `list` too, and copy `protocol/starling.fbs` into `packets`. Never record a part again.
 """
 
+import contextlib
+import json
 import pathlib
 import re
+import socket
 import subprocess
 import sys
+import tempfile
 import time
 
 here = pathlib.Path(__file__).resolve().parent
@@ -18,7 +27,7 @@ sys.path.insert(0, str(here.parents[1] / "scripts/lib"))
 from launch.waiting import wait_until
 from launch.web import request
 
-address = "127.0.99.1"
+address, peer_address = "127.0.99.1", "127.0.99.2"
 # By the minor version that has brought them. Each matches the key of its own name.
 rules = [
     (2, "plan", "limits: [{requests: 100, per: month}]"),
@@ -93,22 +102,87 @@ def play(binary, minor):
     return leases
 
 
-def main(binary):
-    version = re.search(r"\d+\.\d+\.\d+", subprocess.check_output([binary, "version"], text=True))[0]
-    minor, folder = int(version.split(".")[1]), here / version
-    folder.mkdir()
-    lines = [f'  - {{name: {name}, match: {{{name}: "*"}}, {rest}}}\n' for since, name, rest in rules if minor >= since]
-    (folder / "rules.yaml").write_text("rules:\n" + "".join(lines))
-    flags = ["--config", folder / "rules.yaml", "--state-dir", folder, *["--state-names", "on"] * (minor >= 3)]
-    with subprocess.Popen([binary, "node", "--bind", address, "--node-name", "node", *flags]) as node:
+@contextlib.contextmanager
+def running(binary, *flags, at=address):
+    with subprocess.Popen([binary, "node", "--bind", at, *flags]) as node:
         try:
-            wait_until("the node", lambda: request(address, 9090, "/readyz").status == 200)
-            facts = play(binary, minor)
+            wait_until("the node", lambda: request(at, 9090, "/readyz").status == 200)
+            yield
         finally:
             node.terminate()
+
+
+def write_rules(file, minor):
+    lines = [f'  - {{name: {name}, match: {{{name}: "*"}}, {rest}}}\n' for since, name, rest in rules if minor >= since]
+    file.write_text("rules:\n" + "".join(lines))
+    return file
+
+
+def record_counts(binary, minor, folder):
+    flags = ["--config", write_rules(folder / "rules.yaml", minor), "--state-dir", folder]
+    with running(binary, "--node-name", "node", *flags, *["--state-names", "on"] * (minor >= 3)):
+        facts = play(binary, minor)
     facts["stopped_ms"] = int(time.time() * 1000)
     (folder / "facts").write_text("".join(f"{name} {value}\n" for name, value in facts.items()))
 
 
+def record_xds(binary, _minor, folder):
+    sys.path[:0] = [str(here.parent / "interop"), str(here.parent / "integration")]
+    from xds_server import XdsServer, descriptor
+
+    server = XdsServer(f"{peer_address}:18001")
+    server.publish("7", shop=[descriptor("user", limit=9), descriptor("tenant", "acme", limit=9)])
+    flags = ["--xds-server", f"http://{peer_address}:18001", "--xds-timeout", "0s", "--state-dir", folder]
+    with running(binary, "--node-name", "node", *flags):
+        for caller in ("user=a", "tenant=acme"):
+            check(f"domain=shop&{caller}&hits=4")
+        wait_until("the file", lambda: list(folder.glob("*.xds")))
+    server.stop()
+    (folder / "facts.json").write_text(json.dumps({"stopped_s": int(time.time())}) + "\n")
+
+
+def record_keys(binary, _minor, folder):
+    first, second = (subprocess.check_output([binary, "keygen"], text=True) for _ in range(2))
+    (folder / "keys").write_text(f"# These keys are public. Only tests may use them.\n{first}{second}plain\n")
+    (folder / "keys").chmod(0o600)
+    with tempfile.TemporaryDirectory() as state, running(binary, "--key-file", folder / "keys", "--state-dir", state):
+        ids = request(address, 9090, "/v1/status").json()["keys"]["ids"]
+    (folder / "facts.json").write_text(json.dumps({"ids": ids}) + "\n")
+
+
+def record_packets(binary, minor, folder):
+    udp_starts_at, kind_at = 28, 5  # behind the headers of IPv4 and UDP; in Starling's header
+    largest = {}
+    with socket.socket(socket.AF_INET, socket.SOCK_RAW, socket.IPPROTO_UDP) as tap, tempfile.TemporaryDirectory() as scratch:
+        tap.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 1 << 22)
+        config = write_rules(pathlib.Path(scratch) / "rules.yaml", minor)
+        flags = ["--config", config, "--neighborhood-host", f"{address},{peer_address}", "--join-timeout", "1s"]
+        with running(binary, "--node-name", "node", *flags, "--state-dir", f"{scratch}/node"):
+            play(binary, minor)
+            with running(binary, "--node-name", "peer", *flags, "--state-dir", f"{scratch}/peer", at=peer_address):
+                check("rolling=b&hits=90")
+                for command in ("top", "nodes"):
+                    subprocess.run([binary, command, "--server", peer_address], check=True)
+
+        tap.setblocking(False)
+        with contextlib.suppress(BlockingIOError):
+            while packet := tap.recv(65536)[udp_starts_at:]:
+                if packet.startswith(b"STLG"):
+                    largest[packet[kind_at]] = max(largest.get(packet[kind_at], b""), packet, key=len)
+    for kind, packet in largest.items():
+        (folder / f"{kind}.hex").write_text(packet.hex("\n", -32) + "\n")
+
+
+parts = {"counts": record_counts, "xds": record_xds, "keys": record_keys, "packets": record_packets}
+
+
+def main(binary, *chosen):
+    version = re.search(r"\d+\.\d+\.\d+", subprocess.check_output([binary, "version"], text=True))[0]
+    for part in chosen or parts:
+        folder = here / version if part == "counts" else here / version / part
+        folder.mkdir()
+        parts[part](binary, int(version.split(".")[1]), folder)
+
+
 if __name__ == "__main__":
-    main(sys.argv[1])
+    main(*sys.argv[1:])

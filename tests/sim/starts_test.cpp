@@ -327,7 +327,7 @@ TEST_SUITE("sim.starts") {
     }
   }
 
-  TEST_CASE("a running peer is not told of budgets, because 0.8.0 would take them for records") {
+  TEST_CASE("a running peer is not told of budgets") {
     Rack rack("1d");
     Machine& holder = rack.machines[0];
     rack.start_cluster(2);

@@ -2,7 +2,7 @@
 """Usage: generate.py [--check]
 
 Writes prometheusrule.yaml from alerts.yaml, and dashboard.json from panels.py, in the folder of this script. Both results are kept
-as files because kubectl reads only files. Also writes the alerts into k8s/runbook.md and k8s/README.md, which needs PyYAML
+as files because kubectl reads only files. Also writes the alerts into k8s/runbook.md, which needs PyYAML
 (python3-yaml). --check writes nothing and reports which files are out of date.
 
 Exit codes: 0 done, 1 out of date, 2 wrong usage.
@@ -18,6 +18,7 @@ import panels
 import runbook
 
 folder = pathlib.Path(__file__).resolve().parent
+runbook_file = folder.parents[1] / "runbook.md"
 grid_width = 24
 schema_version = 39  # of Grafana 11; older versions read it too
 
@@ -173,7 +174,7 @@ def main(arguments):
     results = {
         folder / "prometheusrule.yaml": prometheus_rule(),
         folder / "dashboard.json": as_lines(dashboard()),
-        **runbook.pages(folder.parents[1], (folder / "alerts.yaml").read_text(encoding="utf-8")),
+        runbook_file: runbook.page(runbook_file, (folder / "alerts.yaml").read_text(encoding="utf-8")),
     }
     for path, text in results.items():
         if not arguments:

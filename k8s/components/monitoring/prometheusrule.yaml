@@ -31,7 +31,7 @@ spec:
               configuration. Next: Run `kubectl -n {{ or $labels.namespace "NAMESPACE" }} get pods -l
               app.kubernetes.io/name=starling`, then `kubectl -n {{ or $labels.namespace "NAMESPACE" }} logs POD -c starling` for one
               of them. If it began with a new version, run `kubectl -n {{ or $labels.namespace "NAMESPACE" }} rollout undo WORKLOAD`,
-              or with Helm `helm rollback RELEASE`. Read the runbook before you return to 0.11.0 or older.
+              or with Helm `helm rollback RELEASE`.
             runbook: k8s/runbook.md#starlingnonodeready
         - alert: StarlingNoLongerAsked
           # At night, traffic fades, or it ends as it did the day before. A fault cuts it off. Once the busy minutes are out of sight,
@@ -97,8 +97,7 @@ spec:
               An upgrade has been incomplete for an hour. Next: `{{ with $labels.namespace }}kubectl -n {{ . }} exec POD -c starling
               -- {{ end }}starling nodes` shows the version of each node. Run `kubectl -n {{ or $labels.namespace "NAMESPACE" }}
               rollout status WORKLOAD --watch=false`. Finish the rollout, or revert it with `kubectl -n
-              {{ or $labels.namespace "NAMESPACE" }} rollout undo WORKLOAD`, or with Helm `helm rollback RELEASE`. Read the runbook before you
-              return to 0.11.0 or older.
+              {{ or $labels.namespace "NAMESPACE" }} rollout undo WORKLOAD`, or with Helm `helm rollback RELEASE`.
             runbook: k8s/runbook.md#starlingversionsmixed
 
     # Together with StarlingNodeNotReady, these cover every check on which `starling doctor` fails.
@@ -353,10 +352,7 @@ spec:
               limit them by their address too.
             runbook: k8s/runbook.md#starlinglimitsuncounted
         - alert: StarlingCountersAlmostFull
-          # Nodes of 0.3.0 and before have only the second metric.
-          expr: >-
-            (starling_counters_fill_ratio{job=~"starling.*"}
-            or starling_counters{job=~"starling.*"} / starling_counters_max{job=~"starling.*"}) > 0.85
+          expr: starling_counters_fill_ratio{job=~"starling.*"} > 0.85
           for: 10m
           labels: {severity: warning}
           annotations:
@@ -432,8 +428,8 @@ spec:
               More than 1% fail. Gateways pass or refuse these requests, depending on their configuration. Next: `kubectl -n
               {{ or $labels.namespace "NAMESPACE" }} logs -l app.kubernetes.io/name=starling -c starling --since=10m --tail=-1
               --prefix` shows the reason. If the errors began with a new version, run `kubectl -n
-              {{ or $labels.namespace "NAMESPACE" }} rollout undo WORKLOAD`, or with Helm `helm rollback RELEASE`. Read the runbook before you
-              return to 0.11.0 or older. Report the error as a bug.
+              {{ or $labels.namespace "NAMESPACE" }} rollout undo WORKLOAD`, or with Helm `helm rollback RELEASE`.
+              Report the error as a bug.
             runbook: k8s/runbook.md#starlingdecisionsfailing
         - alert: StarlingDecisionFailed
           expr: increase(starling_verdicts_total{job=~"starling.*", result="failed"}[15m]) > 0

@@ -1,7 +1,4 @@
-"""Makes the table of alerts in k8s/runbook.md from the annotations of alerts.yaml, word for word.
-
-Released alerts link to k8s/README.md, so that page gets an anchor for each alert, with a link to its row.
-"""
+"""Makes the table of alerts in k8s/runbook.md from the annotations of alerts.yaml, word for word."""
 
 import pathlib
 import re
@@ -53,11 +50,6 @@ def row(rule: dict[str, Any]) -> str:
             f'| {cell(notes["summary"])}. {cell(meaning)} | {cell(action)} |\n')
 
 
-def link(rule: dict[str, Any]) -> str:
-    name = rule["alert"]
-    return f'<a id="{name.lower()}"></a>[{name}](runbook.md#{name.lower()})'
-
-
 def updated(page: pathlib.Path, text: str) -> str:
     """The text of the page, with `text` between its two marks."""
     before, _, rest = page.read_text(encoding="utf-8").partition(BEGIN)
@@ -67,8 +59,7 @@ def updated(page: pathlib.Path, text: str) -> str:
     return f"{before}{BEGIN}\n{text}\n{END}{after}"
 
 
-def pages(k8s: pathlib.Path, alerts: str) -> dict[pathlib.Path, str]:
-    """The new texts of the runbook and the guide in the folder `k8s`."""
+def page(file: pathlib.Path, alerts: str) -> str:
+    """The new text of the runbook."""
     rules = [rule for group in yaml.safe_load(alerts)["groups"] for rule in group["rules"]]
-    parts = {k8s / "runbook.md": HEAD + "".join(map(row, rules)), k8s / "README.md": ",\n".join(sorted(map(link, rules))) + "\n"}
-    return {page: updated(page, text) for page, text in parts.items()}
+    return updated(file, HEAD + "".join(map(row, rules)))

@@ -20,7 +20,7 @@ using Json = nlohmann::ordered_json;
 std::string text_of(const Json& document);
 void set_document(http::Response& response, const Json& document);
 
-/// The digest of a node's rules; 0 (null) for older nodes, which do not send one.
+/// The digest of a node's rules; 0 (null) for an address that has not answered.
 Json digest_or_null(std::uint64_t digest);
 
 /// Origins are 16 hexadecimal digits. Times are in milliseconds unless the name has another unit.

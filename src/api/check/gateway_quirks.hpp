@@ -19,7 +19,7 @@ inline bool is_from_module(const http::RequestView& request) {
 }
 
 /// The nginx module chooses by it among the answers for several `starling_limit` lines. The name lacks the
-/// usual prefix, because older modules pass all headers with that prefix to the client.
+/// usual prefix, because a module may pass all headers with that prefix to the client.
 void add_limit_rank(const Decision& decision, http::Response& response);
 
 /// For a denial with status 403. nginx's auth_request takes one without Retry-After for the refusal of an

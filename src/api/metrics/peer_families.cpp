@@ -76,9 +76,7 @@ void add_peers(const Snapshot& snapshot, FamilyList& out) {
               return peer.state == state && !peer.replaced;
             })));
 
-  out.gauge("starling_peers_with_other_rules",
-            "Live peers whose rules differ from those of this node. Peers of older versions do not report "
-            "their rules and are not counted.",
+  out.gauge("starling_peers_with_other_rules", "Live peers whose rules differ from those of this node.",
             static_cast<double>(std::count_if(peers.begin(), peers.end(), [&](const PeerView& peer) {
               return has_other_rules(peer, snapshot.node.engine.rules_digest);
             })));

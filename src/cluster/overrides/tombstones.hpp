@@ -32,7 +32,6 @@ class Tombstones {
   bool empty() const { return all_.empty(); }
 
   // These need at least one tombstone.
-  const Age& oldest() const { return *all_.begin(); }
   const Age& newest() const { return *all_.rbegin(); }
   /// The one that makes room for an override in force.
   Place first_to_go() const { return ranks_.begin()->oldest.second; }

@@ -72,7 +72,7 @@ EnvoyFileChoice::Rank EnvoyFileChoice::rank_of(const std::string& file) const {
 std::vector<SkippedFile> EnvoyFileChoice::choose(std::vector<ImportText>& texts) const {
   std::vector<SkippedFile> skipped;
   if (std::ranges::all_of(texts, is_plain_, &ImportText::file)) return skipped;
-  // 0.2.0 reads only plain files, so beside those the others must not stop a node.
+  // A stored directory with plain files must load, whatever lies beside them.
   const bool has_plain = std::ranges::any_of(texts, is_plain_, &ImportText::file);
   // `texts` keeps its order, which decides the names of rules. So those are the same on a node that starts
   // now.

@@ -1,8 +1,7 @@
 /// Chooses the files of a directory that are configurations of envoyproxy/ratelimit.
 ///
-/// That service reads every file, and loads nothing if one is no configuration or repeats a domain. Version
-/// 0.2.0 reads only the YAML files at the top, so directories with notes and backups are in use, and must go
-/// on working.
+/// That service reads every file, and loads nothing if one is no configuration or repeats a domain. But users
+/// keep notes and backups beside the *plain* files, the YAML files at the top. Such directories must load.
 #pragma once
 
 #include <cstdint>
@@ -24,7 +23,7 @@ struct SkippedFile {
 
 class EnvoyFileChoice {
  public:
-  /// `is_plain`: true for the files that 0.2.0 reads.
+  /// `is_plain`: true for the YAML files at the top of the directory.
   EnvoyFileChoice(std::function<bool(const std::string&)> is_plain, bool merges_domains)
       : is_plain_(std::move(is_plain)), merges_domains_(merges_domains) {}
 

@@ -48,8 +48,7 @@ tests:
     input_series:
       - {series: 'up{job="starling", namespace="gw", pod="a", instance="a:9090"}', values: '1+0x120'}
       - {series: 'starling_ready{job="starling", namespace="gw", pod="a", instance="a:9090"}', values: '1+0x120'}
-      - {series: 'starling_counters{job="starling", namespace="gw", pod="a", instance="a:9090"}', values: '900000+0x20'}
-      - {series: 'starling_counters_max{job="starling", namespace="gw", pod="a", instance="a:9090"}', values: '1000000+0x20'}
+      - {series: 'starling_counters_fill_ratio{job="starling", namespace="gw", pod="a", instance="a:9090"}', values: '0.9+0x20'}
     promql_expr_test:
       - {expr: *firing, eval_time: 9m, exp_samples: []}
       - {expr: *firing, eval_time: 11m, exp_samples: [{labels: '{alertname="StarlingCountersAlmostFull"}', value: 1}]}
@@ -84,10 +83,8 @@ tests:
       - {series: 'up{job="starling", namespace="gw", pod="b", instance="b:9090"}', values: '1+0x120'}
       - {series: 'starling_ready{job="starling", namespace="gw", pod="a", instance="a:9090"}', values: '1+0x120'}
       - {series: 'starling_ready{job="starling", namespace="gw", pod="b", instance="b:9090"}', values: '1+0x120'}
-      - {series: 'starling_counters{job="starling", namespace="gw", pod="a", instance="a:9090"}', values: '800000+0x20'}
-      - {series: 'starling_counters_max{job="starling", namespace="gw", pod="a", instance="a:9090"}', values: '1000000+0x20'}
-      - {series: 'starling_counters{job="starling", namespace="gw", pod="b", instance="b:9090"}', values: '100000+0x3 990000+0x5 100000+0x12'}
-      - {series: 'starling_counters_max{job="starling", namespace="gw", pod="b", instance="b:9090"}', values: '1000000+0x20'}
+      - {series: 'starling_counters_fill_ratio{job="starling", namespace="gw", pod="a", instance="a:9090"}', values: '0.8+0x20'}
+      - {series: 'starling_counters_fill_ratio{job="starling", namespace="gw", pod="b", instance="b:9090"}', values: '0.1+0x3 0.99+0x5 0.1+0x12'}
     promql_expr_test:
       - {expr: *firing, eval_time: 9m, exp_samples: []}
       - {expr: *firing, eval_time: 18m, exp_samples: []}

@@ -8,7 +8,7 @@ function whole(number) {
 
 const isMoney = (unit) => !/^(requests|\w*tokens|bytes)$/.test(unit);
 
-/** Money comes in millionths of its unit; rows from earlier versions have no unit. */
+/** Money comes in millionths of its unit. A row has no unit if the node lacks its rule. */
 function amount(number, unit = "requests") {
   return isMoney(unit) ? (number / 1e6).toLocaleString("en", { maximumFractionDigits: 6 }) : whole(number);
 }

@@ -3,8 +3,6 @@
 /// Rules that differ in name, domain or window have separate counters, so a caller may get the whole limit
 /// once from each part of the cluster. This is normal while new rules are rolled out: a ConfigMap takes a
 /// minute or two to reach all nodes. So the advice appears only after `quiet_for`.
-///
-/// Nodes of older versions do not report their rules. Their rules are unknown and never count as different.
 #pragma once
 
 #include <chrono>
@@ -23,7 +21,7 @@ inline bool is_live(const PeerView& peer) {
 
 /// `own`: the digest of this node's rules.
 inline bool has_other_rules(const PeerView& peer, std::uint64_t own) {
-  return is_live(peer) && peer.rules_digest != 0 && own != 0 && peer.rules_digest != own;
+  return is_live(peer) && peer.rules_digest != own;
 }
 
 class DifferingRules {

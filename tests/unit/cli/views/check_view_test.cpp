@@ -16,7 +16,8 @@ const Json check_document = Json::parse(R"({"allowed": false, "node": "n1", "lim
   {"rule": "login", "source": "rule", "hits": 1, "limit": 60, "window_s": 60, "window_id": 1, "used": 9,
    "remaining": 51, "reset_ms": 12000, "allowed": true, "denial": "none", "enforced": true, "counted": true},
   {"rule": "login", "source": "live", "hits": 1, "limit": 5, "window_s": 1, "window_id": 17, "used": 5,
-   "remaining": 0, "reset_ms": 400, "allowed": false, "denial": "limit", "enforced": true, "counted": true}]})");
+   "remaining": 0, "reset_ms": 400, "allowed": false, "denial": "limit", "enforced": true, "counted": true,
+   "decides": true}]})");
 
 const Json counters_document = Json::parse(R"({"origin": "00000000000000aa", "counters": [
   {"rule": "login", "limit": 5, "window_s": 1, "window_id": 17, "total": 5, "components": [
@@ -47,6 +48,7 @@ TEST_SUITE("cli.check_view") {
     Json document = check_document;
     document["allowed"] = true;
     document["limits"][1]["allowed"] = true;
+    document["limits"][1].erase("decides");
     document["limits"][0]["unlimited"] = true;
     document["limits"][0]["remaining"] = 0;
     document["limits"][1]["remaining"] = 3;
@@ -54,12 +56,6 @@ TEST_SUITE("cli.check_view") {
     CHECK(lines[2] == "   login  unlimited  -     -          -      allows");
     CHECK(lines[3].starts_with(">  login  5 per 1s"));
     CHECK(lines[4] == "> marks the limit with the least remaining");
-  }
-
-  TEST_CASE("a limit in learning mode is not marked as the reason of a denial") {
-    Json document = check_document;
-    document["limits"][1]["enforced"] = false;
-    CHECK_FALSE(contains(render_check(document, false), ">"));
   }
 
   TEST_CASE("the verdict says why a limit denies, or why a denial is not enforced") {

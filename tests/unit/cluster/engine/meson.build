@@ -11,9 +11,9 @@ unit_sources = files(
   'full_table_test.cpp',
   'gossip_packets_test.cpp',
   'keys_test.cpp',
-  'older_peers_test.cpp',
   'overrides_test.cpp',
   'pods_test.cpp',
+  'reference_rules_test.cpp',
   'refunds_test.cpp',
   'repair_test.cpp',
   'restart_test.cpp',
@@ -26,5 +26,6 @@ unit_sources = files(
   'sent_limits_test.cpp',
   'sync_mode_test.cpp',
   'unlisted_test.cpp',
+  'versions_test.cpp',
   'vitals_exchange_test.cpp',
 ) + [other_schemas]

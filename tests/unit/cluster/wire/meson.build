@@ -12,9 +12,9 @@ foreach other : [
     command: [flatc, '--cpp', '--scoped-enums', '--gen-object-api', '-o', '@OUTDIR@', '@INPUT@'])
 endforeach
 
-foreach earlier : ['first', '0.1.0']
+foreach earlier, folder : {'first': 'recorded/first', '0.1.0': 'recorded/0.1.0', '0.12.0': '../../../releases/0.12.0/packets'}
   test('schema_evolves_from_' + earlier, flatc, suite: 'unit',
-    args: ['--conform', files('recorded' / earlier / 'starling.fbs'), files('../../../../protocol/starling.fbs')])
+    args: ['--conform', files(folder / 'starling.fbs'), files('../../../../protocol/starling.fbs')])
 endforeach
 
 unit_sources = files(
@@ -29,10 +29,9 @@ unit_sources = files(
   'sealed_test.cpp',
   'sealer_test.cpp',
 ) + [starling_fbs, other_schemas]
-unit_args = ['-DSTARLING_RECORDED_DIR="@0@"'.format(meson.current_source_dir() / 'recorded')]
+unit_args = ['-DSTARLING_RECORDED_DIR="@0@"'.format(meson.current_source_dir() / 'recorded'),
+             '-DSTARLING_RELEASES="@0@"'.format(meson.current_source_dir() / '../../../releases')]
 
 test('seal_vectors', find_program('seal_vectors.py'), suite: 'unit',
   args: ['--check', meson.current_source_dir() / 'recorded/first', meson.current_source_dir() / 'recorded/0.1.0',
          meson.current_source_dir() / 'recorded/0.1.0/sealed'])
-
-executable('record_packets', 'record_packets.cpp', dependencies: [wire_dep], build_by_default: false)

@@ -1,11 +1,8 @@
 /// Packets as nodes of other versions would write them, from packets of ours.
 ///
-/// FlatBuffers' object API unpacks what a schema knows of a buffer and packs it again: through the schema of
-/// a release, so that everything younger is gone; through a schema of the future, so that fields nobody knows
-/// yet are there.
+/// FlatBuffers' object API unpacks what a schema knows of a buffer and packs it again: here through a
+/// schema of the future, so that fields nobody knows yet are there.
 #pragma once
-
-#include <optional>
 
 #include "packets.hpp"
 #include "starling_first_generated.h"
@@ -27,21 +24,6 @@ Packet repacked(std::span<const std::byte> bytes, const Change& change) {
   const auto* out = reinterpret_cast<const std::byte*>(builder.GetBufferPointer());
   result.insert(result.end(), out, out + builder.GetSize());
   return result;
-}
-
-/// As a node with the first schema would have sent it; nothing if it knows no such kind of message.
-inline std::optional<Packet> as_first_schema(std::span<const std::byte> bytes) {
-  const auto nothing = [](auto&) {};
-  switch (static_cast<int>(bytes[5])) {
-    case 1:
-      return repacked<first_schema::Delta>(bytes, nothing);
-    case 2:
-      return repacked<first_schema::Pull>(bytes, nothing);
-    case 3:
-      return repacked<first_schema::Heartbeat>(bytes, nothing);
-    default:
-      return std::nullopt;
-  }
 }
 
 /// As a node of a later version might send it: unknown fields in every table, something in the reserved

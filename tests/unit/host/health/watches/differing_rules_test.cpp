@@ -21,11 +21,10 @@ PeerView peer(std::uint64_t rules, std::string_view state = "alive") {
 }
 
 TEST_SUITE("health.differing_rules") {
-  TEST_CASE("older nodes, dead ones and addresses without an answer have no other rules") {
+  TEST_CASE("dead nodes and addresses without an answer have no other rules") {
     CHECK(has_other_rules(peer(2), 1));
     CHECK(has_other_rules(peer(2, "suspect"), 1));
     CHECK_FALSE(has_other_rules(peer(1), 1));
-    CHECK_FALSE(has_other_rules(peer(0), 1));
     CHECK_FALSE(has_other_rules(peer(2, "dead"), 1));
     CHECK_FALSE(has_other_rules(peer(2, "left"), 1));
     CHECK_FALSE(has_other_rules(peer(0, "candidate"), 1));
@@ -33,7 +32,7 @@ TEST_SUITE("health.differing_rules") {
 
   TEST_CASE("it lasts from the first look at which any peer differs to the first at which none does") {
     DifferingRules rules;
-    const std::vector<PeerView> same{peer(1), peer(0)};
+    const std::vector<PeerView> same{peer(1), peer(0, "candidate")};
     const std::vector<PeerView> different{peer(1), peer(2)};
     rules.look(same, 1, begun);
     CHECK_FALSE(rules.lasted(begun));
