@@ -1,4 +1,4 @@
-#include "sim/chaos.hpp"
+#include "chaos/chaos.hpp"
 
 #include <doctest/doctest.h>
 

@@ -3,7 +3,7 @@
 
 #include <deque>
 
-#include "sim/key_changes.hpp"
+#include "chaos/key_changes.hpp"
 #include "sim/simulation.hpp"
 
 namespace starling::sim {

@@ -1,5 +1,5 @@
-// What stays behind when a long window ends, or when a node leaves? `starling simulate --chaos` has no window
-// above a day, and no node that waits for records.
+// What stays behind when a long window ends, or when a node leaves? `starling-chaos` has no window above a
+// day, and no node that waits for records.
 #include <doctest/doctest.h>
 
 #include "rack.hpp"

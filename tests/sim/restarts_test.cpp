@@ -1,5 +1,5 @@
 /// Budgets per month while nodes restart.
-#include "sim/restarts.hpp"
+#include "chaos/restarts.hpp"
 
 #include "support.hpp"
 

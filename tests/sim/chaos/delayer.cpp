@@ -1,4 +1,4 @@
-#include "sim/delayer.hpp"
+#include "chaos/delayer.hpp"
 
 #include <fmt/format.h>
 

@@ -1,4 +1,4 @@
-#include "sim/key_changes.hpp"
+#include "chaos/key_changes.hpp"
 
 #include <fmt/format.h>
 

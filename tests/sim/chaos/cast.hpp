@@ -7,12 +7,12 @@
 #include <string>
 #include <vector>
 
-#include "sim/calling_clients.hpp"
-#include "sim/chaos.hpp"
-#include "sim/faults.hpp"
-#include "sim/flood.hpp"
+#include "chaos/calling_clients.hpp"
+#include "chaos/chaos.hpp"
+#include "chaos/faults.hpp"
+#include "chaos/flood.hpp"
 #include "sim/simulation.hpp"
-#include "sim/visitors.hpp"
+#include "chaos/visitors.hpp"
 
 namespace starling::sim {
 

@@ -1,4 +1,4 @@
-#include "sim/metered_callers.hpp"
+#include "chaos/metered_callers.hpp"
 
 #include <algorithm>
 #include <cmath>

@@ -10,7 +10,7 @@
 #include <memory>
 #include <string>
 
-#include "sim/faults.hpp"
+#include "chaos/faults.hpp"
 #include "wire/key_ring.hpp"
 
 namespace starling::sim {

@@ -1,4 +1,4 @@
-#include "sim/visitor_probes.hpp"
+#include "chaos/visitor_probes.hpp"
 
 #include <fmt/format.h>
 
@@ -6,7 +6,7 @@
 #include <cmath>
 
 #include "sim/true_bucket.hpp"
-#include "sim/visitor_rules.hpp"
+#include "chaos/visitor_rules.hpp"
 
 namespace starling::sim {
 namespace {

@@ -9,7 +9,7 @@
 #include <memory>
 #include <string>
 
-#include "sim/faults.hpp"
+#include "chaos/faults.hpp"
 
 namespace starling::sim {
 

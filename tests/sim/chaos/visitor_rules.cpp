@@ -1,4 +1,4 @@
-#include "sim/visitor_rules.hpp"
+#include "chaos/visitor_rules.hpp"
 
 #include <fmt/format.h>
 

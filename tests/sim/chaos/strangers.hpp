@@ -15,7 +15,7 @@
 #include <memory>
 #include <string>
 
-#include "sim/faults.hpp"
+#include "chaos/faults.hpp"
 #include "wire/codec.hpp"
 #include "wire/sealer.hpp"
 

@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "sim/faults.hpp"
+#include "chaos/faults.hpp"
 
 namespace starling::sim {
 

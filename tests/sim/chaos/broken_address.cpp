@@ -1,4 +1,4 @@
-#include "sim/broken_address.hpp"
+#include "chaos/broken_address.hpp"
 
 #include <fmt/format.h>
 

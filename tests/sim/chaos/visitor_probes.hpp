@@ -7,7 +7,7 @@
 #include <optional>
 #include <vector>
 
-#include "sim/visitors.hpp"
+#include "chaos/visitors.hpp"
 
 namespace starling::sim {
 

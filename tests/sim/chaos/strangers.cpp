@@ -1,4 +1,4 @@
-#include "sim/strangers.hpp"
+#include "chaos/strangers.hpp"
 
 #include <array>
 

@@ -1,4 +1,4 @@
-#include "sim/unlisted_nodes.hpp"
+#include "chaos/unlisted_nodes.hpp"
 
 #include <fmt/format.h>
 

@@ -1,12 +1,12 @@
-#include "sim/faults.hpp"
+#include "chaos/faults.hpp"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
 #include <algorithm>
 
-#include "sim/key_changes.hpp"
-#include "sim/strangers.hpp"
+#include "chaos/key_changes.hpp"
+#include "chaos/strangers.hpp"
 
 namespace starling::sim {
 namespace {

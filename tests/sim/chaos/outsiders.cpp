@@ -1,4 +1,4 @@
-#include "sim/outsiders.hpp"
+#include "chaos/outsiders.hpp"
 
 #include <algorithm>
 
