@@ -240,7 +240,7 @@ TEST_SUITE("sim.bucket") {
 
   TEST_CASE(
       "hits that wait under watchers deny nothing early, and add at most an eighth of the burst and one") {
-    const auto [first, last] = seeds_from("HOLD_SEEDS", "1:24");
+    const auto [first, last] = chosen_seeds(24);
     for (std::uint64_t seed = first; seed <= last; ++seed) {
       Random random(seed);
       const Limit limit{.requests = 2 + random.below(60), .window_s = 1, .burst = 5 + random.below(100)};
@@ -341,7 +341,7 @@ TEST_SUITE("sim.bucket") {
   }
 
   TEST_CASE("drawn runs end at one level, and strict ones never exceed the bucket") {
-    const auto [first, last] = seeds_from("BUCKET_SEEDS", "1:400");
+    const auto [first, last] = chosen_seeds(400);
     for (std::uint64_t seed = first; seed <= last; ++seed) run_drawn_bucket(seed);
   }
 }

@@ -2,26 +2,14 @@
 
 #include <doctest/doctest.h>
 
-#include <cinttypes>
-#include <cstdio>
-#include <cstdlib>
-#include <utility>
+#include "seeds.hpp"
 
 namespace starling::sim {
 namespace {
 
-/// STARLING_SEEDS=first:last runs another band.
-std::pair<std::uint64_t, std::uint64_t> seeds() {
-  std::uint64_t first = 1;
-  std::uint64_t last = 240;
-  if (const char* band = std::getenv("STARLING_SEEDS"))
-    REQUIRE(std::sscanf(band, "%" SCNu64 ":%" SCNu64, &first, &last) == 2);
-  return {first, last};
-}
-
 /// Runs the seeds of a scene. What was checked must not have been nothing.
 void run(Scene scene) {
-  const auto [first, last] = seeds();
+  const auto [first, last] = chosen_seeds(240);
   std::uint64_t runs = 0;
   std::uint64_t agreed_on_something = 0;
   for (std::uint64_t seed = first; seed <= last; ++seed) {

@@ -203,7 +203,7 @@ void run_clients(std::uint64_t seed, Mishap mishap) {
 TEST_SUITE("sim.clients") {
   TEST_CASE(
       "a client at 80 % is never banned or sent away for long, and a flood or a guesser is always banned") {
-    const auto [first, last] = seeds_from("CLIENT_SEEDS", "1:200");
+    const auto [first, last] = chosen_seeds(200);
     for (std::uint64_t seed = first; seed <= last; ++seed)
       run_clients(seed, static_cast<Mishap>(seed % mishap_names.size()));
   }

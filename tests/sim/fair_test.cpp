@@ -165,7 +165,7 @@ void check_fair(const std::string& scene, const Fairness& found) {
 }
 
 void on_fair_seeds(const SharedScene& scene, const std::function<void(SharingTenants&)>& test) {
-  const auto [first, last] = seeds_from("FAIR_SEEDS", "1:1");
+  const auto [first, last] = chosen_seeds(1);
   for (std::uint64_t seed = first; seed <= last; ++seed) {
     for (const std::size_t nodes : {3, 30}) {
       INFO(fmt::format("seed {}, {} nodes", seed, nodes));

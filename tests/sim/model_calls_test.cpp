@@ -210,7 +210,7 @@ TEST_SUITE("sim.fair") {
         {"late batch", {{"batch", 1, 0, 20'000, 45'000, 50, 0, ModelTeams::settling_s, true}, quiet}},
         {"quiet bursts", {{"heavy", 2, 2, 15'000, 40'000}, {"quiet", 1, 0.01, 300, 800, 20}}},
         {"lone", {{.name = "lone", .load = 1.5, .call_s = 60}}}};
-    const auto [first, last] = seeds_from("FAIR_SEEDS", "1:1");
+    const auto [first, last] = chosen_seeds(1);
     for (std::uint64_t seed = first; seed <= last; ++seed)
       for (const auto& load : loads)
         for (const double bias : {0.0, 0.5, 2.0})
@@ -235,7 +235,7 @@ TEST_SUITE("sim.fair") {
                          .tokens_max = 20'000,
                          .together = 4,
                          .max_tokens = 1'000'000};
-    const auto [first, last] = seeds_from("FAIR_SEEDS", "1:1");
+    const auto [first, last] = chosen_seeds(1);
     for (std::uint64_t seed = first; seed <= last; ++seed)
       for (const auto& load : {std::vector{huge, quiet}, std::vector{huge, careless}}) {
         INFO(fmt::format("seed {}", seed));
@@ -260,7 +260,7 @@ TEST_SUITE("sim.fair") {
         {"three new teams", {heavy, new_teams(3), quiet}},
         {"long responses", {output(heavy), output(quiet)}},
         {"late batch", {output(batch), output(quiet)}}};
-    const auto [first, last] = seeds_from("FAIR_SEEDS", "1:1");
+    const auto [first, last] = chosen_seeds(1);
     for (std::uint64_t seed = first; seed <= last; ++seed)
       for (const auto& load : loads)
         for (const std::size_t nodes : {3, 30}) {
@@ -283,7 +283,7 @@ TEST_SUITE("sim.fair") {
         {"beside floods of small calls", {steady, {"heavy", 5, 0.5, 2000, 6000}, quiet}},
         {"five teams", {growing({"growing", 5, 1, 2000, 20'000}), quiet}},
         {"workers", {growing({"growing", 1, 0, 28'000, 32'000, 40, 0, 200, true}), quiet}}};
-    const auto [first, last] = seeds_from("FAIR_SEEDS", "1:1");
+    const auto [first, last] = chosen_seeds(1);
     for (std::uint64_t seed = first; seed <= last; ++seed)
       for (const auto& load : loads)
         for (const std::size_t nodes : {3, 30}) {

@@ -113,7 +113,7 @@ class QueueRun {
 };
 
 void check_queue(const QueueRun::Setup& setup, double busy_share_min, Duration user_wait_max) {
-  const auto [first, last] = seeds_from("QUEUE_SEEDS", "1:10");
+  const auto [first, last] = chosen_seeds(10);
   for (std::uint64_t seed = first; seed <= last; ++seed) {
     CAPTURE(seed);
     const QueueRun::Figures figures = QueueRun(seed, setup).run();

@@ -68,12 +68,12 @@ class DrawnRemovals {
 TEST_SUITE("sim.removals") {
   TEST_CASE("the end of a long window leaves nothing in the tables and queues, also during a join") {
     int unpublished_count = 0;
-    for_each_start_seed("1:40", [&](std::uint64_t seed) { unpublished_count += DrawnRemovals(seed).live(); });
+    for_each_start_seed(40, [&](std::uint64_t seed) { unpublished_count += DrawnRemovals(seed).live(); });
     CHECK(unpublished_count > 0);
   }
 
   TEST_CASE("a node that leaves during a start holds it up no longer") {
-    for_each_start_seed("1:40", [](std::uint64_t seed) {
+    for_each_start_seed(40, [](std::uint64_t seed) {
       Random random(seed);
       Rack rack(random.chance(0.5) ? "month" : "1d");
       Machine& holder = rack.machines[0];

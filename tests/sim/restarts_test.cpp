@@ -7,7 +7,8 @@ namespace starling::sim {
 
 TEST_SUITE("sim.restarts") {
   TEST_CASE("no hit is lost or counted twice, however the nodes are stopped") {
-    for (std::uint64_t seed = 1; seed <= 150; ++seed) {
+    const auto [first, last] = chosen_seeds(150);
+    for (std::uint64_t seed = first; seed <= last; ++seed) {
       const RestartReport report = run_restarts(seed);
       REQUIRE_MESSAGE(report.failure.empty(), report.failure);
     }

@@ -222,7 +222,7 @@ TEST_SUITE("sim.starts") {
   TEST_CASE(
       "an empty node waits beside a holder that it lists, or until it is listed, and for nothing else") {
     DrawnStarts::Tally all;
-    for_each_start_seed("1:200", [&](std::uint64_t seed) {
+    for_each_start_seed(200, [&](std::uint64_t seed) {
       const DrawnStarts::Tally tally = DrawnStarts(seed).live();
       CHECK(tally.too_early == 0);
       CHECK(tally.too_late == 0);

@@ -1,6 +1,5 @@
 /// `admission: strict` with drawn rules, bursts, networks and faults. `STRICT_SEEDS=FIRST:LAST` selects other
 /// seeds.
-#include <cstdlib>
 #include <numeric>
 
 #include "strict_judge.hpp"
@@ -178,11 +177,9 @@ class StrictRun {
   StrictJudge judge_;
 };
 
-void run_drawn(const char* usual_seeds, Option option) {
-  const char* const wanted = std::getenv("STRICT_SEEDS");  // NOLINT(concurrency-mt-unsafe): one thread
-  const std::string seeds = wanted == nullptr ? usual_seeds : wanted;
-  const std::uint64_t last = std::stoull(seeds.substr(seeds.find(':') + 1));
-  for (std::uint64_t seed = std::stoull(seeds); seed <= last; ++seed) {
+void run_drawn(std::uint64_t usual_count, Option option) {
+  const auto [first, last] = chosen_seeds(usual_count);
+  for (std::uint64_t seed = first; seed <= last; ++seed) {
     const std::string failure = StrictRun(seed, option).run();
     CHECK_MESSAGE(failure.empty(), "seed ", seed, ": ", failure);
   }
@@ -221,15 +218,15 @@ TEST_SUITE("sim.strict") {
   }
 
   TEST_CASE("drawn runs keep the promises of strict admission") {
-    run_drawn("1:399", Option::none);
+    run_drawn(399, Option::none);
   }
 
   TEST_CASE("under `quota_mode`, a request passes exactly while one alternative has room") {
-    run_drawn("1:99", Option::quota_mode);
+    run_drawn(99, Option::quota_mode);
   }
 
   TEST_CASE("reported costs never wait, and checks beside them keep the limit") {
-    run_drawn("1:99", Option::reported_costs);
+    run_drawn(99, Option::reported_costs);
   }
 }
 

@@ -175,7 +175,7 @@ class VendorWorld {
 };
 
 void for_each_place(const std::function<void(VendorWorld::Place)>& test) {
-  const auto [first, last] = seeds_from("FAIR_SEEDS", "1:1");
+  const auto [first, last] = chosen_seeds(1);
   for (std::uint64_t seed = first; seed <= last; ++seed)
     for (const std::size_t nodes : {3, 30}) {
       if (nodes == 30 && (seed > first || seed == 1)) continue;
