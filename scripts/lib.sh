@@ -99,3 +99,8 @@ as_root() {
     sudo -- env DEBIAN_FRONTEND=noninteractive "$@"
   fi
 }
+
+# The version of this tree, as in meson.build.
+starling_version() {
+  sed -n "s/^  version: '\(.*\)',\$/\1/p" -- "$STARLING_ROOT/meson.build"
+}
