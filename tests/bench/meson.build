@@ -5,13 +5,8 @@ bench_programs = [
   executable('count_delay', 'count_delay.cpp'),
   starling_load,
 ]
-# A gRPC server for comparison, if Debian's libgrpc++-dev is installed. Its headers cause warnings with our flags.
-grpcpp_dep = dependency('grpc++', required: false, include_type: 'system')
-if grpcpp_dep.found()
-  bench_programs += executable('bare_grpcpp', 'bare_grpcpp.cpp', dependencies: grpcpp_dep)
-endif
 
-# What core and gossip cost, by google-benchmark: `ninja -C build-release tests/bench/core_bench`.
+# What the core costs, by google-benchmark: `ninja -C build-release tests/bench/core_bench`.
 benchmark_dep = dependency('benchmark', required: false)
 one_by_one = ['unity=off']  # the files use the same names for their own numbers
 by_hand = []
@@ -24,15 +19,6 @@ if benchmark_dep.found()
     'core_rules.cpp',
     'core_world.cpp',
     dependencies: [engine_dep, rules_file_dep, check_dep, wire_dep, benchmark_dep], override_options: one_by_one,
-    build_by_default: false)
-  by_hand += executable('gossip_bench',
-    'cluster_bench.cpp',
-    'crowd.cpp',
-    'gossip_bench.cpp',
-    'peers_bench.cpp',
-    'wire_bench.cpp',
-    starling_fbs,
-    dependencies: [engine_dep, rules_file_dep, flatbuffers_dep, sodium_dep, benchmark_dep], override_options: one_by_one,
     build_by_default: false)
 endif
 # An alias needs a target also where google-benchmark is missing.

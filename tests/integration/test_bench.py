@@ -12,6 +12,7 @@ import json
 import os
 import pathlib
 import re
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -19,8 +20,8 @@ import unittest
 from unittest import mock
 
 from harness import binary, main, patience, shared  # noqa: F401
-from bench import book, cluster, core, crowd, figures, front_step, idle, latency, logins, memory, million, stalls, steps, swarm
-from bench import plans, queues, slots, windows
+from bench import book, cluster, core, crowd, figures, front_step, idle, latency, logins, memory, steps
+from bench import queues, slots, windows
 from bench.nodes import Nodes
 from bench.processes import BenchError
 
@@ -98,10 +99,10 @@ class Core(unittest.TestCase):
             core.slim({"benchmarks": [run_of("a") | {"error_occurred": True, "error_message": "no room"}]})
 
     def raw(self, quick):
-        return {"quick": quick, "repetitions": 3, "programs": {"core_bench": {
+        return {"quick": quick, "repetitions": 3, "found": {
             "decide/known/1000": {"median_ns": [40, 50, 45], "absl_ns": [10, 10, 10]},
             "decide/known/10000": {"median_ns": [55, 50, 70], "absl_ns": [20, 20, 20]},
-            "decide/known/1000000": {"median_ns": [140, 149, 200], "absl_ns": [50, 60, 100]}}, "gossip_bench": {}}}
+            "decide/known/1000000": {"median_ns": [140, 149, 200], "absl_ns": [50, 60, 100]}}}
 
     def test_figures_are_judged_and_growth_is_told_from_small_to_large(self):
         found = core.summarize(self.raw(quick=True))
@@ -111,14 +112,6 @@ class Core(unittest.TestCase):
         self.assertEqual([(point["at"], point["median"]) for point in line["points"]], [(1000, 45), (10000, 55), (1000000, 149)])
         self.assertIn("| 1,000 | 10,000 | 1,000,000 | growth |", found["text"])
         self.assertIn("| a decision | 45 (40-50) | 55 (50-70) | 149 (140-200) | 3.31x |", found["text"])
-
-    def test_what_a_share_leaves_out_is_told_beside_it(self):
-        raw = self.raw(quick=True)
-        raw["programs"]["gossip_bench"]["cluster/10_nodes/adaptive"] = {"gossip_to_decide": [0.08, 0.12, 0.09], "packets_per_node_s": [900, 1000, 950]}
-        made = next(each for each in core.summarize(raw)["figures"] if "gossip" in each["what"])
-        self.assertIn("in the engine", made["what"])
-        self.assertEqual((made["median"], made["met"], made["other"]),
-                         (9, True, "a node sends 950 packets/s; to send and receive them is not in it"))
 
     def test_a_figure_that_no_program_tells_any_more_is_missed(self):
         with self.assertRaisesRegex(BenchError, "expected median_ns of decide/new/1000000"):
@@ -164,12 +157,6 @@ class Steps(unittest.TestCase):
         self.assertEqual(met([0.7, 0.8, 0.8], [0.3, 0.4, 0.4]), [False])
         self.assertEqual(met([0.5], [0.4]), [None])
 
-    def test_a_reload_and_a_listing_must_be_much_shorter_only_than_in_the_slow_release(self):
-        runs = {"ours": [plan_waits(2.0), plan_waits(2.0)], "released": [plan_waits(10), plan_waits(10)]}
-        for release, met in (("0.11.0", [None, False, True, None]), ("0.12.0", [True] * 4)):
-            found = plans.summarize({"plans": 1, "bans": 1, "runs": runs}, release)
-            self.assertEqual([made["met"] for made in found["figures"]], met)
-
     def test_a_late_answer_is_in_no_span_that_ends_before_it(self):
         passed = [windows.Answer(200, *times) for times in ((0, 0.1), (1, 1.1), (5.9, 7.1))]
         self.assertEqual(windows.most_in_a_span(passed), 2)
@@ -191,26 +178,16 @@ class Steps(unittest.TestCase):
         for served, is_met in ((90, True), (89, False)):
             self.assertEqual([made["met"] for made in queues.summarize(queue_results(served))["figures"]], [True, is_met, True])
 
-    def test_a_crash_must_end_much_sooner_only_than_in_the_slow_release(self):
-        rounds = [{"seconds": seconds, "tables": 1} for seconds in (2.0, 2.1, 2.2)]
-        found = steps.modules["crash"].summarize({"counters": 1, "cases": {"10 nodes": dict.fromkeys(("ours", "0.10.0", "0.11.0"), rounds)}})
-        self.assertEqual([made["met"] for made in found["figures"] if made["unit"] == "s"], [False, True])
-
     def test_a_cluster_is_judged_against_the_rival_and_the_baseline(self):
         def rounds(cpu):
             return [{case: {"cpu": cpu, "packets": 1, "bytes": 1, "rate": 1, "memory": 1} for case in (*cluster.cases, "idle", "end")}]
         results = {"nodes": rounds(70), cluster.strict.rival: rounds(100)}
-        found = cluster.summarize({"seconds": 4, "sizes": {"3": results | {million.baseline: rounds(60)}, "30": results}})
+        found = cluster.summarize({"seconds": 4, "sizes": {"3": results | {cluster.baseline: rounds(60)}, "30": results}})
         met = {made["what"]: made["met"] for made in found["figures"]}
         self.assertEqual([met[f"30 nodes, {case}: CPU"] for case in (cluster.zipf, cluster.zipf_strict, cluster.bucket, cluster.login)],
                          [False, True, True, None])
-        self.assertIs(met["3 nodes, Zipf, 60/1m: CPU beside 0.4.0"], False)
+        self.assertIs(met["3 nodes, Zipf, 60/1m: CPU beside the baseline"], False)
         self.assertIn("| Zipf, 60/1m | 1.17 **missed** |", found["text"])
-
-    def test_a_merge_must_be_half_as_fast_again_as_the_baseline(self):
-        for ours_ns, is_met in ((99, True), (101, False)):
-            raw = {what: {"ours": [ours_ns], million.baseline: [150]} for what in million.cases}
-            self.assertEqual([made["met"] for made in million.summarize(raw)["figures"]], [is_met, True])
 
     def test_idle_takes_the_middle_node_and_tells_the_busiest(self):
         raw = {"peers": 2, "seconds": 10, "rounds": [{"alone": 0.001, "shares": [0.002, 0.011, 0.05], "alive": 3, "packets": [5.0], "resident_bytes": [2**20]}]}
@@ -260,30 +237,6 @@ class Steps(unittest.TestCase):
                "redis": {"version": "7", "steps": steps_of(50_000, 100_000)}}
         found = memory.summarize(raw)["figures"][0]
         self.assertEqual((found["median"], found["met"], found["ratio"]["median"]), (96, True, 0.96))
-
-    def test_stalls_tell_the_bound_that_no_turn_exceeded(self):
-        turns = {"0.001": 990.0, "0.01": 999.0, "0.1": 1000.0, "+Inf": 1000.0}
-        self.assertEqual([stalls.at_most_s(turns, share) for share in (0.99, 0.999, 1.0)], [0.001, 0.01, 0.1])
-        self.assertEqual(stalls.at_most_s(turns | {"+Inf": 1001.0}, 1.0), float("inf"))
-        self.assertEqual(stalls.many_rules(50).count("- name:"), 50)
-
-    def test_a_joiner_that_is_ready_when_the_load_has_ended_is_an_error(self):
-        stalls.check_covered(12.0 - stalls.lead_s, 12.0)
-        with self.assertRaisesRegex(BenchError, "within 11 s, found 11.1 s"):
-            stalls.check_covered(11.1, 12.0)
-
-    def test_a_swarm_with_one_blind_node_or_one_lost_hit_has_missed_its_goals(self):
-        phase = {"alive": 50, "views_equal": True, "views_equal_after_s": 0.5, "over_admission_bound": 60, "lost": 0, "broken": [], "delay_ms": 4,
-                 "cpu_share": 0.01, "memory_mib": 13, "packets": 1000, "packet_bytes": 10_000, "seconds": 10,
-                 "windows": [{"full": True, "admitted": 1060, "limit": 1000}, {"full": False, "admitted": 5000, "limit": 1000}]}
-
-        def met(**changed):
-            return [made["met"] for made in swarm.summarize({"nodes": 50, "phases": [phase | changed]})["figures"]]
-        self.assertEqual(met(), [True] * 5)
-        self.assertEqual(met(alive=49).count(False), 1)
-        self.assertEqual(met(lost=1).count(False), 1)
-        self.assertEqual(met(views_equal=False).count(False), 1)
-        self.assertEqual(met(over_admission_bound=59).count(False), 1)
 
 
 class Asking(unittest.TestCase):
@@ -347,7 +300,7 @@ def published_results():
         "cluster-rate-400": cluster_results(400),
         "strict": {case: {"strict": [1], "optimistic": [2], cluster.strict.rival: [3]} for case in cluster.strict.limits},
         "parallel": [{"nodes": 3, "limit": 5, "requests": 60, "passed": {"optimistic": [6], "strict": [5]}}],
-        "gateways": {"nginx 1.22": {"no limit": {"cpu_us": [20]}, "module": asking, "module, Unix socket": asking, "files of 0.2.0": asking}},
+        "gateways": {"nginx 1.22": {"no limit": {"cpu_us": [20]}, "module": asking, "module, Unix socket": asking}},
         "looking": {"released": None, "cases": {"100,000 plain": {"ours": [waits]}},
                     "plans": {"plans": 100_000, "bans": 1000, "runs": {"ours": [plan_waits(7)]}}},
         "windows": [window_round(20)],
@@ -562,7 +515,7 @@ class Refuses(unittest.TestCase):
 
 class Runs(unittest.TestCase):
     def test_the_cheap_steps_measure_what_they_say(self):
-        for name, count in (("latency", 4), ("idle", 2), ("overrides", 13)):
+        for name, count in (("latency", 4), ("idle", 2)):
             with self.subTest(step=name):
                 result = bench(name, "--quick", "--build-dir", build_dir(), "-o", "json")
                 self.assertEqual(result.returncode, 0, result.stderr)
@@ -572,6 +525,13 @@ class Runs(unittest.TestCase):
                     self.assertTrue(0 < made["least"] <= made["median"] <= made["most"], made)
                 again = bench(name, "--quick", "--again", "--build-dir", build_dir(), "-o", "json")
                 self.assertEqual(json.loads(again.stdout), found)
+
+    @unittest.skipUnless(shutil.which("valgrind"), "no valgrind")
+    def test_the_instructions_of_a_check_are_counted(self):
+        result = bench("instructions", "--quick", "--build-dir", build_dir(), "-o", "json")
+        self.assertEqual(result.returncode, 0, result.stderr)
+        (made,) = json.loads(result.stdout)["figures"]
+        self.assertGreater(made["median"], 500)
 
     def test_waits_are_measured_beside_a_whole_listing_of_plans_and_bans(self):
         result = bench("looking", "--only", "plans", "--quick", "--build-dir", build_dir(), "-o", "json")

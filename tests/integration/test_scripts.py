@@ -285,8 +285,7 @@ class Bench(unittest.TestCase):
                      "--connections", "4", "--server-core", cores[0], "--client-core", cores[1], "-o", "json")
         self.assertEqual(result.returncode, 0, result.stderr)
         report = json.loads(result.stdout)
-        rivals = [shutil.which("nginx"), os.access(build_dir / "tests/bench/bare_grpcpp", os.X_OK)]
-        self.assertEqual(len(report["comparisons"]), 10 + sum(map(bool, rivals)))
+        self.assertEqual(len(report["comparisons"]), 10 + bool(shutil.which("nginx")))
         for row in report["comparisons"]:
             self.assertGreater(row["rate"]["median"], 0, row)
             self.assertGreater(row["cpu_us"], 0, row)

@@ -59,8 +59,8 @@ class ListServer(http.server.BaseHTTPRequestHandler):
 class FeedCase(GatewayCase):
     def setUp(self):
         super().setUp()
-        if not all(map(shutil.which, ("fail2ban-client", "busybox", "iprange", "jq"))):
-            self.skipTest("needs fail2ban, busybox, iprange and jq (scripts/interop --install --only feeds)")
+        if not all(map(shutil.which, ("fail2ban-client", "busybox", "jq"))):
+            self.skipTest("needs fail2ban, busybox and jq (scripts/interop --install --only feeds)")
 
     def ask_only(self, node):
         path = f"{pathlib.Path(binary()).parent}:{os.environ['PATH']}"

@@ -19,7 +19,6 @@ from typing import Any, NamedTuple
 from bench import logins, rivals, strict
 from bench.figures import amount, between, figure, grid, table, verdict
 from bench.frontends import rate_limit_request
-from bench.million import baseline
 from bench.nodes import Node, network
 from bench.processes import BenchError, run_client
 from bench.tls import method
@@ -45,6 +44,7 @@ class Size(NamedTuple):
 
 
 cluster_sizes = {"3": Size(3), "10": Size(10), "30": Size(30), "3 shared": Size(3, gateways_per_node=10)}
+baseline = "the baseline"
 baseline_sizes = ("3", "10")  # larger clusters have their goals against the rival
 
 

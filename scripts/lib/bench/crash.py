@@ -1,7 +1,6 @@
 """`scripts/bench crash`: how long a cluster is unready after all its nodes have crashed under traffic, against releases.
 
-Name the program of each release with --released. Nodes must be much faster than those of 0.10.0, which fetched their
-tables from every peer, and no slower than those of other releases.
+Name the program of each release with --released. Nodes must be no slower than those of a release.
 """
 
 import argparse
@@ -30,16 +29,14 @@ windows = ("300d", "301d", "302d", "303d")
 state_interval_s = 5
 traffic_s = 20
 wait_s_max = 300
-slow_release = "0.10.0"
 
 
 class Case(NamedTuple):
     nodes_count: int
     loss_pct: int
-    ratio_at_most: float  # beside the slow release
 
 
-cases = {"10 nodes": Case(10, 0, 1 / 3), "5 nodes, 2 % loss": Case(5, 2, 1 / 5)}
+cases = {"10 nodes": Case(10, 0), "5 nodes, 2 % loss": Case(5, 2)}
 
 
 class Cluster:
@@ -149,10 +146,7 @@ def _figures_of(title: str, runs: dict[str, list[dict[str, float]]], release: st
         return [each[key] for each in runs[name]]
 
     what, ours, theirs = f"{title}: until all are ready", values("ours", "seconds"), values(release, "seconds")
-    if release == slow_release:
-        ready = figure(what, "s", ours, other=release, other_values=theirs, ratio_at_most=cases[title].ratio_at_most)
-    else:
-        ready = no_worse(what, "s", ours, release, theirs)
+    ready = no_worse(what, "s", ours, release, theirs)
     what, ours, theirs = f"{title}: tables that a node fetches", values("ours", "tables"), values(release, "tables")
     return [ready, figure(what, "", ours, at_most=1.5, other=release, other_values=theirs)]
 

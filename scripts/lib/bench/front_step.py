@@ -39,7 +39,7 @@ def summarize(raw):
 def _other(name):
     found = next(other for row, _, other, _ in comparisons if row == name)
     words = {"bare-http": "bare llhttp and libuv", "bare-grpc": "bare nghttp2 and libuv", "redis": "Redis, INCR and EXPIRE in Lua",
-             "grpcpp": "a constant by grpc++", "nginx": "nginx, limit_req"}
+             "nginx": "nginx, limit_req"}
     return next((text for prefix, text in words.items() if found.startswith(prefix)), found)
 
 

@@ -5,7 +5,6 @@ reverse order, so that a machine that becomes slower affects both. The first pas
 highest rates. The latency rounds then run at half of these rates.
 """
 
-import os
 import shutil
 
 from bench.processes import Load, Server, h2load, redis_benchmark, redis_command, resp
@@ -15,7 +14,6 @@ node_grpc = ("127.88.0.1", 8081)
 bare = {"http": ("127.88.0.2", 8080), "http-denied": ("127.88.0.3", 8080), "grpc": ("127.88.0.4", 8081),
         "grpc-denied": ("127.88.0.5", 8081)}
 redis = ("127.88.0.6", 6379)
-grpcpp = ("127.88.0.7", 8081)
 nginx = ("127.88.0.8", 8080)
 
 grpc_path = "/envoy.service.ratelimit.v3.RateLimitService/ShouldRateLimit"
@@ -134,12 +132,8 @@ class Bench:
         return pairs + self._with_h2load(starling) + self._start_rivals() + [self._start_redis()]
 
     def _start_rivals(self):
-        """Starts the installed ones: the C++ library of gRPC with a constant answer, and nginx with its own limiter."""
+        """Starts nginx with its own limiter, if it is installed."""
         subjects = []
-        program = self._options.build_dir / "tests/bench/bare_grpcpp"
-        if "grpc" in self._fronts and os.access(program, os.X_OK):
-            server = self._start("grpcpp", [program, *grpcpp, self._folder / "grpc.answer"], grpcpp)
-            subjects.append(self._loaded("grpcpp", server, grpcpp, "grpc", self._folder / "grpc.request"))
         if "http" in self._fronts and shutil.which("nginx"):
             config = self._file("nginx.conf", nginx_config.format(folder=self._folder))
             server = self._start("nginx", ["nginx", "-p", self._folder, "-c", config], nginx)

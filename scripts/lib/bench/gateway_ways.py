@@ -11,8 +11,7 @@ import subprocess
 from bench.proxies import build_module, find_envoy
 
 tree = pathlib.Path(__file__).resolve().parents[3]
-released = "9b64ce2"  # version 0.2.0
-no_limit, own_limiter, released_files = "no limit", "its own limiter", "files of 0.2.0"
+no_limit, own_limiter = "no limit", "its own limiter"
 
 
 @dataclasses.dataclass
@@ -43,12 +42,6 @@ class Ways:
         self._count = 0
         self._envoy = find_envoy(build_dir)
         self._today = self._adapt(shutil.copytree(tree / "scripts/gateways", folder / "today"))
-        archive = subprocess.run(["git", "-C", tree, "archive", "-o", folder / "old.tar", f"{released}:scripts/gateways"],
-                                 capture_output=True, check=False)
-        self._released = None  # in a clone without the history
-        if archive.returncode == 0:
-            shutil.unpack_archive(folder / "old.tar", folder / "old")
-            self._released = self._adapt(folder / "old")
 
     def _adapt(self, files: pathlib.Path) -> pathlib.Path:
         for path in (*files.glob("nginx*/*"), *files.glob("haproxy/*"), *files.glob("envoy/*")):
@@ -76,8 +69,6 @@ class Ways:
         sites = {no_limit: plain, own_limiter: zone + plain, "module": site,
                  "module, Unix socket": site.replace(f"{self._address}:8080", f"unix:{self._folder}/http.sock"),
                  "`auth_request`": f"include {self._today}/nginx/site.conf;"}
-        if self._released:
-            sites[released_files] = f"include {self._released}/nginx/site.conf;"
         load = f'load_module "{build_module(self._build_dir)}";'
         return [Way(f"nginx {_version(_program('nginx'))}", name, self.nginx_command(text, load if "module" in name else ""))
                 for name, text in sites.items()]
@@ -122,8 +113,6 @@ class Ways:
         sites = {no_limit: plain, own_limiter: plain.replace("default_backend", table), "SPOE": spoe,
                  "SPOE, Unix socket": spoe.replace(f"{self._address}:8082", f"unix@{self._folder}/spoe.sock"),
                  "Lua": (self._today / "haproxy/haproxy.cfg").read_text(encoding="utf-8")}
-        if self._released:
-            sites[released_files] = (self._released / "haproxy/haproxy.cfg").read_text(encoding="utf-8")
         return [Way(f"HAProxy {_version(_program(program))}", name,
                     [_program(program), "-db", "-f", self._write("global\n nbthread 1\n maxconn 4096\n" + text)])
                 for name, text in sites.items()]

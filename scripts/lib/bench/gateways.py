@@ -17,7 +17,7 @@ from typing import Any
 from bench import events
 from bench.figures import between, figure, grid, spread, table
 from bench.flood import allow_many_files, flood
-from bench.gateway_ways import Way, Ways, no_limit, released_files
+from bench.gateway_ways import Way, Ways, no_limit
 from bench.nodes import Node, network
 from bench.processes import BenchError, Server, run_client
 
@@ -51,7 +51,7 @@ def _measure_way(way: Way, node: Node, folder: pathlib.Path, requests_count: int
         if not way.asks():
             return {"cpu_us": 1e6 * gateway_s / requests_count}
         checks_count = _checks_count(node) - checks_count
-        if checks_count != requests_count and way.name != released_files:  # those give up after 50 ms
+        if checks_count != requests_count:
             raise BenchError(f"{way.gateway}, {way.name}: expected {requests_count} checks at the node, found {checks_count:.0f}")
         return {"cpu_us": 1e6 * (gateway_s + node_s) / requests_count, "node_us": 1e6 * node_s / requests_count,
                 "passed": flood(node.address, 8000, headers={"X-Api-Key": f"flood-{time.monotonic_ns()}"})[200]}
@@ -115,16 +115,15 @@ def summarize(raw: dict[str, Any]) -> dict[str, Any]:
     for gateway, ways in raw.items():
         if gateway == "events":
             continue
-        ours, other, goal = ("module", no_limit, 1.5) if "nginx" in gateway else ("SPOE", released_files, 0.45 if " 2." in gateway else 0.6)
-        if other in ways:
-            figures.append(figure(f"{gateway}, {ours}: CPU a request", "us", ways[ours]["cpu_us"], other=other,
-                                  other_values=ways[other]["cpu_us"], ratio_at_most=goal))
+        if "module" in ways:
+            figures.append(figure(f"{gateway}, module: CPU a request", "us", ways["module"]["cpu_us"], other=no_limit,
+                                  other_values=ways[no_limit]["cpu_us"], ratio_at_most=1.5))
         for name, found in ways.items():
             ratios = [mine / plain for mine, plain in zip(found["cpu_us"], ways[no_limit]["cpu_us"], strict=True)]
             cells = [between(spread(values)) if values else "" for values in (found["cpu_us"], ratios, found.get("node_us"), found.get("passed"))]
             rows.append([gateway, name, *cells])
     head = ["gateway", "way", "CPU a request, us", "times no limit", "of that the node, us", "passed in a flood"]
-    shown = [row for row in rows if row[1] != released_files and "Unix socket" not in row[1]]
+    shown = [row for row in rows if "Unix socket" not in row[1]]
     return {"figures": figures, "tables": {"gateways": grid(head, shown)}, "text": f"""{table(figures)}
 {grid(head, rows)}
 CPU of gateway plus node, for allowed requests of one key on {connections_count} connections. The gateway has one worker on one core; h2load

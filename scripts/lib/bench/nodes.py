@@ -29,10 +29,10 @@ def network(count):
 class Node(launch.node.Node):
     """One node process. It starts at once; `wait` waits for a state."""
 
-    def __init__(self, binary, address, folder, neighborhood="", config=None, **settings):
+    def __init__(self, binary, address, folder, neighborhood="", config=None, under=(), **settings):
         usual = {"cluster": "bench", "log_level": "warn", "neighborhood_host": neighborhood, "config": config}
         super().__init__(binary, address, address, pathlib.Path(folder) / f"{address}.log", {},
-                         {name: value for name, value in usual.items() if value} | settings)
+                         {name: value for name, value in usual.items() if value} | settings, under=under)
         self.start()
 
     def get(self, target, port=admin_port):
@@ -102,7 +102,3 @@ class Nodes:
         """Starts one more node, at the address that the others expect."""
         self.all.append(self._make(self.spare_address, **settings))
         return self.all[-1]
-
-    def part(self):
-        """Kills the node that joined; its address may be used again."""
-        self.all.pop().kill()

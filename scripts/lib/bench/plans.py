@@ -19,8 +19,6 @@ rules = """rules:
   - {{name: login, match: {{user: "*"}}, limits: [{{requests: 1, per: 1d}}], ban: 1h}}
 """
 settle_s = 0.5
-slow_release = "0.11.0"  # it indexes all plans at each reload, and builds each page in one piece
-ratios_at_most = {"reload": 1 / 10, "plans": 1 / 4}
 
 
 def _command(binary: pathlib.Path, node: Node, folder: pathlib.Path, *words: str | pathlib.Path) -> str:
@@ -115,11 +113,7 @@ def summarize(raw: dict[str, Any], release: str | None) -> dict[str, Any]:
         ours, theirs = ([run[key] for run in raw["runs"].get(name, [])] for name in ("ours", "released"))
         rows.append([title, between(spread(ours))])
         what = f"{raw['plans']:,} plans: longest wait, {title}"
-        if release and release != slow_release:
-            figures.append(no_worse(what, "ms", ours, release, theirs))
-        else:
-            goal = ratios_at_most.get(key) if release else None
-            figures.append(figure(what, "ms", ours, other=release, other_values=theirs, ratio_at_most=goal))
+        figures.append(no_worse(what, "ms", ours, release, theirs) if release else figure(what, "ms", ours))
     text = """
 For the longest wait, a check comes every millisecond from the core of the event loop. Each round starts a node
 and loads the plans.

@@ -20,7 +20,6 @@ comparisons = (
     ("gRPC ShouldRateLimit, denied", "grpc-denied", "bare-grpc-denied", 85),
     ("HTTP check, allowed, by h2load", "http-h2load", "bare-http-h2load", 90),
     ("gRPC ShouldRateLimit, allowed, by h2load", "grpc-h2load", "bare-grpc-h2load", 85),
-    ("gRPC ShouldRateLimit against a constant by grpc++", "grpc", "grpcpp", 200),
     ("HTTP check against nginx's own limit_req", "http", "nginx", None),
     ("HTTP check against Redis", "http", "redis-benchmark", 130),
     ("gRPC ShouldRateLimit against Redis", "grpc", "redis-benchmark", 100),

@@ -18,34 +18,28 @@ from bench import (
     front_step,
     gateways,
     idle,
+    instructions,
     latency,
-    lists,
     looking,
     memory,
-    million,
-    overrides,
     parallel,
     queues,
     rivals,
-    saturated,
-    stalls,
     strict,
-    swarm,
     tls,
     windows,
 )
 from bench.processes import BenchError, need
 
-modules = {"core": core, "frontends": front_step, "memory": memory, "latency": latency, "idle": idle, "swarm": swarm, "stalls": stalls, "tls": tls,
-           "gateways": gateways, "rivals": rivals, "strict": strict, "cluster": cluster, "parallel": parallel, "million": million,
-           "overrides": overrides, "lists": lists, "looking": looking, "saturated": saturated, "crash": crash,
-           "windows": windows, "queue": queues}
+modules = {"core": core, "frontends": front_step, "memory": memory, "latency": latency, "idle": idle, "tls": tls,
+           "gateways": gateways, "rivals": rivals, "strict": strict, "cluster": cluster, "parallel": parallel,
+           "looking": looking, "crash": crash, "windows": windows, "queue": queues, "instructions": instructions}
 # The programs that each step needs from scripts/build; `core` builds more.
 node, load = "src/app/starling", "tests/load/starling-load"
-built = {"core": (), "frontends": (node, load, "tests/bench/bare_http", "tests/bench/bare_grpc"), "memory": (node,), "latency": (node, load, "tests/bench/count_delay"), "idle": (node,), "swarm": (node,), "stalls": (node, load), "tls": (node,),
-         "gateways": (node,), "rivals": (node, load), "strict": (node, load), "cluster": (node, load), "parallel": (node,), "million": (),
-         "overrides": (node,), "lists": (node,), "looking": (node,), "saturated": (node, load), "crash": (node,),
-         "windows": (node,), "queue": (node,)}
+built = {"core": (), "frontends": (node, load, "tests/bench/bare_http", "tests/bench/bare_grpc"), "memory": (node,),
+         "latency": (node, load, "tests/bench/count_delay"), "idle": (node,), "tls": (node,), "gateways": (node,),
+         "rivals": (node, load), "strict": (node, load), "cluster": (node, load), "parallel": (node,), "looking": (node,),
+         "crash": (node,), "windows": (node,), "queue": (node,), "instructions": (node,)}
 published = ("rivals", "frontends", "tls", "latency", "memory", "idle", "cluster", "strict", "parallel", "gateways", "looking",
              "windows", "queue")
 
@@ -63,9 +57,7 @@ def check(names, build_dir):
 
 def absent(options: argparse.Namespace) -> dict[str, str]:
     """The steps that `all` leaves out, and why. Rivals come from outside the distribution."""
-    reasons = {} if options.baseline else {"million": "it needs --baseline"}
-    if not options.released:
-        reasons["saturated"] = reasons["crash"] = "it needs --released"
+    reasons = {} if options.released else {"crash": "it needs --released"}
     for name in ("rivals", "strict", "cluster"):
         try:
             check([name], options.build_dir)
