@@ -17,7 +17,8 @@ base_lib = static_library('starling_base', 'amount_text.cpp', 'base64.cpp', 'che
   'rule_room.cpp',
   'secret_keys.cpp',
   'text_buffer.cpp',
+  'utf8.cpp',
   'visible_text.cpp',
-  include_directories: [include_dir, src_dir], dependencies: [fmt_dep, sodium_dep], override_options: whole_folder)
+  include_directories: [include_dir, src_dir], dependencies: [fmt_dep, sodium_dep, utf8proc_dep], override_options: whole_folder)
 base_dep = declare_dependency(link_with: [base_lib, build_lib], include_directories: [include_dir, src_dir],
-  dependencies: [fmt_dep, sodium_dep])
+  dependencies: [fmt_dep, sodium_dep, utf8proc_dep])

@@ -6,7 +6,6 @@
 #include "base/code_points.hpp"
 #include "base/format.hpp"
 #include "base/json_text.hpp"
-#include "base/utf8.hpp"
 
 namespace starling {
 namespace {
@@ -64,15 +63,6 @@ void append_escape(std::string& out, const Character& character) {
 }
 
 }  // namespace
-
-Character first_character(std::string_view text) {
-  const std::size_t bytes = utf8_bytes(text);
-  const auto lead = static_cast<std::uint8_t>(text.front());
-  if (bytes <= 1) return {.code = lead, .is_utf8 = bytes == 1};
-  std::uint32_t code = lead & (0xFFU >> (bytes + 1));
-  for (const char c : text.substr(1, bytes - 1)) code = code << 6U | (static_cast<std::uint8_t>(c) & 0x3FU);
-  return {.code = code, .bytes = bytes, .is_utf8 = true};
-}
 
 bool is_harmless(const Character& character) {
   const std::uint32_t code = character.code;

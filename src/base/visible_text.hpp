@@ -12,17 +12,9 @@
 #include <string>
 #include <string_view>
 
+#include "base/utf8.hpp"
+
 namespace starling {
-
-struct Character {
-  std::uint32_t code = 0;
-  std::size_t bytes = 1;
-  bool is_utf8 = false;
-};
-
-/// The first character of `text`, which must not be empty. A byte that is not UTF-8 is a character of its
-/// own.
-Character first_character(std::string_view text);
 
 /// False if it must be escaped.
 bool is_harmless(const Character& character);

@@ -15,6 +15,7 @@ LIBRARIES = {
     "flatbuffers": "flatbuffers", "uv.h": "uv", "ares.h": "ares", "ares_dns.h": "ares",
     "llhttp.h": "llhttp", "nlohmann": "nlohmann", "CLI": "CLI",
     "nghttp2": "nghttp2", "openssl": "openssl", "protozero": "protozero", "prometheus": "prometheus",
+    "utf8proc.h": "utf8proc",
 }
 GENERATED = {"starling_generated.h": "wire"}
 # System headers that do I/O, for the folders that are sans-IO.

@@ -29,6 +29,7 @@ licences = {
     "protozero": "BSD-2-Clause AND Apache-2.0",
     "tl-expected": "CC0-1.0",
     "tzdata": "LicenseRef-public-domain",
+    "utf8proc": "MIT AND Unicode-DFS-2015",
     "yaml-cpp": "MIT",
 }
 

@@ -1,18 +1,7 @@
 #include "cli/terminal/characters.hpp"
 
-#include <algorithm>
-#include <array>
-
-#include "cli/terminal/character_widths.hpp"
-
 namespace starling::cli {
 namespace {
-
-std::size_t width_of(const Character& character) {
-  if (character.code < 0x300) return 1;
-  if (is_in(no_column, character.code)) return 0;
-  return is_in(two_columns, character.code) ? 2 : 1;
-}
 
 /// Length in bytes of the colour escape sequence at the start of `text`; 0 if there is none.
 std::size_t escape_bytes(std::string_view text) {
@@ -37,7 +26,7 @@ std::size_t columns_of(std::string_view text) {
       continue;
     }
     const Character character = first_character(text);
-    columns += width_of(character);
+    columns += starling::columns_of(character);
     text.remove_prefix(character.bytes);
   }
   return columns;
@@ -51,7 +40,7 @@ std::string cut_to_columns(std::string_view line, std::size_t columns_max) {
     const std::size_t escape = escape_bytes(line);
     const Character character = first_character(line);
     const std::size_t bytes = escape > 0 ? escape : character.bytes;
-    const std::size_t width = escape > 0 ? 0 : width_of(character);
+    const std::size_t width = escape > 0 ? 0 : starling::columns_of(character);
     full = full || columns + width > columns_max;
     if (escape > 0 || !full) {
       out += line.substr(0, bytes);

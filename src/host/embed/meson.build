@@ -20,6 +20,7 @@ starling_lib = static_library('starling',
 starling_dep = declare_dependency(link_with: starling_lib, include_directories: include_dir, version: meson.project_version(),
   dependencies: [uv_dep, threads_dep, cares_dep.partial_dependency(links: true, link_args: true),
                  sodium_dep.partial_dependency(links: true, link_args: true),
+                 utf8proc_dep.partial_dependency(links: true, link_args: true),
                  yaml_cpp_dep.partial_dependency(links: true, link_args: true),
                  absl_hash_map_dep.partial_dependency(links: true, link_args: true),
                  absl_time_dep.partial_dependency(links: true, link_args: true)])

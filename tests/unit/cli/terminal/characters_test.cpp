@@ -50,6 +50,7 @@ TEST_SUITE("cli.characters columns") {
     CHECK(columns_of("\U0001F426\U00020000") == 4);
     CHECK(columns_of("e\u0301\u0316") == 1);
     CHECK(columns_of("\u1112\u1161\u11ab") == 2);  // Hangul in its parts
+    CHECK(columns_of("\u0915\u093e") == 2);        // a spacing mark
     CHECK(columns_of("a\u200d") == 1);
     CHECK(columns_of("\uff71") == 1);  // halfwidth katakana
   }
