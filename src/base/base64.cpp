@@ -1,5 +1,6 @@
 #include "base/base64.hpp"
 
+#include <absl/strings/escaping.h>
 #include <sodium.h>
 
 namespace starling {
@@ -14,6 +15,10 @@ void write_base64(std::span<const std::byte> bytes, std::string& out) {
   sodium_bin2base64(out.data(), with_end, reinterpret_cast<const unsigned char*>(bytes.data()), bytes.size(),
                     url_text);
   out.resize(with_end - 1);  // without the NUL
+}
+
+std::string standard_base64(std::string_view bytes) {
+  return absl::Base64Escape({bytes.data(), bytes.size()});
 }
 
 std::size_t read_base64(std::string_view text, std::span<std::byte> out) {

@@ -10,6 +10,8 @@ namespace starling {
 
 /// Writes the text of `bytes` to `out`, which it replaces.
 void write_base64(std::span<const std::byte> bytes, std::string& out);
+/// The standard form, with padding, as HTTP and Protobuf's JSON have it.
+std::string standard_base64(std::string_view bytes);
 /// Writes the bytes of `text` to the beginning of `out`. Returns their number, or 0 if `text` is not
 /// base64url or has more bytes than `out`.
 std::size_t read_base64(std::string_view text, std::span<std::byte> out);

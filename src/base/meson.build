@@ -13,12 +13,15 @@ base_lib = static_library('starling_base', 'amount_text.cpp', 'base64.cpp', 'che
   'format.cpp',
   'attribute_map.cpp',
   'header_families.cpp',
+  'letter_case.cpp',
   'nearest_word.cpp',
   'rule_room.cpp',
   'secret_keys.cpp',
+  'surrogates.cpp',
   'text_buffer.cpp',
+  'utc_text.cpp',
   'utf8.cpp',
   'visible_text.cpp',
-  include_directories: [include_dir, src_dir], dependencies: [fmt_dep, sodium_dep, utf8proc_dep], override_options: whole_folder)
+  include_directories: [include_dir, src_dir], dependencies: [fmt_dep, sodium_dep, utf8proc_dep, absl_time_dep], override_options: whole_folder)
 base_dep = declare_dependency(link_with: [base_lib, build_lib], include_directories: [include_dir, src_dir],
-  dependencies: [fmt_dep, sodium_dep, utf8proc_dep])
+  dependencies: [fmt_dep, sodium_dep, utf8proc_dep, absl_time_dep])

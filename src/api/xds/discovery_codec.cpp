@@ -4,12 +4,12 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <protozero/pbf_reader.hpp>
 #include <protozero/pbf_writer.hpp>
 #include <stdexcept>
 
 #include "base/shown_text.hpp"
+#include "base/surrogates.hpp"
 #include "base/visible_text.hpp"
 
 namespace starling::xds {
@@ -40,25 +40,7 @@ protozero::data_view field_of(pbf_reader message, std::uint32_t field) {
 std::string quoted(protozero::data_view text) {
   std::string json;
   append_visible_json_string(json, {text.data(), text.size()});
-  // YAML has no surrogate pairs.
-  const auto code_at = [&](std::size_t at) {
-    std::uint32_t code = 0;
-    if (json.compare(at, 2, "\\u") == 0)
-      std::from_chars(json.data() + at + 2, json.data() + at + 6, code, 16);
-    return code;
-  };
-  std::string out;
-  for (std::size_t at = 0; at < json.size();) {
-    const std::uint32_t high = json[at] == '\\' ? code_at(at) : 0;
-    const bool is_pair = high >= 0xD800 && high < 0xDC00;
-    const std::size_t bytes = is_pair ? 12 : json[at] == '\\' ? 2 : 1;
-    if (is_pair)
-      out += fmt::format("\\U{:08X}", 0x10000 + ((high - 0xD800) << 10U) + code_at(at + 6) - 0xDC00);
-    else
-      out.append(json, at, bytes);
-    at += bytes;
-  }
-  return out;
+  return with_joined_surrogates(json);
 }
 
 std::string policy_text(pbf_reader policy) {

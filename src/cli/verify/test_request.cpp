@@ -83,15 +83,6 @@ tl::expected<void, std::string> add_request_header(std::string line, http::Clien
   return {};
 }
 
-std::string basic_authorization(const std::string& user) {
-  std::string text;
-  write_base64(std::as_bytes(std::span(user)), text);
-  // HTTP has the standard alphabet, and padding.
-  std::ranges::replace(text, '-', '+');
-  std::ranges::replace(text, '_', '/');
-  return "Basic " + text + std::string((4 - text.size() % 4) % 4, '=');
-}
-
 /// curl ignores an entry for another host. Here the wrong replica would pass for the tested one.
 tl::expected<std::string, std::string> resolved_address(const std::vector<std::string>& entries,
                                                         const http::Url& url) {
@@ -146,7 +137,7 @@ tl::expected<TestRequest, std::string> read_test_request(const CurlFlags& flags)
   if (!flags.user.empty() && flags.user.find(':') == std::string::npos)
     return tl::unexpected<std::string>("-u: expected USER:PASSWORD, found no colon");
   if (!flags.user.empty() && !options.has_header("Authorization"))
-    options.headers.emplace_back("Authorization", basic_authorization(flags.user));
+    options.headers.emplace_back("Authorization", "Basic " + standard_base64(flags.user));
   const auto address = resolved_address(flags.resolve, *url);
   if (!address) return tl::unexpected(address.error());
   options.connect_to = *address;

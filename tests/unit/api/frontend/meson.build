@@ -1,7 +1,6 @@
 unit_sources = files(
   'call_report_test.cpp',
   'openai_error_test.cpp',
-  'http_date_test.cpp',
   'policy_names_test.cpp',
   'ranked_limits_test.cpp',
   'rate_limit_headers_test.cpp',
