@@ -11,7 +11,7 @@ namespace starling {
 
 /// For hits that the table has refused.
 inline void count_in_overflow(AppliedLimit& limit, Hits hits, Usage& usage, const CounterTable& counters) {
-  if (limit.status.kind() == LimitKind::at_once) {  // `Leases` counts the calls that pass
+  if (limit.status.kind() == LimitKind::at_once) {  // `Lender` counts the calls that pass
     if (hits == 0) usage.overflow().add(limit.counter, 0);
     return;
   }

@@ -22,8 +22,10 @@ LimitUnits ReportPricing::units_by_rules(const Request& report, WallTime wall) {
 
 LimitUnits ReportPricing::units_by_lease(std::string_view text) const {
   LimitUnits units;
-  if (Lease lease; lease.read(text, hash_))
-    for (const LeasedBudget& budget : lease.budgets) units.set(static_cast<std::size_t>(budget.unit));
+  Lease lease;
+  if (!lease.read(text, hash_)) return units;
+  for (const LeasedBudget& budget : lease.budgets) units.set(static_cast<std::size_t>(budget.unit));
+  for (const LeasedEstimate& estimate : lease.estimates) units.set(static_cast<std::size_t>(estimate.unit));
   return units;
 }
 

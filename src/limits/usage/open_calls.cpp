@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/check.hpp"
 #include "usage/lease_marks.hpp"
 
 namespace starling {
@@ -14,7 +15,11 @@ void OpenCalls::begin(std::uint64_t number, Call&& call) {
     hits_.on_opened(place.account.counter.key, place.hits);
   }
   ends_.emplace(call.until, number);
-  calls_.emplace(number, std::move(call));
+
+  // A number is used once, or the end of one call would free another.
+  const bool is_new = calls_.emplace(number, std::move(call)).second;
+  STARLING_CHECK(is_new && number < next_number_);
+
   const LeaseMark mark(hash_, self_, number);
   Watched& watched = watched_[mark.key];
   watched = {.first = number - number % LeaseMark::calls_count, .open = watched.open | mark.bit};
