@@ -145,7 +145,7 @@ std::uint64_t Engine::decide_then(const Request& request, Time now,
                                   std::function<void(const Decision&)> on_decided) {
   const CountedDecision decision =
       impl_->decide(request, now, state() == State::left ? MayWait::no : MayWait::yes);
-  if (decision.waiting == 0)
+  if (outcome_of(decision) != DecisionOutcome::pending)
     on_decided(decision);
   else
     impl_->waiting.await(decision.waiting, [tell = std::move(on_decided)](

@@ -166,7 +166,7 @@ Decision Node::decide(const Request& request) noexcept {
 
 std::uint64_t Node::decide_then(const Request& request, std::function<void(const Decision&)> on_decided) {
   const CountedDecision decision = impl_->decide(request, impl_->may_wait_now);
-  if (decision.waiting == 0)
+  if (outcome_of(decision) != DecisionOutcome::pending)
     on_decided(decision);
   else
     impl_->node->await(decision.waiting,
