@@ -4,6 +4,7 @@
 
 #include <map>
 
+#include "chaos/override_truth.hpp"
 #include "support.hpp"
 
 namespace starling::sim {
@@ -51,7 +52,7 @@ void roll_out(
   CHECK(simulation.checks_count() > 1000);
   CHECK(simulation.disagreement() == "");
   CHECK(simulation.views_compared() > 0);
-  CHECK(simulation.overrides_disagreement(simulation.overrides_known()) == "");
+  CHECK(overrides_disagreement(simulation, overrides_known(simulation)) == "");
 
   // Every hit that a request was admitted with is in one counter of each limit that it passed, and in no
   // other.

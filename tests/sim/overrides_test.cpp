@@ -2,6 +2,7 @@
 // end.
 #include <fmt/format.h>
 
+#include "chaos/override_truth.hpp"
 #include "support.hpp"
 
 namespace starling::sim {
@@ -61,7 +62,7 @@ TEST_SUITE("sim.overrides") {
       packets += simulation.engine(node).counts().sent[static_cast<std::size_t>(Purpose::overrides)].packets;
     CHECK(packets >= 9);
     CHECK(packets <= 9 + 40);  // heartbeats that crossed the news made somebody ask
-    CHECK(simulation.overrides_disagreement(simulation.overrides_known()).empty());
+    CHECK(overrides_disagreement(simulation, overrides_known(simulation)).empty());
   }
 
   TEST_CASE("at 20 % loss a change reaches all of ten nodes within 400 ms") {
@@ -94,7 +95,7 @@ TEST_SUITE("sim.overrides") {
     simulation.run_until(simulation.now() + milliseconds(500));
     REQUIRE(simulation.clear_override(0, of_user(50, 0)));
     simulation.run_until(simulation.now() + seconds(1));
-    const auto known = simulation.overrides_known();
+    const auto known = overrides_known(simulation);
     CHECK(known.size() == 100);
     simulation.kill(0);
     simulation.kill(1);
@@ -109,7 +110,7 @@ TEST_SUITE("sim.overrides") {
     }
     simulation.kill(2);  // nobody who was there when they were set
     simulation.run_until(simulation.now() + seconds(5));
-    CHECK(simulation.overrides_disagreement(known).empty());
+    CHECK(overrides_disagreement(simulation, known).empty());
   }
 
   TEST_CASE("a rolling restart of all nodes, one by one, keeps them") {
@@ -119,7 +120,7 @@ TEST_SUITE("sim.overrides") {
       settle(simulation);
       for (int user = 0; user < 20; ++user) REQUIRE(simulation.set_override(user % 3, of_user(user, 5)));
       simulation.run_until(simulation.now() + milliseconds(300));
-      const auto known = simulation.overrides_known();
+      const auto known = overrides_known(simulation);
       for (NodeIndex node = 0; node < 3; ++node) {
         if (graceful) {
           simulation.leave(node, seconds(5));
@@ -132,7 +133,7 @@ TEST_SUITE("sim.overrides") {
         REQUIRE(await(
             simulation, [&] { return is_ready(simulation, node); }, seconds(5)));
       }
-      CHECK(simulation.overrides_disagreement(known) == "");
+      CHECK(overrides_disagreement(simulation, known) == "");
       CHECK(known.size() == 20);
     }
   }
@@ -175,10 +176,10 @@ TEST_SUITE("sim.overrides") {
       // Neither knows of the other: the wall clocks decide.
       REQUIRE(simulation.set_override(3, limits("per-principal", 9)));
       simulation.run_until(simulation.now() + seconds(10));
-      const auto known = simulation.overrides_known();
+      const auto known = overrides_known(simulation);
       simulation.network().heal();
       REQUIRE(await(
-          simulation, [&] { return simulation.overrides_disagreement(known).empty(); }, seconds(10)));
+          simulation, [&] { return overrides_disagreement(simulation, known).empty(); }, seconds(10)));
       CHECK(all_hold(simulation, limits("per-principal", winner)));
       CHECK(all_hold(simulation, of_user(1, 5)));
     }
@@ -201,7 +202,7 @@ TEST_SUITE("sim.overrides") {
     simulation.run_until(simulation.now() + seconds(10));
     for (NodeIndex node = 0; node < 3; ++node)
       CHECK(simulation.engine(node).admin().overrides(simulation.wall(node)).excerpt().empty());
-    CHECK(simulation.overrides_disagreement(simulation.overrides_known()).empty());
+    CHECK(overrides_disagreement(simulation, overrides_known(simulation)).empty());
   }
 
   TEST_CASE("an override expires on every node by itself, and is told once") {
@@ -234,7 +235,7 @@ TEST_SUITE("sim.overrides") {
     std::size_t weight = 0;
     for (int user = 0; user < 10'000; ++user) REQUIRE(simulation.set_override(user % 2, of_user(user, 5)));
     REQUIRE(await(
-        simulation, [&] { return simulation.overrides_disagreement().empty(); }, seconds(20),
+        simulation, [&] { return overrides_disagreement(simulation).empty(); }, seconds(20),
         milliseconds(50)));
     simulation.engine(0).admin().override_table().visit_after(
         0, [&](OverrideTable::Place, const OverrideEntry& entry) {
