@@ -28,4 +28,4 @@ unit_sources = files(
   'unlisted_test.cpp',
   'versions_test.cpp',
   'vitals_exchange_test.cpp',
-) + [other_schemas]
+) + [future_schema]

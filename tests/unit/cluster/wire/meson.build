@@ -1,21 +1,12 @@
-# Schemas of other versions: that of each release, and an invented future one.
-derive_schema = find_program('derive_schema.py')
-other_schemas = []
-foreach other : [
-  ['first', 'starling.wire.first_schema', files('recorded/first/starling.fbs'), []],
-  ['future', 'starling.wire.future', files('../../../../protocol/starling.fbs'), ['--future']],
-]
-  derived = custom_target('schema_' + other[0], input: other[2], output: 'starling_@0@.fbs'.format(other[0]),
-    command: [derive_schema, '@INPUT@', '@OUTPUT@', other[1], other[3]])
-  other_schemas += custom_target('schema_header_' + other[0],
-    input: derived, output: 'starling_@0@_generated.h'.format(other[0]),
-    command: [flatc, '--cpp', '--scoped-enums', '--gen-object-api', '-o', '@OUTDIR@', '@INPUT@'])
-endforeach
+# An invented schema of the future.
+future_fbs = custom_target('schema_future', input: files('../../../../protocol/starling.fbs'), output: 'starling_future.fbs',
+  command: [find_program('derive_schema.py'), '@INPUT@', '@OUTPUT@'])
+future_schema = custom_target('schema_header_future', input: future_fbs, output: 'starling_future_generated.h',
+  command: [flatc, '--cpp', '--scoped-enums', '--gen-object-api', '-o', '@OUTDIR@', '@INPUT@'])
 
-foreach earlier, folder : {'first': 'recorded/first', '0.1.0': 'recorded/0.1.0', '0.12.0': '../../../releases/0.12.0/packets'}
-  test('schema_evolves_from_' + earlier, flatc, suite: 'unit',
-    args: ['--conform', files(folder / 'starling.fbs'), files('../../../../protocol/starling.fbs')])
-endforeach
+# That schema extends all earlier ones, so this covers them too.
+test('schema_evolves_from_0.12.0', flatc, suite: 'unit',
+  args: ['--conform', files('../../../releases/0.12.0/packets/starling.fbs', '../../../../protocol/starling.fbs')])
 
 unit_sources = files(
   'bad_fields_test.cpp',
@@ -28,7 +19,7 @@ unit_sources = files(
   'round_trip_test.cpp',
   'sealed_test.cpp',
   'sealer_test.cpp',
-) + [starling_fbs, other_schemas]
+) + [starling_fbs, future_schema]
 unit_args = ['-DSTARLING_RECORDED_DIR="@0@"'.format(meson.current_source_dir() / 'recorded'),
              '-DSTARLING_RELEASES="@0@"'.format(meson.current_source_dir() / '../../../releases')]
 

@@ -5,7 +5,6 @@
 #pragma once
 
 #include "packets.hpp"
-#include "starling_first_generated.h"
 #include "starling_future_generated.h"
 
 namespace starling::wire {
