@@ -8,7 +8,8 @@ namespace starling {
 namespace {
 
 std::string formatted_in_utc(const char* format, std::uint64_t epoch_s) {
-  return absl::FormatTime(format, absl::FromUnixSeconds(static_cast<std::int64_t>(epoch_s)), absl::UTCTimeZone());
+  return absl::FormatTime(format, absl::FromUnixSeconds(static_cast<std::int64_t>(epoch_s)),
+                          absl::UTCTimeZone());
 }
 
 }  // namespace

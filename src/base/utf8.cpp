@@ -9,7 +9,8 @@ Character first_character(std::string_view text) {
   const utf8proc_ssize_t bytes = utf8proc_iterate(reinterpret_cast<const utf8proc_uint8_t*>(text.data()),
                                                   static_cast<utf8proc_ssize_t>(text.size()), &code);
   if (bytes <= 0) return {.code = static_cast<std::uint8_t>(text.front())};
-  return {.code = static_cast<std::uint32_t>(code), .bytes = static_cast<std::size_t>(bytes), .is_utf8 = true};
+  return {
+      .code = static_cast<std::uint32_t>(code), .bytes = static_cast<std::size_t>(bytes), .is_utf8 = true};
 }
 
 std::size_t columns_of(const Character& character) {

@@ -12,7 +12,7 @@ from gateways import gateways, need
 from gateways.apim import Gateway
 from gateways.printed import printed
 from gateways.process import tree
-from harness import HTTP_PORT, ClusterCase, long_window, main, wait_until
+from harness import HTTP_PORT, ClusterCase, long_window, main
 from harness.burst import together
 from model_answers import answers
 

@@ -14,7 +14,7 @@ import time
 import unittest
 
 from app_server import app_port
-from gateways import Backend, GatewayCase, gateways, main, skip, wait_equal, wait_until
+from gateways import GatewayCase, gateways, main, skip, wait_equal, wait_until
 from gateways.case import backend_host, backend_port, gateway_port
 from gateways.kong import RealKong, StandInKong, consumer, http_2_port, real_kong
 from gateways.process import lua_modules, program, tree

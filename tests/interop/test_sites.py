@@ -21,7 +21,12 @@ from gateways import (
 )
 from gateways.case import backend_host, backend_port, gateway_port
 from gateways.process import lua_modules, program
-from gateways.shipped import flags_at_the_top, start_caddy, traefik_flags, wait_for_traefik
+from gateways.shipped import (
+    flags_at_the_top,
+    start_caddy,
+    traefik_flags,
+    wait_for_traefik,
+)
 from gateways.sites import Caddy as CaddySite
 from gateways.sites import Site, Visit, envoy_filter, sites
 from gateways.ways import HaProxyWay, NginxWay, Way, second_host

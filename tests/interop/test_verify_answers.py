@@ -4,11 +4,9 @@
 import json
 import signal
 import subprocess
-import types
 from pathlib import Path
 
 from gateways import main, wait_until
-from gateways.case import gateway_port
 from gateways.lossy_admin import LossyAdmin
 from test_verify import Nginx, budget, check, rate, rule
 

@@ -153,7 +153,10 @@ def record_keys(binary, _minor, folder):
 def record_packets(binary, minor, folder):
     udp_starts_at, kind_at = 28, 5  # behind the headers of IPv4 and UDP; in Starling's header
     largest = {}
-    with socket.socket(socket.AF_INET, socket.SOCK_RAW, socket.IPPROTO_UDP) as tap, tempfile.TemporaryDirectory() as scratch:
+    with (
+        socket.socket(socket.AF_INET, socket.SOCK_RAW, socket.IPPROTO_UDP) as tap,
+        tempfile.TemporaryDirectory() as scratch,
+    ):
         tap.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 1 << 22)
         config = write_rules(pathlib.Path(scratch) / "rules.yaml", minor)
         flags = ["--config", config, "--neighborhood-host", f"{address},{peer_address}", "--join-timeout", "1s"]

@@ -19,8 +19,9 @@ inline Seeds chosen_seeds(std::uint64_t usual_count) {
   const std::string wanted = variable == nullptr ? "1" : variable;
   const std::uint64_t first = std::stoull(wanted);
   const std::size_t colon = wanted.find(':');
-  return {.first = first,
-          .last = colon == std::string::npos ? first + usual_count - 1 : std::stoull(wanted.substr(colon + 1))};
+  return {
+      .first = first,
+      .last = colon == std::string::npos ? first + usual_count - 1 : std::stoull(wanted.substr(colon + 1))};
 }
 
 }  // namespace starling::sim

@@ -36,7 +36,9 @@ def _ask(node: Node, checks_count: int) -> None:
         for number in range(checks_count):
             answer = session.check(user=f"caller-{number % callers_count}")
             if "Starling-Lease" in answer.headers:
-                answer = session.request(f"/v1/report?starling-lease={answer.headers['Starling-Lease']}&tokens=9", "POST")
+                answer = session.request(
+                    f"/v1/report?starling-lease={answer.headers['Starling-Lease']}&tokens=9", "POST"
+                )
             if answer.status not in (200, 429):
                 raise BenchError(f"expected status 200 or 429, found {answer}")
 

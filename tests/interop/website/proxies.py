@@ -22,7 +22,12 @@ from gateways import (
 from gateways.case import backend_host, backend_port, gateway_port
 from gateways.printed import printed
 from gateways.process import program, tree
-from gateways.shipped import flags_at_the_top, start_caddy, traefik_flags, wait_for_traefik
+from gateways.shipped import (
+    flags_at_the_top,
+    start_caddy,
+    traefik_flags,
+    wait_for_traefik,
+)
 from harness import HTTP_PORT
 
 # What stands before a gateway. Each but the first is the heading of a section of docs/load-balancers.md.

@@ -11,8 +11,8 @@
 #include "chaos/chaos.hpp"
 #include "chaos/faults.hpp"
 #include "chaos/flood.hpp"
-#include "sim/simulation.hpp"
 #include "chaos/visitors.hpp"
+#include "sim/simulation.hpp"
 
 namespace starling::sim {
 

@@ -1,5 +1,5 @@
-// `starling-chaos` runs simulated clusters with random faults, and checks them at every step. A seed determines
-// the whole scenario, so a failure can be reproduced.
+// `starling-chaos` runs simulated clusters with random faults, and checks them at every step. A seed
+// determines the whole scenario, so a failure can be reproduced.
 #include <fmt/format.h>
 
 #include <CLI/CLI.hpp>
@@ -25,21 +25,22 @@ struct Run {
 Run chaos_run(std::uint64_t seed) {
   ChaosReport report = run_chaos({.seed = seed});
   return {.story = std::move(report.story),
-          .figures = fmt::format("{} requests, {} datagrams, {} checks, {:.1f} virtual seconds, trace {:016x}",
-                                 report.requests, report.datagrams, report.checks, report.virtual_s,
-                                 report.trace_hash),
+          .figures = fmt::format(
+              "{} requests, {} datagrams, {} checks, {:.1f} virtual seconds, trace {:016x}", report.requests,
+              report.datagrams, report.checks, report.virtual_s, report.trace_hash),
           .failure = std::move(report.failure),
           .virtual_s = report.virtual_s};
 }
 
 Run restarts_run(std::uint64_t seed) {
   RestartReport report = run_restarts(seed);
-  return {.story = std::move(report.story),
-          .figures = fmt::format(
-              "{} hits, {} of at most {} lost, {} runs of nodes, {} shares in a counter, {:.1f} virtual seconds",
-              report.admitted, report.lost, report.may_lose, report.lives, report.shares_most, report.virtual_s),
-          .failure = std::move(report.failure),
-          .virtual_s = report.virtual_s};
+  return {
+      .story = std::move(report.story),
+      .figures = fmt::format(
+          "{} hits, {} of at most {} lost, {} runs of nodes, {} shares in a counter, {:.1f} virtual seconds",
+          report.admitted, report.lost, report.may_lose, report.lives, report.shares_most, report.virtual_s),
+      .failure = std::move(report.failure),
+      .virtual_s = report.virtual_s};
 }
 
 int tell_story(const Run& run) {

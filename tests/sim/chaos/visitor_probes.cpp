@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <cmath>
 
-#include "sim/true_bucket.hpp"
 #include "chaos/visitor_rules.hpp"
+#include "sim/true_bucket.hpp"
 
 namespace starling::sim {
 namespace {

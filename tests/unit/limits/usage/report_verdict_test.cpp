@@ -15,8 +15,10 @@ JudgedReport judged(const LeasedBudget& budget, const std::vector<CallCost>& cos
 TEST_SUITE("usage.report_verdict") {
   TEST_CASE("a budget takes the cost in its unit, and one without a unit only under `expected_cost`") {
     LeasedBudget budget{.unit = LimitUnit::tokens};
-    CHECK(judged(budget, {{LimitUnit::bytes, 9}, {LimitUnit::tokens, 7}}) == JudgedReport{ReportVerdict::cost, 7});
-    CHECK(judged(budget, {{LimitUnit::tokens, hits_max}}) == JudgedReport{ReportVerdict::cost, hits_per_request_max});
+    CHECK(judged(budget, {{LimitUnit::bytes, 9}, {LimitUnit::tokens, 7}}) ==
+          JudgedReport{ReportVerdict::cost, 7});
+    CHECK(judged(budget, {{LimitUnit::tokens, hits_max}}) ==
+          JudgedReport{ReportVerdict::cost, hits_per_request_max});
     CHECK(judged(budget, {{LimitUnit::bytes, 9}}) == JudgedReport{ReportVerdict::no_amount});
     CHECK(judged(budget, {{.hits = 7}}) == JudgedReport{ReportVerdict::no_amount});
     budget.holder = {.lease_s = 60, .expected_cost = 100};
@@ -33,7 +35,8 @@ TEST_SUITE("usage.report_verdict") {
 
   TEST_CASE("a descriptor's amount goes before the costs of the report") {
     const LeasedBudget budget{.holder = {.lease_s = 60}, .unit = LimitUnit::tokens};
-    CHECK(judged(budget, {{LimitUnit::tokens, 7}}, 0, CallCost{.hits = 3}) == JudgedReport{ReportVerdict::already_counted, 3});
+    CHECK(judged(budget, {{LimitUnit::tokens, 7}}, 0, CallCost{.hits = 3}) ==
+          JudgedReport{ReportVerdict::already_counted, 3});
     CHECK(judged(budget, {{LimitUnit::tokens, 7}}, 0, CallCost{.hits = 3, .is_refund = true}) ==
           JudgedReport{ReportVerdict::refund, 3});
   }
