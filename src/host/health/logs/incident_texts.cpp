@@ -58,8 +58,9 @@ Words words_of(Incident incident) {
               "datagrams from nodes with another --cluster name were dropped: `starling status` lists the "
               "senders"};
     case Incident::wrong_protocol:
-      return {LogLevel::warn, seconds(60),
-              "datagrams of an unsupported protocol version were dropped: finish the rolling upgrade"};
+      return {
+          LogLevel::warn, seconds(60),
+          "datagrams from nodes of an unsupported version were dropped: `starling status` says how to go on"};
     case Incident::sealed:
       return {LogLevel::warn, seconds(60),
               "sealed (encrypted) datagrams were dropped because this node has no keys: `starling status` "

@@ -37,6 +37,20 @@ TEST_SUITE("engine.versions") {
     }
   }
 
+  TEST_CASE("records from its own file do not make a node ready beside a holder that is too old") {
+    Net net(one_limit(10, 3600));
+    add_holder(net, "0.7.0");
+    Net::Side& joiner = net.add();
+    REQUIRE(joiner.engine->admin().set_override({.rule = "per-principal", .limits = {{20, 3600}}}, {}, "",
+                                                net.now, net.wall(), joiner));
+    joiner.engine->begin_join(net.now);
+    REQUIRE(joiner.engine->lifecycle().guard().is_passed());
+    net.resolve();
+    net.pass(60s);
+    CHECK(joiner.engine->state() == EngineState::joining);
+    CHECK(joiner.engine->lifecycle().held_by().value_or(RecordHolder{}).obstacle == JoinObstacle::too_old);
+  }
+
   TEST_CASE("later versions are peers") {
     for (const std::string software : {"0.8.0", "0.12.0+fef218f5", "0.100.0", "1.0.0"}) {
       CAPTURE(software);
