@@ -68,8 +68,8 @@ TEST_SUITE("sim.chaos") {
     CHECK(run_chaos({.seed = 100'041}).failure == "");
   }
 
-  TEST_CASE("an override expires after a cost that is above both limits") {
-    CHECK(run_chaos({.seed = 110'281}).failure == "");
+  TEST_CASE("an override expires after hits that are above its limit") {
+    for (const std::uint64_t seed : {110'281U, 7'105U}) CHECK(run_chaos({.seed = seed}).failure == "");
   }
 
   TEST_CASE("a peer that answers is alive, although another one has said that it has left") {
