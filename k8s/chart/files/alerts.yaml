@@ -35,7 +35,7 @@ groups:
             configuration. Next: Run `kubectl -n {{ or $labels.namespace "NAMESPACE" }} get pods -l
             app.kubernetes.io/name=starling`, then `kubectl -n {{ or $labels.namespace "NAMESPACE" }} logs POD -c starling` for one
             of them. If it began with a new version, run `kubectl -n {{ or $labels.namespace "NAMESPACE" }} rollout undo WORKLOAD`,
-            or with Helm `helm rollback RELEASE`.
+            or with Helm `helm rollback RELEASE`. Read the runbook before you undo it.
           runbook: k8s/runbook.md#starlingnonodeready
       - alert: StarlingNoLongerAsked
         # At night, traffic fades, or it ends as it did the day before. A fault cuts it off. Once the busy minutes are out of sight,
@@ -101,7 +101,7 @@ groups:
             An upgrade has been incomplete for an hour. Next: `{{ with $labels.namespace }}kubectl -n {{ . }} exec POD -c starling
             -- {{ end }}starling nodes` shows the version of each node. Run `kubectl -n {{ or $labels.namespace "NAMESPACE" }}
             rollout status WORKLOAD --watch=false`. Finish the rollout, or revert it with `kubectl -n
-            {{ or $labels.namespace "NAMESPACE" }} rollout undo WORKLOAD`, or with Helm `helm rollback RELEASE`.
+            {{ or $labels.namespace "NAMESPACE" }} rollout undo WORKLOAD`, or with Helm `helm rollback RELEASE`. Read the runbook before you undo it.
           runbook: k8s/runbook.md#starlingversionsmixed
 
   # Together with StarlingNodeNotReady, these cover every check on which `starling doctor` fails.
@@ -291,8 +291,8 @@ groups:
         annotations:
           summary: Starling node {{ $labels.pod }} ({{ $labels.instance }}) receives packets of an incompatible protocol version
           description: >-
-            Old and new nodes do not share limits until the upgrade is finished. Next: Run `kubectl -n
-            {{ or $labels.namespace "NAMESPACE" }} rollout status WORKLOAD --watch=false`, then finish the rollout.
+            Old and new nodes do not share limits. Next: `{{ with $labels.namespace }}kubectl -n {{ . }} exec {{ $labels.pod }} -c starling --
+            {{ end }}starling status` says whether to finish the rollout or to undo it.
           runbook: k8s/runbook.md#starlingwrongprotocol
       - alert: StarlingBadPackets
         expr: >-
@@ -433,7 +433,7 @@ groups:
             {{ or $labels.namespace "NAMESPACE" }} logs -l app.kubernetes.io/name=starling -c starling --since=10m --tail=-1
             --prefix` shows the reason. If the errors began with a new version, run `kubectl -n
             {{ or $labels.namespace "NAMESPACE" }} rollout undo WORKLOAD`, or with Helm `helm rollback RELEASE`.
-            Report the error as a bug.
+            Read the runbook before you undo it. Report the error as a bug.
           runbook: k8s/runbook.md#starlingdecisionsfailing
       - alert: StarlingDecisionFailed
         expr: increase(starling_verdicts_total{job=~"starling.*", result="failed"}[15m]) > 0
