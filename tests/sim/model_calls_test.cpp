@@ -1,5 +1,5 @@
 // Teams share a vendor's tokens under the rules of docs/fair-shares.md. Their calls differ much in size and
-// length, and bring wrong estimates. The first seed of FAIR_SEEDS runs all loads on 30 nodes too.
+// length, and bring wrong estimates. The first seed of STARLING_SEEDS runs all loads on 30 nodes too.
 #include <doctest/doctest.h>
 
 #include <cmath>

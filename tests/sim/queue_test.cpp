@@ -1,5 +1,5 @@
 /// Nine slots behind a `queue`: a batch of 27 workers at one node, beside single users at the others. Real
-/// engines decide, and this file plays the gateways. `QUEUE_SEEDS=FIRST:LAST` selects other seeds, and
+/// engines decide, and this file plays the gateways. `STARLING_SEEDS=FIRST:LAST` selects other seeds, and
 /// `sim_tests -ts=sim.queue -s` prints the figures.
 #include <fmt/format.h>
 

@@ -1,5 +1,5 @@
-/// `admission: strict` with drawn rules, bursts, networks and faults. `STRICT_SEEDS=FIRST:LAST` selects other
-/// seeds.
+/// `admission: strict` with drawn rules, bursts, networks and faults. `STARLING_SEEDS=FIRST:LAST` selects
+/// other seeds.
 #include <numeric>
 
 #include "strict_judge.hpp"

@@ -1,6 +1,6 @@
 // Teams call a vendor that refuses, under the rules of docs/fair-shares.md and docs/vendor-limits.md. The
 // vendor's headers are as late as they can be: they come with the report, when the call has ended.
-// The first seed of FAIR_SEEDS runs all loads on 30 nodes too.
+// The first seed of STARLING_SEEDS runs all loads on 30 nodes too.
 #include <doctest/doctest.h>
 
 #include <functional>

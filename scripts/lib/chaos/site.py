@@ -20,7 +20,6 @@ from launch.node import Node
 
 check_port = 8080
 moved_by = 100
-slots_max = 30
 peers_name = "starling-peers.chaos.svc.cluster.local"
 endpoints_network = "10.96.1"
 servfail = 2
