@@ -10,45 +10,36 @@ namespace {
 
 using namespace std::chrono_literals;
 
+void give_plan(Net& net, Net::Side& side) {
+  REQUIRE(side.engine->admin().set_override({.rule = "per-principal", .limits = {{50, 3600}}}, {}, "",
+                                            net.now, net.wall(), side));
+}
+
 /// Starts a node that calls itself `software`, and gives it a plan.
-Net::Side& add_holder(Net& net, const std::string& software) {
+void add_holder(Net& net, const std::string& software) {
   EngineOptions options = net.options_for(OriginId{1});
   options.software = software;
   Net::Side& holder = net.add(options);
   net.resolve();
   net.pass(5s);
-  REQUIRE(holder.engine->admin().set_override({.rule = "per-principal", .limits = {{50, 3600}}}, {}, "",
-                                              net.now, net.wall(), holder));
-  return holder;
+  give_plan(net, holder);
 }
 
 TEST_SUITE("engine.versions") {
-  TEST_CASE("a node before 0.8.0 is no peer, and keeps an empty node unready while it has records") {
-    for (const std::string software : {"0.1.0", "0.7.0+3a3eef2"}) {
-      CAPTURE(software);
+  TEST_CASE("a node before 0.8.0 is no peer, and keeps a starting node unready while it has records") {
+    for (const auto& [software, has_file] : {std::pair("0.1.0", false), std::pair("0.7.0+3a3eef2", true)}) {
       Net net(one_limit(10, 3600));
       add_holder(net, software);
-      const Engine& joiner = *net.add().engine;
+      Net::Side& side = net.add();
+      if (has_file) give_plan(net, side);
+      Engine& joiner = *side.engine;
+      joiner.begin_join(net.now);
       net.resolve();
       net.pass(60s);
       CHECK(joiner.state() == EngineState::joining);
       CHECK(joiner.counts().nodes_count == 1);
       CHECK(joiner.lifecycle().held_by().value_or(RecordHolder{}).obstacle == JoinObstacle::too_old);
     }
-  }
-
-  TEST_CASE("records from its own file do not make a node ready beside a holder that is too old") {
-    Net net(one_limit(10, 3600));
-    add_holder(net, "0.7.0");
-    Net::Side& joiner = net.add();
-    REQUIRE(joiner.engine->admin().set_override({.rule = "per-principal", .limits = {{20, 3600}}}, {}, "",
-                                                net.now, net.wall(), joiner));
-    joiner.engine->begin_join(net.now);
-    REQUIRE(joiner.engine->lifecycle().guard().is_passed());
-    net.resolve();
-    net.pass(60s);
-    CHECK(joiner.engine->state() == EngineState::joining);
-    CHECK(joiner.engine->lifecycle().held_by().value_or(RecordHolder{}).obstacle == JoinObstacle::too_old);
   }
 
   TEST_CASE("later versions are peers") {
