@@ -158,7 +158,8 @@ class Callers(Case):
         )
         self.assert_refused(self.send("/v1/counters", correction), 400, message)
         self.put({**correction, "match": {"customer": "c"}}, "/v1/counters")
-        self.assertEqual([self.asked.total(customer=each) for each in "ac"], [0, 3])
+        used = [sum(counter["used"] for counter in self.asked.counters(customer=each)) for each in "ac"]
+        self.assertEqual(used, [0, 3])
 
     def test_a_limit_is_unknown_only_in_the_rules_where_a_missing_key_may_change_it(self):
         self.start("""rules:
