@@ -91,7 +91,7 @@ class Core(unittest.TestCase):
     def test_repetitions_are_kept_apart_and_aggregates_left_out(self):
         said = [run_of("a/manual_time", 0, real=2, cpu=99, unit="us", items_per_second=4e6), run_of("a/manual_time", 1, real=3, cpu=99, unit="us"),
                 run_of("a/manual_time", real=7) | {"run_type": "aggregate"}, run_of("b", cpu=5, real=99, median_ns=4)]
-        self.assertEqual(core.slim({"benchmarks": said}), {"a": {"ns": [2000, 3000], "items_per_second": [4e6], "ns_per_item": [250]},
+        self.assertEqual(core.slim({"benchmarks": said}), {"a": {"ns": [2000, 3000], "items_per_second": [4e6]},
                                                            "b": {"ns": [5], "median_ns": [4]}})
 
     def test_a_benchmark_that_failed_is_an_error(self):
