@@ -119,9 +119,9 @@ std::vector<std::string> addresses_in(const Network& network, std::string_view k
 
 }  // namespace
 
-tl::expected<std::span<const Entry>, std::string> CallerLookup::resolve(std::string_view domain,
-                                                                        std::span<const Entry> given,
-                                                                        std::string_view only_rule) {
+std::expected<std::span<const Entry>, std::string> CallerLookup::resolve(std::string_view domain,
+                                                                         std::span<const Entry> given,
+                                                                         std::string_view only_rule) {
   std::vector<Entry> caller(given.begin(), given.end());
   spelling_.apply(caller);
   // A gateway may mark any value as an address. Only the counts tell whether it has done so.

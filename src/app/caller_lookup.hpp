@@ -7,10 +7,10 @@
 
 #include <cstddef>
 #include <deque>
+#include <expected>
 #include <span>
 #include <string>
 #include <string_view>
-#include <tl/expected.hpp>
 
 #include "check/caller_spelling.hpp"
 #include "check/given_addresses.hpp"
@@ -25,9 +25,9 @@ class CallerLookup {
       : node_(node), spelling_(spelling), networks_(prefixes) {}
 
   /// See `CheckService::resolve`. The entries are valid until the next call of this or of the spelling.
-  tl::expected<std::span<const Entry>, std::string> resolve(std::string_view domain,
-                                                            std::span<const Entry> given,
-                                                            std::string_view only_rule);
+  std::expected<std::span<const Entry>, std::string> resolve(std::string_view domain,
+                                                             std::span<const Entry> given,
+                                                             std::string_view only_rule);
 
  private:
   /// How many counters and bans this caller has.

@@ -1,11 +1,11 @@
 /// Reads everything that `starling node` needs before it opens a port: settings, rules and secrets.
 #pragma once
 
+#include <expected>
 #include <map>
 #include <memory>
 #include <optional>
 #include <string>
-#include <tl/expected.hpp>
 #include <vector>
 
 #include "app/place_defaults.hpp"
@@ -38,8 +38,8 @@ struct StartError {
   int exit_code = 1;
 };
 
-tl::expected<NodeInputs, StartError> read_node_inputs(const std::map<std::string, std::string>& flags,
-                                                      bool as_reference);
+std::expected<NodeInputs, StartError> read_node_inputs(const std::map<std::string, std::string>& flags,
+                                                       bool as_reference);
 
 /// Logs what is allowed, but probably not meant.
 void warn_about(const NodeInputs& inputs, const Log& log);

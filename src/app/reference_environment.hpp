@@ -2,9 +2,9 @@
 /// under that name. Under its own name it reads none, because many platforms set `PORT` for every program.
 #pragma once
 
+#include <expected>
 #include <map>
 #include <string>
-#include <tl/expected.hpp>
 #include <vector>
 
 #include "config/envoy_folder.hpp"
@@ -30,6 +30,6 @@ struct ReferenceEnvironment {
 };
 
 /// `variables`: as `environ`. Error: one line that names the variable.
-tl::expected<ReferenceEnvironment, std::string> read_reference_environment(const char* const* variables);
+std::expected<ReferenceEnvironment, std::string> read_reference_environment(const char* const* variables);
 
 }  // namespace starling

@@ -7,11 +7,11 @@
 
 #include <chrono>
 #include <cstddef>
+#include <expected>
 #include <list>
 #include <optional>
 #include <string>
 #include <string_view>
-#include <tl/expected.hpp>
 
 #include "io/background.hpp"
 #include "io/ticker.hpp"
@@ -27,7 +27,7 @@ class TlsPorts {
       : loop_(loop), node_(node), settings_(settings), log_(std::move(log)), job_(loop) {}
 
   /// Reads the files, if there are any. Error: one line.
-  tl::expected<void, std::string> start();
+  std::expected<void, std::string> start();
 
   /// How many of the `connections` of a front end are for handshakes; 0 if it has no TLS.
   std::size_t handshakes_of(std::string_view front_end, std::size_t connections) const;

@@ -8,7 +8,7 @@ namespace starling {
 
 struct TokenReloader::Look final : DiskWatcher::Look {
   std::string path;
-  tl::expected<std::string, std::string> token;
+  std::expected<std::string, std::string> token;
 
   void run(bool /*whatever_its_age*/) override { token = admin::read_token_file(path); }
 };

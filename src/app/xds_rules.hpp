@@ -4,11 +4,11 @@
 /// Everything slow is done in threads: reading, combining, indexing, saving, deleting.
 #pragma once
 
+#include <expected>
 #include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
-#include <tl/expected.hpp>
 
 #include "io/background.hpp"
 #include "io/ticker.hpp"
@@ -18,7 +18,7 @@
 namespace starling {
 
 /// Error: one line that names the setting.
-tl::expected<xds::Client::Options, std::string> xds_options_of(const Settings& settings);
+std::expected<xds::Client::Options, std::string> xds_options_of(const Settings& settings);
 
 class XdsRules {
  public:
@@ -46,7 +46,7 @@ class XdsRules {
   /// True while rules of a neighbor may arrive, or have arrived and are not in force yet.
   bool has_rules_under_way() const;
   /// `get` runs in a thread.
-  void stand_in(std::string_view from, std::function<tl::expected<SharedRules, std::string>()> get);
+  void stand_in(std::string_view from, std::function<std::expected<SharedRules, std::string>()> get);
   void take(Received received);
   void combine();
   void save();

@@ -11,11 +11,11 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <expected>
 #include <optional>
 #include <span>
 #include <string>
 #include <string_view>
-#include <tl/expected.hpp>
 #include <vector>
 
 #include "base/secret_keys.hpp"
@@ -77,7 +77,7 @@ class AttributeMap {
   AttributeMap() = default;
 
   /// Reads a list as above, or "none". Error: what was expected, and what was found.
-  static tl::expected<AttributeMap, std::string> parse(std::string_view text);
+  static std::expected<AttributeMap, std::string> parse(std::string_view text);
 
   std::span<const Attribute> attributes() const { return attributes_; }  ///< each key once
   bool empty() const { return attributes_.empty(); }

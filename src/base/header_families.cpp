@@ -50,20 +50,20 @@ std::string_view name(HeaderFamily family) {
   return row == rows.end() ? "unknown" : row->name;
 }
 
-tl::expected<HeaderFamilies, std::string> HeaderFamilies::parse(std::string_view text) {
+std::expected<HeaderFamilies, std::string> HeaderFamilies::parse(std::string_view text) {
   HeaderFamilies families;
   if (trimmed(text) == "none") return families;
   for (std::string_view rest = text;;) {
     const std::size_t comma = rest.find(',');
     const std::string_view word = trimmed(rest.substr(0, comma));
     const auto row = std::find_if(rows.begin(), rows.end(), [&](const Row& r) { return r.name == word; });
-    if (row == rows.end()) return tl::unexpected(fmt::format("{}, found {}", expectation, in_quotes(word)));
+    if (row == rows.end()) return std::unexpected(fmt::format("{}, found {}", expectation, in_quotes(word)));
     if (families.has(row->family))
-      return tl::unexpected(fmt::format("{}, each once, found {} twice", expectation, word));
+      return std::unexpected(fmt::format("{}, each once, found {} twice", expectation, word));
     for (const Row& other : rows)
       if (const std::string_view header = shared_header(*row, other);
           families.has(other.family) && !header.empty())
-        return tl::unexpected(
+        return std::unexpected(
             fmt::format("expected families that share no header, found {} and {}, which give {} different "
                         "meanings; leave one of the two out",
                         other.name, row->name, header));

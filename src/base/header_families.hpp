@@ -3,9 +3,9 @@
 #pragma once
 
 #include <cstdint>
+#include <expected>
 #include <string>
 #include <string_view>
-#include <tl/expected.hpp>
 
 namespace starling {
 
@@ -25,7 +25,7 @@ class HeaderFamilies {
   constexpr HeaderFamilies() = default;
 
   /// Reads a list such as "ietf,x-ratelimit", or "none". Error: what was expected, and what was found.
-  static tl::expected<HeaderFamilies, std::string> parse(std::string_view text);
+  static std::expected<HeaderFamilies, std::string> parse(std::string_view text);
 
   constexpr bool has(HeaderFamily family) const { return (bits_ & bit(family)) != 0; }
   constexpr HeaderFamilies with(HeaderFamily family) const { return HeaderFamilies(bits_ | bit(family)); }

@@ -42,7 +42,7 @@ unit_layers = {
 
 # With clang 22, doctest names tests by their lines, which collide when files are compiled as one.
 doctest_args = ['-DDOCTEST_CONFIG_SUPER_FAST_ASSERTS', '-DDOCTEST_COUNTER=__COUNTER__']
-# Tests ignore the results of steps that only set the scene, which tl-expected 1.3 warns of.
+# Tests ignore the results of steps that only set the scene, but std::expected is [[nodiscard]].
 doctest_args += '-Wno-unused-result'
 if cpp.get_id() == 'clang'
   doctest_args += cpp.get_supported_arguments('-Wno-c2y-extensions', '-Wno-unused-value')

@@ -27,7 +27,6 @@ licences = {
     "node-undici": "MIT",
     "openssl": "Apache-2.0",
     "protozero": "BSD-2-Clause AND Apache-2.0",
-    "tl-expected": "CC0-1.0",
     "tzdata": "LicenseRef-public-domain",
     "utf8proc": "MIT AND Unicode-DFS-2015",
     "yaml-cpp": "MIT",

@@ -6,9 +6,12 @@
 
 namespace starling::admin {
 
-tl::expected<const JsonBody*, std::string> EntryParser::parse(std::string_view text) {
+std::expected<const JsonBody*, std::string> EntryParser::parse(std::string_view text) {
   if (const JsonBody* entry = parse_by_plan(text)) return entry;
-  return parse_json(text).map([this](JsonBody entry) { return &std::as_const(other_ = std::move(entry)); });
+  auto entry = parse_json(text);
+  if (!entry) return std::unexpected(std::move(entry).error());
+  other_ = std::move(*entry);
+  return &other_;
 }
 
 const JsonBody* EntryParser::parse_by_plan(std::string_view text) {

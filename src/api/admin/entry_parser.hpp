@@ -12,7 +12,7 @@ namespace starling::admin {
 class EntryParser {
  public:
   /// As `parse_json`. The result is valid until the next call.
-  tl::expected<const JsonBody*, std::string> parse(std::string_view text);
+  std::expected<const JsonBody*, std::string> parse(std::string_view text);
 
  private:
   /// Null if the text is unusual or invalid.

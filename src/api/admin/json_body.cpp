@@ -54,19 +54,19 @@ std::string first_duplicate_key(std::string_view body) {
 
 }  // namespace
 
-tl::expected<JsonBody, std::string> parse_json(std::string_view body) {
+std::expected<JsonBody, std::string> parse_json(std::string_view body) {
   JsonBody document;
   try {
     document = JsonBody::parse(body);
   } catch (const JsonBody::exception& wrong) {
     const auto* where = dynamic_cast<const JsonBody::parse_error*>(&wrong);
-    return tl::unexpected(fmt::format("expected a JSON object as the body, found invalid JSON at byte {}",
-                                      where != nullptr ? where->byte : 0));
+    return std::unexpected(fmt::format("expected a JSON object as the body, found invalid JSON at byte {}",
+                                       where != nullptr ? where->byte : 0));
   }
   // The search takes longer than parsing, so it is only made if members are missing.
   if (members_count(document, 8) != written_members_count(body))
     if (const std::string duplicate = first_duplicate_key(body); !duplicate.empty())
-      return tl::unexpected(fmt::format("duplicate key {}; remove one of the two", duplicate));
+      return std::unexpected(fmt::format("duplicate key {}; remove one of the two", duplicate));
   return document;
 }
 
@@ -74,11 +74,11 @@ bool is_valid_json(std::string_view text) {
   return JsonBody::accept(text);
 }
 
-tl::expected<JsonBody, std::string> parse_object(std::string_view body) {
-  if (body.empty()) return tl::unexpected<std::string>("expected a JSON object as the body, found no body");
+std::expected<JsonBody, std::string> parse_object(std::string_view body) {
+  if (body.empty()) return std::unexpected<std::string>("expected a JSON object as the body, found no body");
   auto document = parse_json(body);
   if (document && !document->is_object())
-    return tl::unexpected(fmt::format("expected a JSON object as the body, found {}", found(*document)));
+    return std::unexpected(fmt::format("expected a JSON object as the body, found {}", found(*document)));
   return document;
 }
 

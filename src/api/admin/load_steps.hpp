@@ -40,8 +40,8 @@ inline std::string_view take_field(std::string_view& rest, char separator = '\t'
   return field;
 }
 
-tl::expected<std::string, std::string> answer_load_step(const http::RequestView& request,
-                                                        AdminService& service, ReadCalendars& calendars,
-                                                        EntryParser& parser);
+std::expected<std::string, std::string> answer_load_step(const http::RequestView& request,
+                                                         AdminService& service, ReadCalendars& calendars,
+                                                         EntryParser& parser);
 
 }  // namespace starling::admin

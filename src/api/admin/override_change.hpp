@@ -5,8 +5,8 @@
 /// Otherwise an upgrade or a temporary raise would begin another period, with a count of zero.
 #pragma once
 
+#include <expected>
 #include <string>
-#include <tl/expected.hpp>
 
 #include "admin/admin_service.hpp"
 
@@ -18,7 +18,7 @@ using ReadCalendars =
 
 /// Completes `change.what`, and may add to its warning. Error: one line for the client.
 /// Returns the preview of the change before it was completed, which has the subject and what is in force.
-tl::expected<OverrideView, std::string> complete_change(OverrideChange& change, const AdminService& service,
-                                                        ReadCalendars& calendars);
+std::expected<OverrideView, std::string> complete_change(OverrideChange& change, const AdminService& service,
+                                                         ReadCalendars& calendars);
 
 }  // namespace starling::admin

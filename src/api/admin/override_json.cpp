@@ -61,7 +61,7 @@ class Reader {
   Reader() = default;
   /// For an entry of a batch. It needs no value if it has ended at `now`.
   explicit Reader(WallTime now) : is_listed_(true), now_(now) {}
-  tl::expected<OverrideChange, std::string> read(const JsonBody& document, bool with_value);
+  std::expected<OverrideChange, std::string> read(const JsonBody& document, bool with_value);
 
  private:
   void fail(std::string message) {
@@ -92,7 +92,7 @@ class Reader {
   std::string error_;
 };
 
-tl::expected<OverrideChange, std::string> Reader::read(const JsonBody& document, bool with_value) {
+std::expected<OverrideChange, std::string> Reader::read(const JsonBody& document, bool with_value) {
   for (const auto& [key, value] : document.get_ref<const JsonBody::object_t&>()) read_member(key, value);
   if (change_.expires_at && *change_.expires_at <= now_) with_value = false;
   // Deleting accepts every text, so that any existing override can be deleted.
@@ -110,7 +110,7 @@ tl::expected<OverrideChange, std::string> Reader::read(const JsonBody& document,
   if (!change_.extends.empty() && !is_temporary_block)
     fail("extends: expected it only where a block with `expires` is set; leave it out");
   if (error_.empty()) error_ = with_value ? flaw_text(change_.what) : subject_flaw_text(change_.what);
-  if (!error_.empty()) return tl::unexpected(std::move(error_));
+  if (!error_.empty()) return std::unexpected(std::move(error_));
   return std::move(change_);
 }
 
@@ -323,24 +323,24 @@ void Reader::read_expires(const JsonBody& value) {
   change_.expires_in = *duration;
 }
 
-tl::expected<OverrideChange, std::string> parse(std::string_view body, bool with_value) {
+std::expected<OverrideChange, std::string> parse(std::string_view body, bool with_value) {
   const auto document = parse_object(body);
-  if (!document) return tl::unexpected(document.error());
+  if (!document) return std::unexpected(document.error());
   return Reader().read(*document, with_value);
 }
 
 }  // namespace
 
-tl::expected<OverrideChange, std::string> parse_override_change(std::string_view body) {
+std::expected<OverrideChange, std::string> parse_override_change(std::string_view body) {
   return parse(body, true);
 }
 
-tl::expected<OverrideChange, std::string> read_listed_override(const JsonBody& entry, WallTime now) {
-  if (!entry.is_object()) return tl::unexpected(fmt::format("expected an object, found {}", found(entry)));
+std::expected<OverrideChange, std::string> read_listed_override(const JsonBody& entry, WallTime now) {
+  if (!entry.is_object()) return std::unexpected(fmt::format("expected an object, found {}", found(entry)));
   return Reader(now).read(entry, true);
 }
 
-tl::expected<OverrideChange, std::string> parse_override_subject(std::string_view body) {
+std::expected<OverrideChange, std::string> parse_override_subject(std::string_view body) {
   return parse(body, false);
 }
 

@@ -7,9 +7,9 @@
 #pragma once
 
 #include <cstddef>
+#include <expected>
 #include <string>
 #include <string_view>
-#include <tl/expected.hpp>
 
 #include "admin/admin_service.hpp"
 #include "admin/json_body.hpp"
@@ -21,10 +21,10 @@ inline constexpr std::size_t override_text_bytes_max = 256;  ///< a name, a key,
 
 /// For setting an override. Errors are one line for the client: the member, what was expected, what was
 /// found.
-tl::expected<OverrideChange, std::string> parse_override_change(std::string_view body);
+std::expected<OverrideChange, std::string> parse_override_change(std::string_view body);
 /// The same for an entry of a batch, which may be an edited copy of what the list has written.
-tl::expected<OverrideChange, std::string> read_listed_override(const JsonBody& entry, WallTime now);
+std::expected<OverrideChange, std::string> read_listed_override(const JsonBody& entry, WallTime now);
 /// For deleting an override: only the subject of `what` and `set_by` are used.
-tl::expected<OverrideChange, std::string> parse_override_subject(std::string_view body);
+std::expected<OverrideChange, std::string> parse_override_subject(std::string_view body);
 
 }  // namespace starling::admin

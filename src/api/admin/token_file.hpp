@@ -6,8 +6,8 @@
 #pragma once
 
 #include <cstddef>
+#include <expected>
 #include <string>
-#include <tl/expected.hpp>
 
 namespace starling::admin {
 
@@ -18,6 +18,6 @@ inline constexpr std::size_t token_bytes_max = 4096;
 
 /// Returns the line without its end. Errors are one line that names the file, what was expected and what was
 /// found.
-tl::expected<std::string, std::string> read_token_file(const std::string& path);
+std::expected<std::string, std::string> read_token_file(const std::string& path);
 
 }  // namespace starling::admin

@@ -4,9 +4,9 @@
 /// would silently give another result. The structure of the document is a contract, like in `admin_json.hpp`.
 #pragma once
 
+#include <expected>
 #include <string>
 #include <string_view>
-#include <tl/expected.hpp>
 
 #include "admin/admin_json.hpp"
 #include "http/query.hpp"
@@ -15,7 +15,7 @@
 namespace starling::admin {
 
 /// `raw` is the text after the '?'. Errors are for the client: what was expected and what was found.
-tl::expected<TopQuery, std::string> parse_top_query(std::string_view raw, http::QueryScratch& scratch);
+std::expected<TopQuery, std::string> parse_top_query(std::string_view raw, http::QueryScratch& scratch);
 
 /// For a counter whose name is unknown, rule, principal, limit and usage are null. Each share has the name of
 /// its node if this is a known peer or the node itself; otherwise only the origin.

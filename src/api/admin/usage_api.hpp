@@ -5,10 +5,10 @@
 #pragma once
 
 #include <cstdint>
+#include <expected>
 #include <optional>
 #include <string>
 #include <string_view>
-#include <tl/expected.hpp>
 
 #include "admin/admin_service.hpp"
 #include "http/query.hpp"
@@ -26,7 +26,7 @@ void answer_usage(AdminService& service, std::string_view raw, http::QueryScratc
                   http::Response& response);
 
 /// Error: one line for the client.
-tl::expected<UsageQuery, std::string> parse_usage_query(std::string_view raw, http::QueryScratch& scratch);
+std::expected<UsageQuery, std::string> parse_usage_query(std::string_view raw, http::QueryScratch& scratch);
 /// The value of `next`, and of `after` in the next query.
 std::string usage_cursor_text(const UsageCursor& cursor);
 

@@ -56,8 +56,8 @@ AttributeSources::AttributeSources(AttributeMap map, std::uint8_t trusted_hops)
       states_[i][j].is_api_key = carries_api_key(map_.attributes()[i].sources[j]);
 }
 
-tl::expected<std::span<const Entry>, std::string> AttributeSources::gather(const Question& question,
-                                                                           std::span<const Entry> given) {
+std::expected<std::span<const Entry>, std::string> AttributeSources::gather(const Question& question,
+                                                                            std::span<const Entry> given) {
   if (map_.empty()) return given;
   found_client_.reset();
   std::copy(given.begin(), given.end(), entries_.begin());
@@ -68,19 +68,19 @@ tl::expected<std::span<const Entry>, std::string> AttributeSources::gather(const
     if (std::any_of(given.begin(), given.end(), is_it)) continue;
     Entry& entry = entries_[entries_count_] = {.key = attribute.key, .value = {}};
     if (auto found = find(attribute, states_[i], question, entry); !found)
-      return tl::unexpected(std::move(found.error()));
+      return std::unexpected(std::move(found.error()));
     if (!entry.value.empty()) ++entries_count_;
   }
   return gathered();
 }
 
-tl::expected<void, std::string> AttributeSources::find(const Attribute& attribute, SourceStates& states,
-                                                       const Question& question, Entry& entry) {
+std::expected<void, std::string> AttributeSources::find(const Attribute& attribute, SourceStates& states,
+                                                        const Question& question, Entry& entry) {
   std::size_t first = 0;
   for (; first < attribute.sources.size(); ++first) {
     const AttributeSource& source = attribute.sources[first];
     const auto value = value_of(source, question);
-    if (!value) return tl::unexpected(value.error());
+    if (!value) return std::unexpected(value.error());
     ++states[first].searches;
     const bool poses = source.is_credential && poses_as_address(*value, attribute);
     if (value->empty() || (poses && is_always_secret(source))) continue;
@@ -96,9 +96,9 @@ tl::expected<void, std::string> AttributeSources::find(const Attribute& attribut
   for (std::size_t other = first + 1; other < attribute.sources.size() && states[first].is_api_key; ++other) {
     if (!states[other].is_api_key) continue;
     const auto value = value_of(attribute.sources[other], question);
-    if (!value) return tl::unexpected(value.error());
+    if (!value) return std::unexpected(value.error());
     if (!value->empty() && without_bearer(*value) != without_bearer(entry.value))
-      return tl::unexpected(
+      return std::unexpected(
           fmt::format("{}: expected one API key, found different ones in {} and {}; send only one",
                       attribute.key, text_of(attribute.sources[first]), text_of(attribute.sources[other])));
   }

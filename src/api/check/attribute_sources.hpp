@@ -18,11 +18,11 @@
 
 #include <array>
 #include <cstdint>
+#include <expected>
 #include <optional>
 #include <span>
 #include <string>
 #include <string_view>
-#include <tl/expected.hpp>
 
 #include "base/attribute_map.hpp"
 #include "check/client_address.hpp"
@@ -47,8 +47,8 @@ class AttributeSources {
   /// `given`: the entries of the query, at most `query_entries_max`. The result begins with them and is valid
   /// until the next call. Takes O(attributes x headers); no allocation once the buffers have grown. Errors
   /// are messages for the client: what was expected and what was found.
-  tl::expected<std::span<const Entry>, std::string> gather(const Question& question,
-                                                           std::span<const Entry> given);
+  std::expected<std::span<const Entry>, std::string> gather(const Question& question,
+                                                            std::span<const Entry> given);
 
   /// The result of the last `gather`, if there are `any` sources.
   std::span<Entry> gathered() { return std::span(entries_).first(entries_count_); }
@@ -69,8 +69,8 @@ class AttributeSources {
   using SourceStates = std::array<SourceState, attribute_sources_max>;
 
   /// Sets the value of `entry`, or leaves it empty if no source has a value.
-  tl::expected<void, std::string> find(const Attribute& attribute, SourceStates& states,
-                                       const Question& question, Entry& entry);
+  std::expected<void, std::string> find(const Attribute& attribute, SourceStates& states,
+                                        const Question& question, Entry& entry);
   OriginalRequest::Found value_of(const AttributeSource& source, const Question& question);
   /// Determined once per request, however many attributes use it.
   const ClientAddress::Client& client_of(const http::RequestView& request);

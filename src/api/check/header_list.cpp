@@ -26,16 +26,16 @@ std::string_view from_the_right(std::span<const http::Header> headers, std::stri
   return {};
 }
 
-tl::expected<std::string_view, std::string> only_value(std::span<const http::Header> headers,
-                                                       std::span<const std::string_view> names,
-                                                       bool are_hidden) {
+std::expected<std::string_view, std::string> only_value(std::span<const http::Header> headers,
+                                                        std::span<const std::string_view> names,
+                                                        bool are_hidden) {
   const http::Header* found = nullptr;
   for (const http::Header& header : headers) {
     const auto is_it = [&](std::string_view name) { return http::equals_ignoring_case(header.name, name); };
     if (header.value.empty() || !std::any_of(names.begin(), names.end(), is_it)) continue;
     if (found != nullptr && found->value != header.value) {
-      if (!are_hidden) return tl::unexpected(contradiction(*found, header));
-      return tl::unexpected(
+      if (!are_hidden) return std::unexpected(contradiction(*found, header));
+      return std::unexpected(
           contradiction({.name = found->name, .value = Fingerprint::of(found->value).text()},
                         {.name = header.name, .value = Fingerprint::of(header.value).text()}));
     }
@@ -52,8 +52,8 @@ std::optional<std::string_view> after_scheme(std::string_view value, std::string
   return trimmed(value.substr(scheme.size()));
 }
 
-tl::expected<std::string_view, std::string> bearer_token(std::span<const http::Header> headers,
-                                                         bool is_hidden) {
+std::expected<std::string_view, std::string> bearer_token(std::span<const http::Header> headers,
+                                                          bool is_hidden) {
   constexpr std::array<std::string_view, 1> names{"authorization"};
   auto value = only_value(headers, names, is_hidden);
   if (!value) return value;

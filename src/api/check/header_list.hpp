@@ -9,11 +9,11 @@
 #pragma once
 
 #include <cstddef>
+#include <expected>
 #include <optional>
 #include <span>
 #include <string>
 #include <string_view>
-#include <tl/expected.hpp>
 
 #include "http/handler.hpp"
 
@@ -26,16 +26,16 @@ std::string_view from_the_right(std::span<const http::Header> headers, std::stri
 
 /// The only value of all headers with these names; empty if none has a value. Different values are an error,
 /// with a message for the client, which has their fingerprints if they `are_hidden`.
-tl::expected<std::string_view, std::string> only_value(std::span<const http::Header> headers,
-                                                       std::span<const std::string_view> names,
-                                                       bool are_hidden = false);
+std::expected<std::string_view, std::string> only_value(std::span<const http::Header> headers,
+                                                        std::span<const std::string_view> names,
+                                                        bool are_hidden = false);
 
 /// The credentials in a value such as "Bearer abc", if it has this scheme.
 std::optional<std::string_view> after_scheme(std::string_view value, std::string_view scheme);
 
 /// The token of `Authorization: Bearer` (RFC 6750); empty with another scheme. Errors as for `only_value`.
-tl::expected<std::string_view, std::string> bearer_token(std::span<const http::Header> headers,
-                                                         bool is_hidden);
+std::expected<std::string_view, std::string> bearer_token(std::span<const http::Header> headers,
+                                                          bool is_hidden);
 
 /// The error message for two headers that contradict each other.
 std::string contradiction(const http::Header& one, const http::Header& other);

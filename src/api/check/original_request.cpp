@@ -35,8 +35,10 @@ std::string_view canonical_host(std::string_view authority, std::string& out) {
   return lowered(host, out);
 }
 
-tl::expected<UrlOrigin, std::string> told_origin(const http::RequestView& request) {
-  return only_value(request.headers, std::span(&url_header, 1)).map(origin_of);
+std::expected<UrlOrigin, std::string> told_origin(const http::RequestView& request) {
+  const auto url = only_value(request.headers, std::span(&url_header, 1));
+  if (!url) return std::unexpected(url.error());
+  return origin_of(*url);
 }
 
 }  // namespace
@@ -58,7 +60,7 @@ OriginalRequest::Found OriginalRequest::path(const Question& question) {
       found = &header;
       path = normal_path(header.value, path_);
     } else if (normal_path(header.value, other_path_) != path) {
-      return tl::unexpected(contradiction(*found, header));
+      return std::unexpected(contradiction(*found, header));
     }
   }
   return path;
@@ -70,20 +72,22 @@ OriginalRequest::Found OriginalRequest::host(const Question& question) {
   if (!question.below.empty()) return canonical_host(own_authority, host_);
   const std::string_view forwarded = from_the_right(question.request.headers, "x-forwarded-host", 1);
   const auto url = told_origin(question.request);
-  if (!url) return tl::unexpected(url.error());
+  if (!url) return std::unexpected(url.error());
   const std::string_view url_authority = url->authority;
   if (forwarded.empty()) return canonical_host(url_authority.empty() ? own_authority : url_authority, host_);
   const std::string_view host = canonical_host(forwarded, host_);
   if (!url_authority.empty() && canonical_host(url_authority, other_host_) != host)
-    return tl::unexpected(contradiction({.name = "X-Forwarded-Host", .value = forwarded},
-                                        {.name = "X-Original-URL", .value = url_authority}));
+    return std::unexpected(contradiction({.name = "X-Forwarded-Host", .value = forwarded},
+                                         {.name = "X-Original-URL", .value = url_authority}));
   return host;
 }
 
 OriginalRequest::Found OriginalRequest::scheme(const Question& question) {
   const std::string_view forwarded = from_the_right(question.request.headers, "x-forwarded-proto", 1);
   if (!forwarded.empty() || !question.below.empty()) return lowered(forwarded, scheme_);
-  return told_origin(question.request).map([&](UrlOrigin url) { return lowered(url.scheme, scheme_); });
+  const auto url = told_origin(question.request);
+  if (!url) return std::unexpected(url.error());
+  return lowered(url->scheme, scheme_);
 }
 
 }  // namespace starling::check

@@ -17,9 +17,9 @@
 /// X-Original-URL is used if there is no such value.
 #pragma once
 
+#include <expected>
 #include <string>
 #include <string_view>
-#include <tl/expected.hpp>
 
 #include "http/handler.hpp"
 
@@ -35,7 +35,7 @@ class OriginalRequest {
  public:
   /// Empty if the gateway does not send it. Errors are messages for the client: what was expected and what
   /// was found.
-  using Found = tl::expected<std::string_view, std::string>;
+  using Found = std::expected<std::string_view, std::string>;
 
   // Results are valid until the next call of the same kind.
   Found method(const Question& question) const;

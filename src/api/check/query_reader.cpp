@@ -13,8 +13,8 @@ namespace {
 /// Maximum length of an unknown path in an error message.
 constexpr std::size_t shown_bytes_max = 64;
 
-tl::unexpected<Refusal> refuse(int status, std::string message) {
-  return tl::unexpected(Refusal{.status = status, .message = std::move(message)});
+std::unexpected<Refusal> refuse(int status, std::string message) {
+  return std::unexpected(Refusal{.status = status, .message = std::move(message)});
 }
 
 /// Follows all lines of these headers, so that one from a client does not hide that of the gateway.
@@ -27,8 +27,8 @@ void mark_entries(const http::RequestView& request, std::span<Entry> given) {
 
 }  // namespace
 
-tl::expected<http::CheckQuery, Refusal> QueryReader::read_check(const http::RequestView& request,
-                                                                const Asker& asker) {
+std::expected<http::CheckQuery, Refusal> QueryReader::read_check(const http::RequestView& request,
+                                                                 const Asker& asker) {
   if (!is_check_path(request.path))
     return refuse(404, fmt::format("nothing at '{}'; send checks to {}",
                                    request.path.substr(0, shown_bytes_max), check_path));
@@ -45,12 +45,12 @@ tl::expected<http::CheckQuery, Refusal> QueryReader::read_check(const http::Requ
                                    report_path));
 
   if (auto completed = complete(request, below, asker, *query); !completed)
-    return tl::unexpected(std::move(completed.error()));
+    return std::unexpected(std::move(completed.error()));
   return *query;
 }
 
-tl::expected<void, Refusal> QueryReader::complete(const http::RequestView& request, std::string_view below,
-                                                  const Asker& asker, http::CheckQuery& query) {
+std::expected<void, Refusal> QueryReader::complete(const http::RequestView& request, std::string_view below,
+                                                   const Asker& asker, http::CheckQuery& query) {
   if (query.sent_texts != nullptr)
     if (auto taken = take_limit(asker, query); !taken) return taken;
 
@@ -60,12 +60,12 @@ tl::expected<void, Refusal> QueryReader::complete(const http::RequestView& reque
   return add_attributes({.request = request, .below = below}, given, query);
 }
 
-tl::unexpected<Refusal> QueryReader::refuse_bad_query(std::string_view why, const Asker& asker) {
+std::unexpected<Refusal> QueryReader::refuse_bad_query(std::string_view why, const Asker& asker) {
   if (!asker.is_operator) ++bad_queries_;
   return refuse(400, std::string(why));
 }
 
-tl::expected<void, Refusal> QueryReader::take_limit(const Asker& asker, http::CheckQuery& query) {
+std::expected<void, Refusal> QueryReader::take_limit(const Asker& asker, http::CheckQuery& query) {
   if (!query.domain.empty())
     return refuse_bad_query(
         "domain: expected none beside starling-limit, because only rules have one; put it into starling-name",
@@ -78,7 +78,7 @@ tl::expected<void, Refusal> QueryReader::take_limit(const Asker& asker, http::Ch
 }
 
 // As a call, it would cost a check about 25 instructions more (g++ 12).
-[[gnu::always_inline]] inline tl::expected<void, Refusal> QueryReader::add_attributes(
+[[gnu::always_inline]] inline std::expected<void, Refusal> QueryReader::add_attributes(
     const Question& question, std::span<Entry> given, http::CheckQuery& query) {
   addresses_.assign_listed(question.request, given);
   if (is_from_module(question.request) || !sources_.any() || query.sent != nullptr) {
@@ -93,7 +93,7 @@ tl::expected<void, Refusal> QueryReader::take_limit(const Asker& asker, http::Ch
   return {};
 }
 
-tl::expected<void, Refusal> QueryReader::resolve_fingerprints(http::CheckQuery& query) {
+std::expected<void, Refusal> QueryReader::resolve_fingerprints(http::CheckQuery& query) {
   const std::string_view domain = query.sent == nullptr ? query.domain : query.sent->rule.domain;
   const auto entries = service_.resolve(domain, query.entries, {});
   if (!entries) return refuse(404, entries.error());

@@ -12,10 +12,10 @@
 #pragma once
 
 #include <cstdint>
+#include <expected>
 #include <span>
 #include <string>
 #include <string_view>
-#include <tl/expected.hpp>
 #include <utility>
 
 #include "check/asker.hpp"
@@ -42,28 +42,28 @@ class QueryReader {
       : service_(service), sources_(std::move(sources)) {}
 
   /// The result is valid until the next request.
-  tl::expected<http::CheckQuery, Refusal> read_check(const http::RequestView& request, const Asker& asker);
+  std::expected<http::CheckQuery, Refusal> read_check(const http::RequestView& request, const Asker& asker);
 
   /// A report parses its query into this, and takes its amounts out of the entries. Then it calls `complete`.
   http::QueryScratch& scratch() { return scratch_; }
   /// Adds what a parsed query does not have yet: the limit that it sends, and the attributes of the request.
   /// `below`: the part of the path after /v1/check.
-  tl::expected<void, Refusal> complete(const http::RequestView& request, std::string_view below,
-                                       const Asker& asker, http::CheckQuery& query);
+  std::expected<void, Refusal> complete(const http::RequestView& request, std::string_view below,
+                                        const Asker& asker, http::CheckQuery& query);
 
   /// Checks of gateways whose query could not be read, since the start.
   std::uint64_t bad_queries() const { return bad_queries_; }
   const AttributeSources& sources() const { return sources_; }
 
  private:
-  tl::unexpected<Refusal> refuse_bad_query(std::string_view why, const Asker& asker);
+  std::unexpected<Refusal> refuse_bad_query(std::string_view why, const Asker& asker);
   /// Sets `query.sent`.
-  tl::expected<void, Refusal> take_limit(const Asker& asker, http::CheckQuery& query);
+  std::expected<void, Refusal> take_limit(const Asker& asker, http::CheckQuery& query);
   /// `given`: the entries of the query, which are still those in `scratch_`.
-  tl::expected<void, Refusal> add_attributes(const Question& question, std::span<Entry> given,
-                                             http::CheckQuery& query);
+  std::expected<void, Refusal> add_attributes(const Question& question, std::span<Entry> given,
+                                              http::CheckQuery& query);
   /// An operator may name a secret by its fingerprint.
-  tl::expected<void, Refusal> resolve_fingerprints(http::CheckQuery& query);
+  std::expected<void, Refusal> resolve_fingerprints(http::CheckQuery& query);
 
   CheckService& service_;
   http::QueryScratch scratch_;

@@ -10,9 +10,9 @@
 /// refused.
 #pragma once
 
+#include <expected>
 #include <string>
 #include <string_view>
-#include <tl/expected.hpp>
 
 #include "frontend/rls_answer.hpp"
 #include "frontend/rls_request.hpp"
@@ -21,7 +21,8 @@ namespace starling::check {
 
 /// Fills `request`, which must be empty, with views into `arena`. Errors say the place, what was expected and
 /// what was found; `request` must not be used then.
-tl::expected<void, std::string> read_rls_json(std::string_view body, std::string& arena, RlsRequest& request);
+std::expected<void, std::string> read_rls_json(std::string_view body, std::string& arena,
+                                               RlsRequest& request);
 
 /// Appends the answer to `out`.
 void append_rls_json(std::string& out, const RlsAnswer& answer);

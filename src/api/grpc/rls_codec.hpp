@@ -8,9 +8,9 @@
 /// ratelimit.proto of Envoy's API, 1.40.
 #pragma once
 
+#include <expected>
 #include <string>
 #include <string_view>
-#include <tl/expected.hpp>
 
 #include "frontend/rls_answer.hpp"
 #include "frontend/rls_request.hpp"
@@ -19,7 +19,7 @@ namespace starling::grpc {
 
 /// Fills `request`, which is empty, with views into `message`. Error: what was expected and what was found;
 /// `request` must not be used then.
-tl::expected<void, std::string> decode(std::string_view message, RlsRequest& request);
+std::expected<void, std::string> decode(std::string_view message, RlsRequest& request);
 
 /// Appends the message to `out`. The overall code is always written: without it the answer is UNKNOWN, and
 /// Envoy lets the request pass.

@@ -58,7 +58,7 @@ void Server::add(StreamMethod& method) {
   context_.session.stream_methods.push_back(&method);
 }
 
-tl::expected<Endpoint, int> Server::listen(const Endpoint& endpoint, StreamListener::Acceptor* through) {
+std::expected<Endpoint, int> Server::listen(const Endpoint& endpoint, StreamListener::Acceptor* through) {
   if (through != nullptr) listener_.pass_to(*through);
   auto listening = listener_.listen(endpoint, context_.session.options.accept_queue_max);
   if (listening) local_ = *listening;

@@ -24,9 +24,9 @@
 
 #include <chrono>
 #include <cstdint>
+#include <expected>
 #include <list>
 #include <string_view>
-#include <tl/expected.hpp>
 
 #include "base/endpoint.hpp"
 #include "base/random.hpp"
@@ -57,7 +57,7 @@ class Server final : private ConnectionOwner, private StreamListener::Acceptor {
 
   /// Listens on `endpoint` and returns the actual address and port (port 0 picks a free port; `::` also
   /// accepts IPv4). Error: a libuv error number, for uv_strerror; `listen` may be called again.
-  tl::expected<Endpoint, int> listen(const Endpoint& endpoint, StreamListener::Acceptor* through = nullptr);
+  std::expected<Endpoint, int> listen(const Endpoint& endpoint, StreamListener::Acceptor* through = nullptr);
   /// With `through`, new connections go there first, and come back by this (TLS).
   StreamListener::Acceptor& acceptor() { return *this; }
   const Endpoint& local_endpoint() const { return local_; }

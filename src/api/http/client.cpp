@@ -18,16 +18,17 @@ namespace {
 /// In each turn of the loop. So a caller that stops at an early response has not sent everything yet.
 constexpr std::size_t connections_per_turn_max = 32;
 
-tl::expected<TlsContext, std::string> context_for(const Url& url, TlsContext::Options options) {
+std::expected<TlsContext, std::string> context_for(const Url& url, TlsContext::Options options) {
   if (options.peer_name.empty()) options.peer_name = url.host;
   return TlsContext::load(options);
 }
 
-tl::expected<std::vector<sockaddr_storage>, std::string> addresses_of(const Url& url,
-                                                                      std::chrono::milliseconds timeout) {
-  return find_host(url.host, url.port, timeout).map_error([&](const std::string& why) {
-    return fmt::format("cannot resolve '{}': {}; check the host name in {}", url.host, why, url.server());
-  });
+std::expected<std::vector<sockaddr_storage>, std::string> addresses_of(const Url& url,
+                                                                       std::chrono::milliseconds timeout) {
+  auto found = find_host(url.host, url.port, timeout);
+  if (found) return found;
+  return std::unexpected(fmt::format("cannot resolve '{}': {}; check the host name in {}", url.host,
+                                     found.error(), url.server()));
 }
 
 }  // namespace
@@ -43,22 +44,22 @@ const std::string* ClientResponse::find(std::string_view name) const {
   return nullptr;
 }
 
-tl::expected<std::unique_ptr<TlsSession>, std::string> tls_client_for(const Url& url,
-                                                                      TlsContext::Options options,
-                                                                      std::string_view protocols) {
+std::expected<std::unique_ptr<TlsSession>, std::string> tls_client_for(const Url& url,
+                                                                       TlsContext::Options options,
+                                                                       std::string_view protocols) {
   if (!url.is_tls) return nullptr;
-  return context_for(url, std::move(options)).map([&](const TlsContext& context) {
-    return std::make_unique<TlsSession>(context, protocols);
-  });
+  const auto context = context_for(url, std::move(options));
+  if (!context) return std::unexpected(context.error());
+  return std::make_unique<TlsSession>(*context, protocols);
 }
 
-tl::expected<ClientResponse, std::string> fetch(const Url& url, const ClientOptions& options) {
+std::expected<ClientResponse, std::string> fetch(const Url& url, const ClientOptions& options) {
   ignore_sigpipe();
   auto tls = tls_client_for(url, options.tls, alpn_http1);
-  if (!tls) return tl::unexpected(tls.error());
+  if (!tls) return std::unexpected(tls.error());
   const auto started = std::chrono::steady_clock::now();
   auto addresses = addresses_of(url, options.total_timeout);
-  if (!addresses) return tl::unexpected(addresses.error());
+  if (!addresses) return std::unexpected(addresses.error());
   ClientOptions rest = options;
   rest.total_timeout -=
       std::chrono::floor<std::chrono::milliseconds>(std::chrono::steady_clock::now() - started);
@@ -69,16 +70,16 @@ tl::expected<ClientResponse, std::string> fetch(const Url& url, const ClientOpti
   return exchange.take_result();
 }
 
-tl::expected<void, std::string> fetch_many(const Url& url, const ClientOptions& options, std::size_t count,
-                                           const std::function<void(const Fetched&)>& on_fetched,
-                                           const std::function<bool()>& goes_on) {
+std::expected<void, std::string> fetch_many(const Url& url, const ClientOptions& options, std::size_t count,
+                                            const std::function<void(const Fetched&)>& on_fetched,
+                                            const std::function<bool()>& goes_on) {
   ignore_sigpipe();
   const auto context = url.is_tls ? context_for(url, options.tls) : TlsContext();
-  if (!context) return tl::unexpected(context.error());
+  if (!context) return std::unexpected(context.error());
   const auto addresses =
       addresses_of(options.connect_to.empty() ? url : Url{.host = options.connect_to, .port = url.port},
                    options.connect_timeout);
-  if (!addresses) return tl::unexpected(addresses.error());
+  if (!addresses) return std::unexpected(addresses.error());
   Loop loop;
   std::list<Exchange> open;
   const Ticker waker(loop, std::chrono::milliseconds(10), [] {});

@@ -6,10 +6,10 @@
 
 #include <chrono>
 #include <cstddef>
+#include <expected>
 #include <functional>
 #include <string>
 #include <string_view>
-#include <tl/expected.hpp>
 #include <utility>
 #include <vector>
 
@@ -51,19 +51,19 @@ struct ClientResponse {
 };
 
 /// Reads the files, and returns a client that checks the certificate of `url`. Null if `url` has no TLS.
-tl::expected<std::unique_ptr<TlsSession>, std::string> tls_client_for(const Url& url,
-                                                                      TlsContext::Options options,
-                                                                      std::string_view protocols);
+std::expected<std::unique_ptr<TlsSession>, std::string> tls_client_for(const Url& url,
+                                                                       TlsContext::Options options,
+                                                                       std::string_view protocols);
 
 /// Sends one request. A response with any status is a result, not an error. Errors are one line for people:
 /// what failed, where, and what to do. The addresses of a host name are tried in order (`host_lookup.hpp`).
-tl::expected<ClientResponse, std::string> fetch(const Url& url, const ClientOptions& options = {});
+std::expected<ClientResponse, std::string> fetch(const Url& url, const ClientOptions& options = {});
 
-using Fetched = tl::expected<ClientResponse, std::string>;
+using Fetched = std::expected<ClientResponse, std::string>;
 /// Sends the request `count` times in parallel, each on its own connection. `goes_on` is asked at least every
 /// 10 ms; if it returns false, all connections are closed. An error means that nothing was sent.
-tl::expected<void, std::string> fetch_many(const Url& url, const ClientOptions& options, std::size_t count,
-                                           const std::function<void(const Fetched&)>& on_fetched,
-                                           const std::function<bool()>& goes_on);
+std::expected<void, std::string> fetch_many(const Url& url, const ClientOptions& options, std::size_t count,
+                                            const std::function<void(const Fetched&)>& on_fetched,
+                                            const std::function<bool()>& goes_on);
 
 }  // namespace starling::http

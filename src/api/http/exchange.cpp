@@ -49,8 +49,8 @@ void Exchange::start(std::unique_ptr<TlsSession> tls) {
   connect_next();
 }
 
-tl::expected<ClientResponse, std::string> Exchange::take_result() {
-  if (!error_.empty()) return tl::unexpected<std::string>(std::move(error_));
+std::expected<ClientResponse, std::string> Exchange::take_result() {
+  if (!error_.empty()) return std::unexpected<std::string>(std::move(error_));
   return std::move(response_);
 }
 

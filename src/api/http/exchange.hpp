@@ -10,9 +10,9 @@
 #include <uv.h>
 
 #include <cstddef>
+#include <expected>
 #include <string>
 #include <string_view>
-#include <tl/expected.hpp>
 #include <vector>
 
 #include "http/client.hpp"
@@ -33,7 +33,7 @@ class Exchange {
   void start(std::unique_ptr<TlsSession> tls = nullptr);
   bool is_over() const { return !timer_; }
   /// Call this when it is over.
-  tl::expected<ClientResponse, std::string> take_result();
+  std::expected<ClientResponse, std::string> take_result();
 
  private:
   void connect_next();

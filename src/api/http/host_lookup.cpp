@@ -93,8 +93,9 @@ std::optional<std::vector<std::string>> domains_without_root() {
 
 }  // namespace
 
-tl::expected<std::vector<sockaddr_storage>, std::string> find_host(const std::string& host,
-                                                                   std::uint16_t port, milliseconds timeout) {
+std::expected<std::vector<sockaddr_storage>, std::string> find_host(const std::string& host,
+                                                                    std::uint16_t port,
+                                                                    milliseconds timeout) {
   if (const auto address = numeric(host, port)) return std::vector{*address};
   // Always the loopback (RFC 6761, section 6.3), also in a container image without /etc/hosts.
   if (host == "localhost") return std::vector{*numeric("127.0.0.1", port), *numeric("::1", port)};
@@ -117,7 +118,7 @@ tl::expected<std::vector<sockaddr_storage>, std::string> find_host(const std::st
     given |= ARES_OPT_DOMAINS;
   }
   if (const int status = ares_init_options(&channel, &options, given); status != ARES_SUCCESS)
-    return tl::unexpected<std::string>(ares_strerror(status));
+    return std::unexpected<std::string>(ares_strerror(status));
 
   FamilyAnswer v4;
   FamilyAnswer v6;
@@ -144,8 +145,8 @@ tl::expected<std::vector<sockaddr_storage>, std::string> find_host(const std::st
   found.insert(found.end(), v6.addresses.begin(), v6.addresses.end());
   if (!found.empty()) return found;
   if (timed_out)
-    return tl::unexpected(fmt::format("no answer within {} ms; check the DNS server", timeout.count()));
-  return tl::unexpected<std::string>(ares_strerror(v4.status != ARES_SUCCESS ? v4.status : v6.status));
+    return std::unexpected(fmt::format("no answer within {} ms; check the DNS server", timeout.count()));
+  return std::unexpected<std::string>(ares_strerror(v4.status != ARES_SUCCESS ? v4.status : v6.status));
 }
 
 }  // namespace starling::http

@@ -9,16 +9,16 @@
 
 #include <chrono>
 #include <cstdint>
+#include <expected>
 #include <string>
-#include <tl/expected.hpp>
 #include <vector>
 
 namespace starling::http {
 
 /// `host` is a name or an address, which may have a zone ("fe80::1%eth0"). Returns at least one address, IPv4
 /// first, or the reason why there is none: "Domain name not found".
-tl::expected<std::vector<sockaddr_storage>, std::string> find_host(const std::string& host,
-                                                                   std::uint16_t port,
-                                                                   std::chrono::milliseconds timeout);
+std::expected<std::vector<sockaddr_storage>, std::string> find_host(const std::string& host,
+                                                                    std::uint16_t port,
+                                                                    std::chrono::milliseconds timeout);
 
 }  // namespace starling::http

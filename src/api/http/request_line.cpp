@@ -23,8 +23,8 @@ constexpr bool is_digit(char c) {
   return c >= '0' && c <= '9';
 }
 
-[[gnu::cold]] tl::unexpected<HeadError> malformed_line(std::string_view message) {
-  return tl::unexpected<HeadError>(HeadError{ErrorReason::malformed_request, message});
+[[gnu::cold]] std::unexpected<HeadError> malformed_line(std::string_view message) {
+  return std::unexpected<HeadError>(HeadError{ErrorReason::malformed_request, message});
 }
 
 /// Removes scheme and authority. Proxies may send the absolute form, "http://host/path?query", and servers
@@ -46,7 +46,7 @@ bool is_token(std::string_view text) {
                                       [](char c) { return token_characters[static_cast<unsigned char>(c)]; });
 }
 
-tl::expected<RequestLine, HeadError> parse_request_line(std::string_view line) {
+std::expected<RequestLine, HeadError> parse_request_line(std::string_view line) {
   RequestLine parsed;
   const std::size_t method_end = line.find(' ');
   const bool usual = line.ends_with(usual_end);
@@ -68,8 +68,8 @@ tl::expected<RequestLine, HeadError> parse_request_line(std::string_view line) {
         !is_digit(version[7]))
       return malformed_line("expected HTTP/1.0 or HTTP/1.1 at the end of the request line");
     if (version != "HTTP/1.1" && version != "HTTP/1.0")
-      return tl::unexpected<HeadError>(HeadError{ErrorReason::version_unsupported,
-                                                 "expected HTTP/1.1 or HTTP/1.0, found another version"});
+      return std::unexpected<HeadError>(HeadError{ErrorReason::version_unsupported,
+                                                  "expected HTTP/1.1 or HTTP/1.0, found another version"});
     parsed.http_1_0 = version == "HTTP/1.0";
   }
 

@@ -6,8 +6,8 @@
 /// 3.
 #pragma once
 
+#include <expected>
 #include <string_view>
-#include <tl/expected.hpp>
 
 #include "http/counters.hpp"
 
@@ -25,7 +25,7 @@ struct RequestLine {
 bool is_token(std::string_view text);
 
 /// `line` has no CRLF at its end.
-tl::expected<RequestLine, HeadError> parse_request_line(std::string_view line);
+std::expected<RequestLine, HeadError> parse_request_line(std::string_view line);
 
 /// True if llhttp need not parse the line: the path passed all checks that llhttp has, and any method but
 /// CONNECT will do.

@@ -32,7 +32,7 @@ Server::Server(Loop& loop, Handler& handler, const ServerOptions& options)
 
 Server::~Server() = default;
 
-tl::expected<Endpoint, int> Server::listen(const Endpoint& endpoint, StreamListener::Acceptor* through) {
+std::expected<Endpoint, int> Server::listen(const Endpoint& endpoint, StreamListener::Acceptor* through) {
   StreamListener& listener = listeners_.emplace_back(loop_, static_cast<StreamListener::Acceptor&>(*this));
   if (through != nullptr) listener.pass_to(*through);
   auto listening = listener.listen(endpoint, context_.options.accept_queue_max);
@@ -45,7 +45,7 @@ tl::expected<Endpoint, int> Server::listen(const Endpoint& endpoint, StreamListe
   return listening;
 }
 
-tl::expected<void, std::string> Server::listen_unix(const UnixAddress& address) {
+std::expected<void, std::string> Server::listen_unix(const UnixAddress& address) {
   StreamListener& listener = listeners_.emplace_back(loop_, static_cast<StreamListener::Acceptor&>(*this));
   auto listening = listener.listen_unix(address, context_.options.accept_queue_max);
   if (!listening)

@@ -30,9 +30,9 @@
 #include <array>
 #include <chrono>
 #include <cstdint>
+#include <expected>
 #include <list>
 #include <string>
-#include <tl/expected.hpp>
 #include <vector>
 
 #include "base/endpoint.hpp"
@@ -60,12 +60,12 @@ class Server final : private ConnectionOwner, private StreamListener::Acceptor {
 
   /// Adds a listener on `endpoint` and returns the actual address (port 0 picks a free port; `::` accepts
   /// IPv4 too). Error: a libuv error number, for uv_strerror; `listen` can be called again.
-  tl::expected<Endpoint, int> listen(const Endpoint& endpoint, StreamListener::Acceptor* through = nullptr);
+  std::expected<Endpoint, int> listen(const Endpoint& endpoint, StreamListener::Acceptor* through = nullptr);
   /// With `through`, new connections go there first, and come back by this (TLS).
   StreamListener::Acceptor& acceptor() { return *this; }
   /// Adds a listener on a Unix domain socket. All listeners share the limits and the counters. Error: one
   /// line that names the path and says what to do.
-  tl::expected<void, std::string> listen_unix(const UnixAddress& address);
+  std::expected<void, std::string> listen_unix(const UnixAddress& address);
   /// Passes connections that begin with the HTTP/2 preface to `taker`, which must outlive the server. The
   /// counters show them as accepted, but no longer as open. Without a taker they are refused with 505.
   void hand_http2_to(Http2Handover& taker) { context_.http2 = &taker; }

@@ -38,9 +38,9 @@ std::string Url::server() const {
   return std::string(is_tls ? tls_scheme : scheme) + authority();
 }
 
-tl::expected<Url, std::string> parse_url(std::string_view text) {
+std::expected<Url, std::string> parse_url(std::string_view text) {
   const auto bad = [text](std::string_view what) {
-    return tl::unexpected<std::string>(
+    return std::unexpected<std::string>(
         fmt::format("expected http://host[:port][/path], found '{}': {}", text, what));
   };
   const bool is_tls = equals_ignoring_case(text.substr(0, tls_scheme.size()), tls_scheme);

@@ -2,9 +2,9 @@
 #pragma once
 
 #include <cstdint>
+#include <expected>
 #include <string>
 #include <string_view>
-#include <tl/expected.hpp>
 
 namespace starling::http {
 
@@ -19,6 +19,6 @@ struct Url {
 };
 
 /// Errors say what was expected and what was found.
-tl::expected<Url, std::string> parse_url(std::string_view text);
+std::expected<Url, std::string> parse_url(std::string_view text);
 
 }  // namespace starling::http

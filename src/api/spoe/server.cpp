@@ -156,14 +156,14 @@ Server::Server(Loop& loop, Agent& agent, const ServerOptions& options)
 
 Server::~Server() = default;
 
-tl::expected<Endpoint, int> Server::listen(const Endpoint& endpoint, StreamListener::Acceptor* through) {
+std::expected<Endpoint, int> Server::listen(const Endpoint& endpoint, StreamListener::Acceptor* through) {
   auto listening = listeners_.emplace_back(loop_, through != nullptr ? *through : acceptor())
                        .listen(endpoint, options_.accept_queue_max);
   listening ? status_.listeners.push_back(listening->to_string()) : listeners_.pop_back();
   return listening;
 }
 
-tl::expected<void, std::string> Server::listen_unix(const UnixAddress& address) {
+std::expected<void, std::string> Server::listen_unix(const UnixAddress& address) {
   auto listening = listeners_.emplace_back(loop_, acceptor()).listen_unix(address, options_.accept_queue_max);
   listening ? status_.listeners.push_back(address.to_string()) : listeners_.pop_back();
   return listening;

@@ -12,11 +12,11 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <expected>
 #include <functional>
 #include <list>
 #include <optional>
 #include <string>
-#include <tl/expected.hpp>
 #include <vector>
 
 #include "frontend/front_end_status.hpp"
@@ -54,8 +54,8 @@ class Server final : private StreamListener::Acceptor {
   Server& operator=(const Server&) = delete;
 
   /// As those of `http::Server`.
-  tl::expected<Endpoint, int> listen(const Endpoint& endpoint, StreamListener::Acceptor* through = nullptr);
-  tl::expected<void, std::string> listen_unix(const UnixAddress& address);
+  std::expected<Endpoint, int> listen(const Endpoint& endpoint, StreamListener::Acceptor* through = nullptr);
+  std::expected<void, std::string> listen_unix(const UnixAddress& address);
   StreamListener::Acceptor& acceptor() { return *this; }
 
   /// Ends all connections after `drain_time` or `time_max`, whichever is shorter; at once if there is none.

@@ -102,23 +102,23 @@ AdsStream::~AdsStream() {
   if (socket_ >= 0) close(socket_);
 }
 
-tl::expected<void, std::string> AdsStream::open() {
+std::expected<void, std::string> AdsStream::open() {
   auto tls = http::tls_client_for(options_.server, options_.tls, alpn_http2);
-  if (!tls) return tl::unexpected(tls.error());
+  if (!tls) return std::unexpected(tls.error());
   tls_ = std::move(*tls);
   if (auto connected = connect_socket(); !connected) return connected;
   begin_call();
   for (const Instant deadline = Loop::now() + step_timeout; !is_greeted_; exchange()) {
-    if (!end_.empty()) return tl::unexpected(end_ + (tls_ ? "" : "; if it speaks TLS, use https://"));
+    if (!end_.empty()) return std::unexpected(end_ + (tls_ ? "" : "; if it speaks TLS, use https://"));
     if (is_stopped_ || Loop::now() > deadline)
-      return tl::unexpected<std::string>("it accepts connections, but does not answer");
+      return std::unexpected<std::string>("it accepts connections, but does not answer");
   }
   return {};
 }
 
-tl::expected<void, std::string> AdsStream::connect_socket() {
+std::expected<void, std::string> AdsStream::connect_socket() {
   const auto addresses = http::find_host(options_.server.host, options_.server.port, step_timeout);
-  if (!addresses) return tl::unexpected("cannot resolve its name: " + addresses.error());
+  if (!addresses) return std::unexpected("cannot resolve its name: " + addresses.error());
   int error = 0;
   for (const sockaddr_storage& address : *addresses) {
     if (socket_ >= 0) close(socket_);
@@ -136,7 +136,7 @@ tl::expected<void, std::string> AdsStream::connect_socket() {
     }
     if (error == 0 || is_stopped_) break;
   }
-  if (error != 0) return tl::unexpected(std::generic_category().message(error));
+  if (error != 0) return std::unexpected(std::generic_category().message(error));
   keep_alive(socket_);
   return {};
 }
@@ -176,22 +176,22 @@ void AdsStream::send(std::string_view message) {
   nghttp2_session_resume_data(session_, call_);
 }
 
-tl::expected<std::optional<std::string>, std::string> AdsStream::receive() {
+std::expected<std::optional<std::string>, std::string> AdsStream::receive() {
   constexpr std::size_t prefix = grpc::message_prefix_bytes;
   using enum grpc::MessageReader::State;
   grpc::MessageReader head;
   const auto state = head.take(std::string_view(responses_).substr(0, prefix), wire::shared_rules_bytes_max);
   if (state == too_large)
-    return tl::unexpected(
+    return std::unexpected(
         fmt::format("expected a response of at most 32 MiB, found {} bytes", head.length()));
   if (state == compressed || state == bad_flag)
-    return tl::unexpected<std::string>("expected gRPC messages without compression, found others");
+    return std::unexpected<std::string>("expected gRPC messages without compression, found others");
   if (responses_.size() >= prefix + head.length()) {
     std::string message = responses_.substr(prefix, head.length());
     responses_ = responses_.substr(prefix + head.length());
     return message;
   }
-  if (!end_.empty()) return tl::unexpected(end_);
+  if (!end_.empty()) return std::unexpected(end_);
   exchange();
   return std::nullopt;
 }

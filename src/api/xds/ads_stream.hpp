@@ -7,11 +7,11 @@
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
+#include <expected>
 #include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
-#include <tl/expected.hpp>
 
 #include "http/url.hpp"
 #include "io/tls_session.hpp"
@@ -37,16 +37,16 @@ class AdsStream {
   AdsStream& operator=(const AdsStream&) = delete;
 
   /// Reads the certificates, resolves the name, and returns when the server speaks HTTP/2.
-  tl::expected<void, std::string> open();
+  std::expected<void, std::string> open();
   /// It leaves during the next `receive`.
   void send(std::string_view message);
   /// The next message; nothing if none is complete after a short wait. Error: why the call has ended.
-  tl::expected<std::optional<std::string>, std::string> receive();
+  std::expected<std::optional<std::string>, std::string> receive();
 
  private:
   struct Callbacks;
 
-  tl::expected<void, std::string> connect_socket();
+  std::expected<void, std::string> connect_socket();
   void begin_call();
   /// Sends and receives once. Sets `end_` if the connection is broken.
   void exchange();

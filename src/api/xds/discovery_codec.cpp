@@ -129,9 +129,9 @@ void FileWriter::descriptors(pbf_reader parent, std::size_t depth) {
   }
 }
 
-tl::expected<std::vector<ImportText>, std::string> files_of(pbf_reader response) {
+std::expected<std::vector<ImportText>, std::string> files_of(pbf_reader response) {
   const auto other_type = [](const std::string& type) {
-    return tl::unexpected(
+    return std::unexpected(
         fmt::format("expected resources of the type RateLimitConfig, found {}", in_quotes(type)));
   };
   // Otherwise an empty list of something else would remove all limits.
@@ -143,7 +143,7 @@ tl::expected<std::vector<ImportText>, std::string> files_of(pbf_reader response)
     const pbf_reader any = response.get_message();
     if (const std::string type = field_of(any, 1).to_string(); type != config_type) return other_type(type);
     if (files.size() == resources_max)
-      return tl::unexpected(fmt::format("expected at most {} resources, found more", resources_max));
+      return std::unexpected(fmt::format("expected at most {} resources, found more", resources_max));
     files.push_back(writer.file_of(pbf_reader(field_of(any, 2))));
   }
   std::sort(files.begin(), files.end(),
@@ -196,10 +196,10 @@ DiscoveryResponse decode_response(std::string_view bytes) {
     response.nonce = field_of(message, 5).to_string();
     response.files = files_of(message);
   } catch (const protozero::exception&) {
-    response.files = tl::unexpected<std::string>(
+    response.files = std::unexpected<std::string>(
         "expected a DiscoveryResponse with RateLimitConfig resources, found a damaged message");
   } catch (const std::length_error& error) {
-    response.files = tl::unexpected<std::string>(error.what());
+    response.files = std::unexpected<std::string>(error.what());
   }
   return response;
 }

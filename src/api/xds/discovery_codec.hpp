@@ -5,9 +5,9 @@
 /// Field numbers: envoy/service/discovery/v3/discovery.proto, ratelimit/config/ratelimit/v3/rls_conf.proto.
 #pragma once
 
+#include <expected>
 #include <string>
 #include <string_view>
-#include <tl/expected.hpp>
 #include <utility>
 #include <vector>
 
@@ -33,7 +33,7 @@ struct DiscoveryResponse {
   std::string version;
   std::string nonce;
   /// Sorted, because servers send them in any order, and all nodes must make the same rules. Error: one line.
-  tl::expected<std::vector<ImportText>, std::string> files;
+  std::expected<std::vector<ImportText>, std::string> files;
 };
 DiscoveryResponse decode_response(std::string_view bytes);
 

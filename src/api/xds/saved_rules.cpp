@@ -54,18 +54,18 @@ std::string save_rules(const std::string& path, const SharedRules& rules) {
   return std::generic_category().message(error);
 }
 
-tl::expected<SharedRules, std::string> read_saved_rules(const std::string& path) {
+std::expected<SharedRules, std::string> read_saved_rules(const std::string& path) {
   std::error_code error;
   const std::uintmax_t size = std::filesystem::file_size(path, error);
-  if (error) return tl::unexpected(error == std::errc::no_such_file_or_directory ? "" : error.message());
+  if (error) return std::unexpected(error == std::errc::no_such_file_or_directory ? "" : error.message());
   std::string text(size <= 2 * wire::shared_rules_bytes_max ? size : 0, '\0');
   if (!std::ifstream(path, std::ios::binary).read(text.data(), static_cast<std::streamsize>(text.size())))
-    return tl::unexpected<std::string>("it cannot be read");
+    return std::unexpected<std::string>("it cannot be read");
   const std::size_t stamp_at = text.find('\n') + 1;  // 0 if there is no such line
   SharedRules rules{.bytes = text.substr(text.find('\n', stamp_at) + 1)};
   std::from_chars(text.data() + stamp_at, text.data() + text.size(), rules.stamp_ms);
   if (text != file_text(rules) || rules.bytes.size() > wire::shared_rules_bytes_max)
-    return tl::unexpected<std::string>("it is damaged, or of a later version");
+    return std::unexpected<std::string>("it is damaged, or of a later version");
   return rules;
 }
 

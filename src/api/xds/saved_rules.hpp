@@ -4,9 +4,9 @@
 /// protocol/succession.md has the format. The functions block.
 #pragma once
 
+#include <expected>
 #include <string>
 #include <string_view>
-#include <tl/expected.hpp>
 
 #include "engine/rules_exchange.hpp"
 
@@ -19,6 +19,6 @@ std::string saved_rules_path(const std::string& directory, std::string_view owne
 std::string save_rules(const std::string& path, const SharedRules& rules);
 
 /// Error: what is wrong with the file; empty if there is no file.
-tl::expected<SharedRules, std::string> read_saved_rules(const std::string& path);
+std::expected<SharedRules, std::string> read_saved_rules(const std::string& path);
 
 }  // namespace starling::xds

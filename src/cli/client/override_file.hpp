@@ -3,8 +3,8 @@
 #pragma once
 
 #include <cstddef>
+#include <expected>
 #include <string>
-#include <tl/expected.hpp>
 #include <vector>
 
 #include "base/time.hpp"
@@ -16,6 +16,6 @@ inline constexpr std::size_t override_file_bytes_max = std::size_t{256} << 20U;
 
 /// Returns the JSON of each entry, as views of `text`. YAML in it is replaced by JSON.
 /// Error: one line without the name of the file.
-tl::expected<std::vector<std::string_view>, std::string> split_override_file(std::string& text);
+std::expected<std::vector<std::string_view>, std::string> split_override_file(std::string& text);
 
 }  // namespace starling::cli

@@ -26,19 +26,19 @@ bool names_a_port(std::string_view authority) {
 
 }  // namespace
 
-tl::expected<http::Url, std::string> parse_server(std::string_view text) {
+std::expected<http::Url, std::string> parse_server(std::string_view text) {
   // A password would be visible in the process list, in shell histories and in error messages.
   const std::size_t scheme = text.find("://");
   const std::string_view rest = text.substr(scheme == std::string_view::npos ? 0 : scheme + 3);
   if (rest.substr(0, rest.find_first_of("/?#")).find('@') != std::string_view::npos)
-    return tl::unexpected<std::string>(
+    return std::unexpected<std::string>(
         "expected a host and a port, found a user name or password before an @; nodes use no passwords: to "
         "send an admin token, use --token-file");
   if (scheme != std::string_view::npos) return http::parse_url(text);
   auto url =
       http::parse_url(is_bare_ipv6(text) ? fmt::format("http://[{}]", text) : fmt::format("http://{}", text));
   if (!url)
-    return tl::unexpected(fmt::format(
+    return std::unexpected(fmt::format(
         "expected a host, host:port or http://host:port, such as 127.0.0.1 or [::1]:9090, found {}",
         in_quotes(text)));
   const bool has_port = !is_bare_ipv6(text) && names_a_port(text.substr(0, text.find_first_of("/?#")));

@@ -101,11 +101,11 @@ class Page {
     return out;
   }
 
-  tl::expected<std::string, std::string> options(const std::string& path) const {
+  std::expected<std::string, std::string> options(const std::string& path) const {
     const auto found =
         std::find_if(all_.begin(), all_.end(), [&](const auto* each) { return each->path == path; });
     if (found == all_.end())
-      return tl::unexpected(fmt::format("@options {}: expected the name of a command", path));
+      return std::unexpected(fmt::format("@options {}: expected the name of a command", path));
     return option_list_of((*found)->options);
   }
 
@@ -158,7 +158,7 @@ int print_page(const std::string& path, const CommandSpec& tree) {
 
 }  // namespace
 
-tl::expected<std::string, std::string> manual_page(std::string_view page, const CommandSpec& tree) {
+std::expected<std::string, std::string> manual_page(std::string_view page, const CommandSpec& tree) {
   constexpr std::string_view marker = ".\\\" @";
   const Page parts(tree);
   std::istringstream lines{std::string(page)};
@@ -172,8 +172,8 @@ tl::expected<std::string, std::string> manual_page(std::string_view page, const 
     std::string what;
     words >> what;
     const std::vector<std::string> rest{std::istream_iterator<std::string>(words), {}};
-    tl::expected<std::string, std::string> part =
-        tl::unexpected(fmt::format("expected @common, @commands or @options COMMAND, found @{}", what));
+    std::expected<std::string, std::string> part =
+        std::unexpected(fmt::format("expected @common, @commands or @options COMMAND, found @{}", what));
     if (what == "common") part = parts.common();
     if (what == "commands") part = parts.commands(rest);
     if (what == "options" && rest.size() == 1) part = parts.options(rest.front());

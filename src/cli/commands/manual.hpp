@@ -7,16 +7,16 @@
 #pragma once
 
 #include <CLI/CLI.hpp>
+#include <expected>
 #include <string>
 #include <string_view>
-#include <tl/expected.hpp>
 
 #include "cli/syntax/command_tree.hpp"
 
 namespace starling::cli {
 
 /// Fills in the template `page`. An error is one line that names the marker or command that does not exist.
-tl::expected<std::string, std::string> manual_page(std::string_view page, const CommandSpec& tree);
+std::expected<std::string, std::string> manual_page(std::string_view page, const CommandSpec& tree);
 
 /// Adds `manual TEMPLATE`, which only the build uses; --help does not show it. `app` must outlive the
 /// parsing.

@@ -5,8 +5,8 @@
 #pragma once
 
 #include <cstddef>
+#include <expected>
 #include <string>
-#include <tl/expected.hpp>
 #include <vector>
 
 #include "cli/lists/address_set.hpp"
@@ -24,6 +24,6 @@ struct ListOptions {
 };
 
 /// The error is one line, and begins with "line N: ".
-tl::expected<AddressList, std::string> read_address_list(std::string text, ListOptions options);
+std::expected<AddressList, std::string> read_address_list(std::string text, ListOptions options);
 
 }  // namespace starling::cli

@@ -13,7 +13,7 @@
 namespace starling::cli {
 namespace {
 
-using ListEntry = tl::expected<AddressRange, std::string>;
+using ListEntry = std::expected<AddressRange, std::string>;
 
 /// With the dashes that word processors make of a hyphen.
 constexpr std::array<std::string_view, 6> range_marks{"-", "\xE2\x80\x93", "\xE2\x80\x94", "..", "~", "to"};
@@ -22,7 +22,7 @@ constexpr double v4_rounded_count_max = 0x1p24;
 constexpr double v6_rounded_count_max = 0x1p112;
 
 ListEntry expected_entry(const char* wanted) {
-  return tl::unexpected<std::string>(wanted);
+  return std::unexpected<std::string>(wanted);
 }
 
 bool separates_words(char c) {
@@ -152,7 +152,7 @@ ListEntry read_from_address(std::string_view address, std::string_view rest, Nex
 
 }  // namespace
 
-tl::expected<AddressRange, std::string> read_list_entry(std::string_view text, NextColumn next) {
+std::expected<AddressRange, std::string> read_list_entry(std::string_view text, NextColumn next) {
   std::string_view rest = text;
   const std::string_view word = take_list_word(rest);
   const std::string_view address = word.substr(0, word.find_first_of("/-\xE2"));

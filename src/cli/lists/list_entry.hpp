@@ -6,9 +6,9 @@
 #pragma once
 
 #include <cstdint>
+#include <expected>
 #include <string>
 #include <string_view>
-#include <tl/expected.hpp>
 
 #include "cli/lists/address_set.hpp"
 
@@ -18,8 +18,8 @@ namespace starling::cli {
 enum class NextColumn : std::uint8_t { other, last_address, prefix_length };
 
 /// Error: what was expected.
-tl::expected<AddressRange, std::string> read_list_entry(std::string_view text,
-                                                        NextColumn next = NextColumn::other);
+std::expected<AddressRange, std::string> read_list_entry(std::string_view text,
+                                                         NextColumn next = NextColumn::other);
 
 /// Removes the next word from `rest`, with the spaces, quotes and separators before it. Empty at the end of
 /// the line and at a comment.

@@ -29,13 +29,13 @@ class ListHeader {
   bool has_address_in_later_cell(std::string_view line) const;
   bool has_empty_first_cell(std::string_view line) const { return line.starts_with(separator_); }
   /// Error: what was expected.
-  tl::expected<AddressRange, std::string> read_row(std::string_view line);
+  std::expected<AddressRange, std::string> read_row(std::string_view line);
 
  private:
   /// Takes the first column with an address, and prefers one whose name says so.
   void find_columns(std::string_view row);
   /// The entry of a row without a second column. Refuses it if an ignored column has its length or end.
-  tl::expected<AddressRange, std::string> read_single(std::string_view line, std::string_view rest) const;
+  std::expected<AddressRange, std::string> read_single(std::string_view line, std::string_view rest) const;
 
   char separator_ = ' ';
   std::vector<std::string> names_;     // in lower case

@@ -99,24 +99,24 @@ ListOutcome read_json_item(std::string_view item, const TakeJsonEntry& take) {
   if (!object.is_unclear && !has_more && object.address.starts_with('"'))
     return take(json_string_text(object.address), item);
   if (object.is_metadata && object.address.empty() && object.data.empty()) return {};
-  return tl::unexpected(
+  return std::unexpected(
       ListFault{R"(JSON with one address or network, such as {"cidr":"192.0.2.0/24"})", item, json_remedy});
 }
 
 }  // namespace
 
 ListOutcome read_list_json(std::string_view value, const TakeJsonEntry& take) {
-  if (!admin::is_valid_json(value)) return tl::unexpected(ListFault{"valid and complete JSON", value});
+  if (!admin::is_valid_json(value)) return std::unexpected(ListFault{"valid and complete JSON", value});
 
   if (value.starts_with('{')) {
     const ListObject object = read_list_object(value);
     if (object.data.empty() || object.is_unclear) return read_json_item(value, take);
     if (const std::string_view second = second_list_in(value, object); !second.empty())
-      return tl::unexpected(
+      return std::unexpected(
           ListFault{"no second list of addresses", second.substr(1, second.size() - 2), json_remedy});
     // No crawler is without addresses. As an exception, such a file would let a list block a search engine.
     if (object.is_of_crawler && admin::JsonValues::inside(object.data).next().empty())
-      return tl::unexpected(
+      return std::unexpected(
           ListFault{R"(at least one entry in "prefixes")", value, "download the file again"});
     value = object.data;
   }

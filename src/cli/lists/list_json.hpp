@@ -2,10 +2,10 @@
 /// ranges that Google, Bing and OpenAI publish for their crawlers, or a list of texts.
 #pragma once
 
+#include <expected>
 #include <functional>
 #include <string>
 #include <string_view>
-#include <tl/expected.hpp>
 
 namespace starling::cli {
 
@@ -15,7 +15,7 @@ struct ListFault {
   std::string_view found;  ///< a part of the list, so it also tells the line
   std::string_view remedy = {};
 };
-using ListOutcome = tl::expected<void, ListFault>;
+using ListOutcome = std::expected<void, ListFault>;
 
 /// Takes the text of an entry, and the JSON that has it.
 using TakeJsonEntry = std::function<ListOutcome(std::string_view entry, std::string_view source)>;

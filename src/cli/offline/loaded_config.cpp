@@ -12,7 +12,7 @@ namespace starling::cli {
 namespace {
 
 /// Stops reading once the text is longer than `config_bytes_max`; `understand_config` then reports that.
-tl::expected<ConfigTexts, ConfigProblems> read_standard_input() {
+std::expected<ConfigTexts, ConfigProblems> read_standard_input() {
   std::string text;
   std::string chunk(std::size_t{64} * 1024, '\0');
   while (text.size() <= config_bytes_max) {
@@ -21,16 +21,16 @@ tl::expected<ConfigTexts, ConfigProblems> read_standard_input() {
     if (bytes == 0) break;
   }
   if (std::ferror(stdin) == 0) return ConfigTexts{{"standard input", std::move(text)}};
-  return tl::unexpected(
+  return std::unexpected(
       ConfigProblems{.lines = {fmt::format("standard input: expected YAML, found: {}; pipe a file into it",
                                            std::strerror(errno))}});
 }
 
 }  // namespace
 
-tl::expected<ConfigFile, ConfigProblems> read_config(const std::string& path) {
+std::expected<ConfigFile, ConfigProblems> read_config(const std::string& path) {
   const auto texts = path == "-" ? read_standard_input() : read_config_texts(path);
-  return texts ? understand_config(*texts) : tl::unexpected(texts.error());
+  return texts ? understand_config(*texts) : std::unexpected(texts.error());
 }
 
 std::optional<LoadedConfig> load_config(const std::string& path) {

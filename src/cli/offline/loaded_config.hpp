@@ -1,9 +1,9 @@
 /// Reads a file or a directory as a node does that starts with it, for commands that need no node.
 #pragma once
 
+#include <expected>
 #include <optional>
 #include <string>
-#include <tl/expected.hpp>
 
 #include "config/config_source.hpp"
 #include "config/settings.hpp"
@@ -11,7 +11,7 @@
 namespace starling::cli {
 
 /// The path `-` is standard input. Settings are not checked.
-tl::expected<ConfigFile, ConfigProblems> read_config(const std::string& path);
+std::expected<ConfigFile, ConfigProblems> read_config(const std::string& path);
 
 struct LoadedConfig {
   ConfigFile file;

@@ -19,7 +19,7 @@ namespace starling::cli {
 
 class SideCosts {
  public:
-  using Ask = std::function<tl::expected<Json, std::string>(const std::string& target)>;
+  using Ask = std::function<std::expected<Json, std::string>(const std::string& target)>;
   explicit SideCosts(Ask ask) : ask_(std::move(ask)) {}
 
   /// `own_rules` count the test caller alone.

@@ -1,8 +1,8 @@
 /// The request that `starling verify` sends through the gateway, made from flags like those of curl.
 #pragma once
 
+#include <expected>
 #include <string>
-#include <tl/expected.hpp>
 #include <vector>
 
 #include "http/client.hpp"
@@ -30,6 +30,6 @@ struct TestRequest {
 };
 
 /// An error names the flag. It never repeats a header, a body or a query, because these may have secrets.
-tl::expected<TestRequest, std::string> read_test_request(const CurlFlags& flags);
+std::expected<TestRequest, std::string> read_test_request(const CurlFlags& flags);
 
 }  // namespace starling::cli

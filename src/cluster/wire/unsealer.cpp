@@ -132,7 +132,7 @@ struct Unsealer::State {
       if (mark_of(datagram, key.mark_key) == header.mark) return &key;
       error = Error{.code = ErrorCode::bad_seal};
     }
-    return tl::unexpected(error);
+    return std::unexpected(error);
   }
 
   std::vector<Key> keys;
@@ -176,10 +176,10 @@ Result<Unsealer::Opened> Unsealer::open(std::span<const std::byte> datagram, std
   const std::size_t body_bytes = datagram.size() - header_bytes - seal_bytes;
   STARLING_CHECK(out.size() >= body_bytes);
   const auto header = Header::read(datagram);
-  if (!header) return tl::unexpected(header.error());
+  if (!header) return std::unexpected(header.error());
   const SealedHeader seal = SealedHeader::read(datagram);
   const auto key = state.key_of(datagram, seal);
-  if (!key) return tl::unexpected(key.error());
+  if (!key) return std::unexpected(key.error());
 
   Sender* sender = state.senders.find(seal.sender);
   const Sender::Known* known = sender == nullptr ? nullptr : find_subkey(*sender, **key);

@@ -18,15 +18,15 @@ namespace {
 
 namespace fs = std::filesystem;
 
-tl::unexpected<ConfigProblems> problem(std::string line) {
-  return tl::unexpected(ConfigProblems{.lines = {std::move(line)}});
+std::unexpected<ConfigProblems> problem(std::string line) {
+  return std::unexpected(ConfigProblems{.lines = {std::move(line)}});
 }
 
-tl::unexpected<ConfigProblems> missing(std::string line) {
-  return tl::unexpected(ConfigProblems{.lines = {std::move(line)}, .is_missing = true});
+std::unexpected<ConfigProblems> missing(std::string line) {
+  return std::unexpected(ConfigProblems{.lines = {std::move(line)}, .is_missing = true});
 }
 
-tl::unexpected<ConfigProblems> unreadable(const std::string& path, std::string_view why) {
+std::unexpected<ConfigProblems> unreadable(const std::string& path, std::string_view why) {
   if (why == std::strerror(EACCES))
     return missing(
         fmt::format("{}: expected a readable YAML file or a directory of them, found: {}; let user {} read "
@@ -56,8 +56,8 @@ bool is_config_name(std::string_view name) {
 }
 
 /// Sorted by name.
-tl::expected<std::vector<std::string>, ConfigProblems> files_in(const std::string& directory,
-                                                                const std::optional<EnvoyFolder>& envoy) {
+std::expected<std::vector<std::string>, ConfigProblems> files_in(const std::string& directory,
+                                                                 const std::optional<EnvoyFolder>& envoy) {
   std::vector<std::string> files;
   std::error_code error;
   for (fs::directory_iterator item(directory, error), end; !error && item != end; item.increment(error)) {
@@ -84,7 +84,7 @@ tl::expected<std::vector<std::string>, ConfigProblems> files_in(const std::strin
           fmt::format("{}: expected at most {} files below it, found more", directory, config_files_max));
   }
   if (files.empty())
-    return tl::unexpected(
+    return std::unexpected(
         ConfigProblems{.lines = {fmt::format(
                            "{}: expected at least one file *.yaml or *.yml in this directory, found none{}",
                            directory, envoy ? "" : "; for the built-in rule leave the path out")},
@@ -103,7 +103,7 @@ std::string_view kind_of(const struct stat& found) {
 
 /// Reads a regular file. Stops soon after `config_bytes_max`; the parser then reports that the text is too
 /// long.
-tl::expected<std::string, ConfigProblems> read_text(const std::string& path) {
+std::expected<std::string, ConfigProblems> read_text(const std::string& path) {
   const int fd = open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY);
   if (fd < 0) return unreadable(path, std::strerror(errno));
   const std::unique_ptr<std::FILE, int (*)(std::FILE*)> file(fdopen(fd, "rb"), &std::fclose);
@@ -141,12 +141,12 @@ bool is_plain_config_file(const std::string& directory, const std::string& file)
   return file == directory || (fs::path(directory) / name == file && is_config_name(name.string()));
 }
 
-tl::expected<ConfigTexts, ConfigProblems> read_config_texts(const std::string& path,
-                                                            const std::optional<EnvoyFolder>& envoy) {
+std::expected<ConfigTexts, ConfigProblems> read_config_texts(const std::string& path,
+                                                             const std::optional<EnvoyFolder>& envoy) {
   std::vector<std::string> files{path};
   if (is_directory(path) || has_only_parent(path, envoy)) {
     auto found = files_in(path, envoy);
-    if (!found) return tl::unexpected(std::move(found.error()));
+    if (!found) return std::unexpected(std::move(found.error()));
     files = std::move(*found);
   }
   ConfigTexts texts;
@@ -154,7 +154,7 @@ tl::expected<ConfigTexts, ConfigProblems> read_config_texts(const std::string& p
   for (const std::string& file : files) {
     auto text = read_text(file);
     if (!text && file != path && !is_config_name(fs::path(file).filename().string())) continue;
-    if (!text) return tl::unexpected(std::move(text.error()));
+    if (!text) return std::unexpected(std::move(text.error()));
     bytes += text->size();
     texts.push_back(ConfigText{file, std::move(*text)});
     if (bytes > config_bytes_max) break;  // the parser reports that the text is too long
@@ -162,17 +162,17 @@ tl::expected<ConfigTexts, ConfigProblems> read_config_texts(const std::string& p
   return texts;
 }
 
-tl::expected<ConfigFile, ConfigProblems> understand_config(const ConfigTexts& texts) {
+std::expected<ConfigFile, ConfigProblems> understand_config(const ConfigTexts& texts) {
   return understand_with_domain({}, texts);
 }
 
-tl::expected<ConfigFile, ConfigProblems> understand_with_domain(std::string_view default_domain,
-                                                                const ConfigTexts& texts) {
+std::expected<ConfigFile, ConfigProblems> understand_with_domain(std::string_view default_domain,
+                                                                 const ConfigTexts& texts) {
   auto config = parse_configs(texts, default_domain);
   if (config) return std::move(*config);
   ConfigProblems problems;
   for (const ConfigError& error : config.error()) problems.lines.push_back(error.to_string());
-  return tl::unexpected(std::move(problems));
+  return std::unexpected(std::move(problems));
 }
 
 std::string config_fingerprint(const std::string& path, const std::optional<EnvoyFolder>& envoy) {

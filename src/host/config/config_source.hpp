@@ -6,10 +6,10 @@
 #pragma once
 
 #include <cstddef>
+#include <expected>
 #include <optional>
 #include <string>
 #include <string_view>
-#include <tl/expected.hpp>
 #include <vector>
 
 #include "config/envoy_folder.hpp"
@@ -30,16 +30,16 @@ struct ConfigProblems {
 
 /// Reads the files without parsing them. Blocks; may be called on any thread. With `envoy`, its further
 /// files come after the others.
-tl::expected<ConfigTexts, ConfigProblems> read_config_texts(const std::string& path,
-                                                            const std::optional<EnvoyFolder>& envoy = {});
+std::expected<ConfigTexts, ConfigProblems> read_config_texts(const std::string& path,
+                                                             const std::optional<EnvoyFolder>& envoy = {});
 /// True for a file that is read without an `EnvoyFolder` too.
 bool is_plain_config_file(const std::string& directory, const std::string& file);
 
 /// Parses the texts. Slow: about a second per MB.
-tl::expected<ConfigFile, ConfigProblems> understand_config(const ConfigTexts& texts);
+std::expected<ConfigFile, ConfigProblems> understand_config(const ConfigTexts& texts);
 /// The same, with the value of --default-domain.
-tl::expected<ConfigFile, ConfigProblems> understand_with_domain(std::string_view default_domain,
-                                                                const ConfigTexts& texts);
+std::expected<ConfigFile, ConfigProblems> understand_with_domain(std::string_view default_domain,
+                                                                 const ConfigTexts& texts);
 
 /// Identifies the state of the files by path, inode, size and times, without reading them. As long as it
 /// stays the same, the files have not changed. If they cannot be read, the result describes the error.

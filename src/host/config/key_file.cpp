@@ -34,7 +34,7 @@ class Reader {
 
   /// Returns an error message, or nothing if the entry is valid.
   std::optional<std::string> read(std::string_view entry, std::size_t line);
-  tl::expected<wire::KeyRing, std::string> finish() &&;
+  std::expected<wire::KeyRing, std::string> finish() &&;
 
  private:
   std::optional<std::string> read_plain(std::size_t line);
@@ -89,38 +89,38 @@ std::optional<std::string> Reader::read_key(std::string_view entry, std::size_t 
   return std::nullopt;
 }
 
-tl::expected<wire::KeyRing, std::string> Reader::finish() && {
+std::expected<wire::KeyRing, std::string> Reader::finish() && {
   if (!ring_.keys.empty()) return std::move(ring_);
-  return tl::unexpected(fmt::format("{}: expected at least one key, found {}; `starling keygen` creates one",
-                                    name_, plain_line_ == 0 ? "none" : "only `plain`"));
+  return std::unexpected(fmt::format("{}: expected at least one key, found {}; `starling keygen` creates one",
+                                     name_, plain_line_ == 0 ? "none" : "only `plain`"));
 }
 
 }  // namespace
 
-tl::expected<wire::KeyRing, std::string> parse_keys(std::string_view text, const std::string& name) {
+std::expected<wire::KeyRing, std::string> parse_keys(std::string_view text, const std::string& name) {
   if (text.size() > key_file_bytes_max)
-    return tl::unexpected(fmt::format("{}: expected a key file of at most {} bytes, found more", shown(name),
-                                      key_file_bytes_max));
+    return std::unexpected(fmt::format("{}: expected a key file of at most {} bytes, found more", shown(name),
+                                       key_file_bytes_max));
   if (text.starts_with("\xEF\xBB\xBF")) text.remove_prefix(3);  // a byte order mark, as Windows writes it
   if (text.starts_with("\xFF\xFE") || text.starts_with("\xFE\xFF"))
-    return tl::unexpected(
+    return std::unexpected(
         fmt::format("{}: expected a file in UTF-8, found one in UTF-16; save it as UTF-8", shown(name)));
   Reader reader(name);
   for (std::size_t line = 1; !text.empty(); ++line) {
     const std::size_t end = text.find('\n');
     const std::string_view entry = entry_of(text.substr(0, end));
     if (!entry.empty())
-      if (auto wrong = reader.read(entry, line)) return tl::unexpected(std::move(*wrong));
+      if (auto wrong = reader.read(entry, line)) return std::unexpected(std::move(*wrong));
     text.remove_prefix(end == std::string_view::npos ? text.size() : end + 1);
   }
   return std::move(reader).finish();
 }
 
-tl::expected<wire::KeyRing, std::string> read_key_file(const std::string& path) {
+std::expected<wire::KeyRing, std::string> read_key_file(const std::string& path) {
   const auto text = read_secret_file(path, {.expected = "a file with keys, one a line",
                                             .bytes_max = key_file_bytes_max + 1,
                                             .mode_hint = " (in Kubernetes: defaultMode: 0440 and fsGroup)"});
-  if (!text) return tl::unexpected(text.error());
+  if (!text) return std::unexpected(text.error());
   return parse_keys(text->view(), path);
 }
 

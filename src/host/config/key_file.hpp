@@ -11,10 +11,10 @@
 
 #include <array>
 #include <cstddef>
+#include <expected>
 #include <optional>
 #include <string>
 #include <string_view>
-#include <tl/expected.hpp>
 #include <vector>
 
 #include "wire/key_ring.hpp"
@@ -26,10 +26,10 @@ inline constexpr std::size_t key_file_bytes_max = std::size_t{16} * 1024;
 inline constexpr std::size_t key_text_bytes = (wire::master_key_bytes + 2) / 3 * 4;
 
 /// Reads and parses the file. Blocks; may be called on any thread. Error: one line of text.
-tl::expected<wire::KeyRing, std::string> read_key_file(const std::string& path);
+std::expected<wire::KeyRing, std::string> read_key_file(const std::string& path);
 
 /// `name`: used as the file name in messages.
-tl::expected<wire::KeyRing, std::string> parse_keys(std::string_view text, const std::string& name);
+std::expected<wire::KeyRing, std::string> parse_keys(std::string_view text, const std::string& name);
 
 /// A new random key as a line for the key file. The destructor wipes it from memory.
 class NewKey {

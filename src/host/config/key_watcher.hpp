@@ -6,10 +6,10 @@
 #pragma once
 
 #include <chrono>
+#include <expected>
 #include <memory>
 #include <string>
 #include <string_view>
-#include <tl/expected.hpp>
 
 #include "config/disk_watcher.hpp"
 #include "io/loop.hpp"
@@ -45,7 +45,7 @@ class KeyWatcher final : private DiskWatcher::Listener {
 
  private:
   /// Result of the last check.
-  using Seen = tl::expected<wire::KeyRing, std::string>;
+  using Seen = std::expected<wire::KeyRing, std::string>;
   struct Look;
 
   std::unique_ptr<DiskWatcher::Look> next_look() override;

@@ -25,11 +25,11 @@ struct OpenFile {
   const int fd;
 };
 
-tl::unexpected<std::string> fault(const std::string& path, std::string_view what) {
-  return tl::unexpected(fmt::format("{}: {}", shown(path), what));
+std::unexpected<std::string> fault(const std::string& path, std::string_view what) {
+  return std::unexpected(fmt::format("{}: {}", shown(path), what));
 }
 
-tl::unexpected<std::string> unreadable(const std::string& path) {
+std::unexpected<std::string> unreadable(const std::string& path) {
   return fault(path, fmt::format("cannot read it: {}", std::strerror(errno)));
 }
 
@@ -45,8 +45,8 @@ void SecretText::cut(std::size_t bytes) {
   text_.resize(bytes);
 }
 
-tl::expected<SecretText, std::string> read_secret_file(const std::string& path,
-                                                       const SecretFileOptions& options) {
+std::expected<SecretText, std::string> read_secret_file(const std::string& path,
+                                                        const SecretFileOptions& options) {
   const OpenFile file(path);
   struct stat found {};
   if (file.fd < 0 || fstat(file.fd, &found) != 0) return unreadable(path);

@@ -6,9 +6,9 @@
 #pragma once
 
 #include <cstddef>
+#include <expected>
 #include <string>
 #include <string_view>
-#include <tl/expected.hpp>
 
 namespace starling {
 
@@ -46,7 +46,7 @@ struct SecretFileOptions {
 
 /// Blocks; may be called on any thread. Error: one line that names the file, what was expected and what was
 /// found.
-tl::expected<SecretText, std::string> read_secret_file(const std::string& path,
-                                                       const SecretFileOptions& options);
+std::expected<SecretText, std::string> read_secret_file(const std::string& path,
+                                                        const SecretFileOptions& options);
 
 }  // namespace starling

@@ -20,8 +20,8 @@ bool is_name_char(char c) {
   return is_digit(c) || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || c == '-' || c == '_';
 }
 
-tl::unexpected<std::string> refuse(std::string reason) {
-  return tl::unexpected<std::string>(std::move(reason));
+std::unexpected<std::string> refuse(std::string reason) {
+  return std::unexpected<std::string>(std::move(reason));
 }
 
 std::string_view trim(std::string_view text) {

@@ -9,10 +9,10 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <expected>
 #include <optional>
 #include <string>
 #include <string_view>
-#include <tl/expected.hpp>
 #include <vector>
 
 #include "base/endpoint.hpp"
@@ -39,7 +39,7 @@ inline bool has_names(const std::vector<Neighbor>& neighbors) {
 /// The parsed value, or an error: one line that says what was expected, what was found and what to do. The
 /// caller adds the name of the setting in front.
 template <class T>
-using Setting = tl::expected<T, std::string>;
+using Setting = std::expected<T, std::string>;
 
 /// Reads a comma-separated list of names and addresses. Blank text is an empty list: a cluster of one node.
 Setting<std::vector<Neighbor>> parse_neighborhood(std::string_view text, std::uint16_t default_port);

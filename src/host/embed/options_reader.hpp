@@ -7,9 +7,9 @@
 #include <starling/engine.hpp>
 #include <starling/node.hpp>
 
+#include <expected>
 #include <string>
 #include <string_view>
-#include <tl/expected.hpp>
 
 #include "engine/engine.hpp"
 #include "node/engine_driver.hpp"
@@ -19,7 +19,7 @@ namespace starling::embed {
 
 /// The result, or the text of an `Error`: one line for each problem.
 template <class T>
-using Read = tl::expected<T, std::string>;
+using Read = std::expected<T, std::string>;
 
 struct NodePlan {
   starling::EngineDriver::Options options;

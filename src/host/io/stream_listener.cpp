@@ -12,37 +12,37 @@
 
 namespace starling {
 
-tl::expected<Endpoint, int> StreamListener::listen(const Endpoint& endpoint, int queue_max) {
+std::expected<Endpoint, int> StreamListener::listen(const Endpoint& endpoint, int queue_max) {
   auto made = std::make_unique<ClientStream>();
-  if (const int error = uv_tcp_init(loop_.get(), &made->tcp); error != 0) return tl::unexpected<int>(error);
+  if (const int error = uv_tcp_init(loop_.get(), &made->tcp); error != 0) return std::unexpected<int>(error);
   Handle<ClientStream> listener = adopt_stream(std::move(made), this);
   const sockaddr_storage address = socket_address(endpoint);
   if (const int error = uv_tcp_bind(&listener->tcp, reinterpret_cast<const sockaddr*>(&address), 0);
       error != 0)
-    return tl::unexpected<int>(error);
+    return std::unexpected<int>(error);
   // libuv reports an address in use here, not at bind.
   if (const int error = uv_listen(&listener->stream, queue_max, on_uv_connection); error != 0)
-    return tl::unexpected<int>(error);
+    return std::unexpected<int>(error);
   sockaddr_storage local{};
   int local_bytes = sizeof local;
   if (const int error = uv_tcp_getsockname(&listener->tcp, reinterpret_cast<sockaddr*>(&local), &local_bytes);
       error != 0)
-    return tl::unexpected<int>(error);
+    return std::unexpected<int>(error);
   listener_ = std::move(listener);
   queue_max_ = queue_max;
   return endpoint_of(reinterpret_cast<const sockaddr*>(&local));
 }
 
-tl::expected<void, std::string> StreamListener::listen_unix(const UnixAddress& address, int queue_max) {
+std::expected<void, std::string> StreamListener::listen_unix(const UnixAddress& address, int queue_max) {
   auto made = std::make_unique<ClientStream>();
   const auto failed = [&](int error) {
-    return tl::unexpected(fmt::format("{}: cannot listen: {}", address.path, uv_strerror(error)));
+    return std::unexpected(fmt::format("{}: cannot listen: {}", address.path, uv_strerror(error)));
   };
   if (const int error = uv_pipe_init(loop_.get(), &made->pipe, 0); error != 0) return failed(error);
   Handle<ClientStream> listener = adopt_stream(std::move(made), this);
   // Not uv_pipe_bind: libuv removes the path at close, even if it belongs to another process by then.
   auto opened = open_unix_socket(address, queue_max);
-  if (!opened) return tl::unexpected(opened.error());
+  if (!opened) return std::unexpected(opened.error());
   if (const int error = uv_pipe_open(&listener->pipe, opened->fd); error != 0) {
     remove_unix_path(*opened);
     ::close(opened->fd);

@@ -7,8 +7,8 @@
 
 #include <uv.h>
 
+#include <expected>
 #include <string>
-#include <tl/expected.hpp>
 
 #include "base/endpoint.hpp"
 #include "io/client_stream.hpp"
@@ -42,9 +42,9 @@ class StreamListener {
   /// Port 0 picks a free port; `::` accepts IPv4 too. `queue_max`: maximum number of connections that wait in
   /// the kernel. Returns the actual endpoint. Error: a libuv error number, for uv_strerror; `listen` may then
   /// be called again.
-  tl::expected<Endpoint, int> listen(const Endpoint& endpoint, int queue_max);
+  std::expected<Endpoint, int> listen(const Endpoint& endpoint, int queue_max);
   /// Error: one line that names the path and says what to do.
-  tl::expected<void, std::string> listen_unix(const UnixAddress& address, int queue_max);
+  std::expected<void, std::string> listen_unix(const UnixAddress& address, int queue_max);
 
   /// Passes the connections that wait in the kernel to the acceptor now, without waiting for a loop
   /// iteration.

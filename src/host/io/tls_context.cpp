@@ -30,13 +30,13 @@ constexpr std::size_t pem_bytes_max = std::size_t{4} << 20;
 using Bio = std::unique_ptr<BIO, decltype(&BIO_free)>;
 using Certificate = std::unique_ptr<X509, decltype(&X509_free)>;
 
-tl::unexpected<std::string> bad_pem(const std::string& path, std::string_view expected,
-                                    std::string_view found) {
+std::unexpected<std::string> bad_pem(const std::string& path, std::string_view expected,
+                                     std::string_view found) {
   ERR_clear_error();
-  return tl::unexpected(fmt::format("{}: expected {}, found {}", path, expected, found));
+  return std::unexpected(fmt::format("{}: expected {}, found {}", path, expected, found));
 }
 
-tl::expected<std::string, std::string> read_pem(const std::string& path) {
+std::expected<std::string, std::string> read_pem(const std::string& path) {
   std::string text;
   if (path.empty()) return text;
   const int file = ::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK);
@@ -61,7 +61,8 @@ int no_password(char* /*into*/, int /*size*/, int /*is_writing*/, void* /*data*/
   return -1;
 }
 
-tl::expected<std::vector<Certificate>, std::string> certificates_in(const Bio& bio, const std::string& path) {
+std::expected<std::vector<Certificate>, std::string> certificates_in(const Bio& bio,
+                                                                     const std::string& path) {
   std::vector<Certificate> all;
   while (X509* next = PEM_read_bio_X509(bio.get(), nullptr, no_password, nullptr))
     all.emplace_back(next, &X509_free);
@@ -73,12 +74,12 @@ tl::expected<std::vector<Certificate>, std::string> certificates_in(const Bio& b
   return all;
 }
 
-tl::expected<void, std::string> use_identity(SSL_CTX* context, const TlsContext::Options& options,
-                                             const TlsFiles& contents) {
+std::expected<void, std::string> use_identity(SSL_CTX* context, const TlsContext::Options& options,
+                                              const TlsFiles& contents) {
   const TlsFiles& paths = options.paths;
   if (paths.certificate.empty()) return {};
   const auto chain = certificates_in(bio_of(contents.certificate), paths.certificate);
-  if (!chain) return tl::unexpected(chain.error());
+  if (!chain) return std::unexpected(chain.error());
   bool is_usable = SSL_CTX_use_certificate(context, chain->front().get()) == 1;
   for (std::size_t i = 1; is_usable && i < chain->size(); ++i)
     is_usable = SSL_CTX_add1_chain_cert(context, (*chain)[i].get()) == 1;
@@ -96,8 +97,8 @@ tl::expected<void, std::string> use_identity(SSL_CTX* context, const TlsContext:
   return {};
 }
 
-tl::expected<void, std::string> use_authorities(SSL_CTX* context, const TlsContext::Options& options,
-                                                const TlsFiles& contents) {
+std::expected<void, std::string> use_authorities(SSL_CTX* context, const TlsContext::Options& options,
+                                                 const TlsFiles& contents) {
   const std::string& path = options.paths.authorities;
   if (options.is_server ? path.empty() : options.trusts_all) return {};
   SSL_CTX_set_verify(context, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, nullptr);
@@ -123,9 +124,10 @@ tl::expected<void, std::string> use_authorities(SSL_CTX* context, const TlsConte
     ERR_clear_error();
     return {};
   }
-  return certificates_in(bio_of(contents.authorities), path).map([&](const std::vector<Certificate>& all) {
-    for (const Certificate& each : all) X509_STORE_add_cert(SSL_CTX_get_cert_store(context), each.get());
-  });
+  const auto all = certificates_in(bio_of(contents.authorities), path);
+  if (!all) return std::unexpected(all.error());
+  for (const Certificate& each : *all) X509_STORE_add_cert(SSL_CTX_get_cert_store(context), each.get());
+  return {};
 }
 
 std::int64_t seconds_of(const ASN1_TIME* time) {
@@ -167,17 +169,17 @@ std::string take_tls_error() {
   return reason != nullptr ? reason : "the connection was closed";
 }
 
-tl::expected<TlsFiles, std::string> read_tls_files(const TlsFiles& paths) {
+std::expected<TlsFiles, std::string> read_tls_files(const TlsFiles& paths) {
   TlsFiles contents;
   for (const auto file : {&TlsFiles::certificate, &TlsFiles::key, &TlsFiles::authorities}) {
     auto text = read_pem(paths.*file);
-    if (!text) return tl::unexpected(text.error());
+    if (!text) return std::unexpected(text.error());
     contents.*file = std::move(*text);
   }
   return contents;
 }
 
-tl::expected<TlsContext, std::string> TlsContext::make(const Options& options, const TlsFiles& contents) {
+std::expected<TlsContext, std::string> TlsContext::make(const Options& options, const TlsFiles& contents) {
   // The system's openssl.cnf is for another version, and may name modules that a static binary cannot load.
   OPENSSL_init_ssl(OPENSSL_INIT_NO_LOAD_CONFIG | OPENSSL_INIT_NO_ATEXIT, nullptr);
   ERR_clear_error();
@@ -185,7 +187,7 @@ tl::expected<TlsContext, std::string> TlsContext::make(const Options& options, c
   made.options_ = options;
   made.context_.reset(SSL_CTX_new(TLS_method()), &SSL_CTX_free);
   SSL_CTX* context = made.get();
-  if (context == nullptr) return tl::unexpected("cannot start TLS: " + take_tls_error());
+  if (context == nullptr) return std::unexpected("cannot start TLS: " + take_tls_error());
   SSL_CTX_set_min_proto_version(context, options.needs_1_3 ? TLS1_3_VERSION : TLS1_2_VERSION);
   // HTTP/2 forbids other ciphers, and renegotiation (RFC 9113, section 9.2).
   SSL_CTX_set_cipher_list(context, "ECDHE+AESGCM:ECDHE+CHACHA20");
@@ -198,15 +200,16 @@ tl::expected<TlsContext, std::string> TlsContext::make(const Options& options, c
   constexpr unsigned char id = 1;
   SSL_CTX_set_session_id_context(context, &id, 1);
   SSL_CTX_set_alpn_select_cb(context, &TlsSession::select_protocol, nullptr);
-  return use_identity(context, options, contents)
-      .and_then([&] { return use_authorities(context, options, contents); })
-      .map([&] { return made; });
+  if (const auto used = use_identity(context, options, contents); !used) return std::unexpected(used.error());
+  if (const auto used = use_authorities(context, options, contents); !used)
+    return std::unexpected(used.error());
+  return made;
 }
 
-tl::expected<TlsContext, std::string> TlsContext::load(const Options& options) {
-  return read_tls_files(options.paths).and_then([&](const TlsFiles& contents) {
-    return make(options, contents);
-  });
+std::expected<TlsContext, std::string> TlsContext::load(const Options& options) {
+  const auto contents = read_tls_files(options.paths);
+  if (!contents) return std::unexpected(contents.error());
+  return make(options, *contents);
 }
 
 TlsContext::Validity TlsContext::validity() const {

@@ -5,9 +5,9 @@
 #pragma once
 
 #include <cstdint>
+#include <expected>
 #include <memory>
 #include <string>
-#include <tl/expected.hpp>
 
 struct ssl_ctx_st;
 
@@ -24,7 +24,7 @@ struct TlsFiles {
 };
 
 /// Blocks. Error: one line that names the file.
-tl::expected<TlsFiles, std::string> read_tls_files(const TlsFiles& paths);
+std::expected<TlsFiles, std::string> read_tls_files(const TlsFiles& paths);
 
 class TlsContext {
  public:
@@ -42,9 +42,9 @@ class TlsContext {
   };
 
   /// Error: one line that names the file.
-  static tl::expected<TlsContext, std::string> make(const Options& options, const TlsFiles& contents);
+  static std::expected<TlsContext, std::string> make(const Options& options, const TlsFiles& contents);
   /// Reads the files first.
-  static tl::expected<TlsContext, std::string> load(const Options& options);
+  static std::expected<TlsContext, std::string> load(const Options& options);
 
   ssl_ctx_st* get() const { return context_.get(); }
   const Options& options() const { return options_; }

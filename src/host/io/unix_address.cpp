@@ -23,8 +23,8 @@ std::string_view trim(std::string_view text) {
   return text.substr(first, text.find_last_not_of(blank) - first + 1);
 }
 
-tl::unexpected<std::string> refuse(std::string_view expected, std::string_view found) {
-  return tl::unexpected(fmt::format("expected {}, found {}", expected, in_quotes(found)));
+std::unexpected<std::string> refuse(std::string_view expected, std::string_view found) {
+  return std::unexpected(fmt::format("expected {}, found {}", expected, in_quotes(found)));
 }
 
 std::optional<unsigned> mode_of(std::string_view option) {
@@ -40,7 +40,7 @@ std::optional<unsigned> mode_of(std::string_view option) {
 
 }  // namespace
 
-tl::expected<UnixAddress, std::string> UnixAddress::parse(std::string_view text) {
+std::expected<UnixAddress, std::string> UnixAddress::parse(std::string_view text) {
   if (!text.starts_with(scheme))
     return refuse("`unix:` and a path, such as unix:/run/starling/http.sock", text);
   std::string_view path = text.substr(scheme.size());
@@ -58,23 +58,23 @@ tl::expected<UnixAddress, std::string> UnixAddress::parse(std::string_view text)
   if (!path.starts_with('/')) return refuse("an absolute path after `unix:`", text);
   if (path.ends_with('/')) return refuse("the path of a socket, not of a directory", text);
   if (path.size() > unix_path_bytes_max)
-    return tl::unexpected(fmt::format(
+    return std::unexpected(fmt::format(
         "expected a path of at most {} bytes (the system's limit for sockets), found {} bytes: {}",
         unix_path_bytes_max, path.size(), in_quotes(path)));
   address.path = path;
   return address;
 }
 
-tl::expected<std::vector<UnixAddress>, std::string> parse_unix_addresses(std::string_view text) {
+std::expected<std::vector<UnixAddress>, std::string> parse_unix_addresses(std::string_view text) {
   std::vector<UnixAddress> addresses;
   while (!trim(text).empty()) {
     const auto comma = text.find(',');
     auto address = UnixAddress::parse(trim(text.substr(0, comma)));
-    if (!address) return tl::unexpected(address.error());
+    if (!address) return std::unexpected(address.error());
     const auto same = [&](const UnixAddress& other) { return other.path == address->path; };
     if (std::any_of(addresses.begin(), addresses.end(), same)) return refuse("each path once", address->path);
     if (addresses.size() == unix_listeners_max)
-      return tl::unexpected(fmt::format("expected at most {} sockets, found more", unix_listeners_max));
+      return std::unexpected(fmt::format("expected at most {} sockets, found more", unix_listeners_max));
     addresses.push_back(std::move(*address));
     if (comma == std::string_view::npos) break;
     text.remove_prefix(comma + 1);

@@ -5,9 +5,9 @@
 #include <sys/un.h>
 
 #include <cstddef>
+#include <expected>
 #include <string>
 #include <string_view>
-#include <tl/expected.hpp>
 #include <vector>
 
 namespace starling {
@@ -26,13 +26,13 @@ struct UnixAddress {
   unsigned mode = unix_mode_default;
 
   /// Accepts `unix:/path` and `unix:/path?mode=0660`. Error: what was expected and what was found.
-  static tl::expected<UnixAddress, std::string> parse(std::string_view text);
+  static std::expected<UnixAddress, std::string> parse(std::string_view text);
   std::string to_string() const { return "unix:" + path; }
 
   bool operator==(const UnixAddress&) const = default;
 };
 
 /// Reads a comma-separated list that names each path once. Error: what was expected and what was found.
-tl::expected<std::vector<UnixAddress>, std::string> parse_unix_addresses(std::string_view text);
+std::expected<std::vector<UnixAddress>, std::string> parse_unix_addresses(std::string_view text);
 
 }  // namespace starling

@@ -16,13 +16,13 @@ UnixDatagrams::~UnixDatagrams() {
   close(socket_.fd);  // the loop has stopped to poll it
 }
 
-tl::expected<void, std::string> UnixDatagrams::open(const UnixAddress& address) {
+std::expected<void, std::string> UnixDatagrams::open(const UnixAddress& address) {
   auto opened = open_unix_socket(address, 0, UnixSocketKind::datagram);
-  if (!opened) return tl::unexpected(opened.error());
+  if (!opened) return std::unexpected(opened.error());
   socket_ = std::move(*opened);
   auto initialised = std::make_unique<uv_poll_t>();
   if (const int error = uv_poll_init(loop_.get(), initialised.get(), socket_.fd); error != 0)
-    return tl::unexpected(fmt::format("{}: {}", address.path, uv_strerror(error)));
+    return std::unexpected(fmt::format("{}: {}", address.path, uv_strerror(error)));
   poll_ = adopt(std::move(initialised), this);
   uv_poll_start(poll_.get(), UV_READABLE, [](uv_poll_t* handle, int, int) {
     if (auto* self = static_cast<UnixDatagrams*>(handle->data)) self->receive();

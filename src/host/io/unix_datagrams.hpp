@@ -6,9 +6,9 @@
 
 #include <array>
 #include <cstddef>
+#include <expected>
 #include <span>
 #include <string>
-#include <tl/expected.hpp>
 
 #include "io/handle.hpp"
 #include "io/loop.hpp"
@@ -34,7 +34,7 @@ class UnixDatagrams {
   UnixDatagrams& operator=(const UnixDatagrams&) = delete;
 
   /// Error: as `open_unix_socket`.
-  tl::expected<void, std::string> open(const UnixAddress& address);
+  std::expected<void, std::string> open(const UnixAddress& address);
 
  private:
   static constexpr std::size_t datagram_bytes_max = std::size_t{64} * 1024;  // as by UDP

@@ -38,11 +38,11 @@ class Descriptor {
   int fd_;
 };
 
-tl::unexpected<std::string> refuse_path(std::string_view path, std::string_view why) {
-  return tl::unexpected(fmt::format("{}: {}", shown(path), why));
+std::unexpected<std::string> refuse_path(std::string_view path, std::string_view why) {
+  return std::unexpected(fmt::format("{}: {}", shown(path), why));
 }
 
-tl::unexpected<std::string> refuse_path(std::string_view path, std::string_view what, int error) {
+std::unexpected<std::string> refuse_path(std::string_view path, std::string_view what, int error) {
   return refuse_path(path, fmt::format("{}: {}", what, std::strerror(error)));
 }
 
@@ -59,7 +59,7 @@ int new_socket(UnixSocketKind kind) {
 }
 
 /// Locks until `directory` is closed.
-tl::expected<void, std::string> lock(const Descriptor& directory, const std::string& name) {
+std::expected<void, std::string> lock(const Descriptor& directory, const std::string& name) {
   for (int polls = 0; flock(directory.get(), LOCK_EX | LOCK_NB) != 0; ++polls) {
     if (errno != EWOULDBLOCK && errno != EINTR) return refuse_path(name, "cannot lock the directory", errno);
     if (polls == lock_polls_max)
@@ -82,7 +82,7 @@ int bind_with_mode(int fd, const sockaddr_un& name) {
 }
 
 /// Removes a stale socket at `path`, if there is one. Error: why the path cannot be used.
-tl::expected<void, std::string> clear_path(const std::string& path, UnixSocketKind kind) {
+std::expected<void, std::string> clear_path(const std::string& path, UnixSocketKind kind) {
   struct stat there {};
   if (lstat(path.c_str(), &there) != 0) {
     if (errno == ENOENT) return {};
@@ -110,8 +110,8 @@ tl::expected<void, std::string> clear_path(const std::string& path, UnixSocketKi
 
 }  // namespace
 
-tl::expected<UnixSocket, std::string> open_unix_socket(const UnixAddress& address, int queue_max,
-                                                       UnixSocketKind kind) {
+std::expected<UnixSocket, std::string> open_unix_socket(const UnixAddress& address, int queue_max,
+                                                        UnixSocketKind kind) {
   const std::string& path = address.path;
   if (path.empty() || path.size() > unix_path_bytes_max)
     return refuse_path(path, fmt::format("expected a path of 1 to {} bytes, found {} bytes",
@@ -122,8 +122,8 @@ tl::expected<UnixSocket, std::string> open_unix_socket(const UnixAddress& addres
     return refuse_path(path, fmt::format("there is no directory {}; create it first", shown(parent)));
   if (directory.get() < 0)
     return refuse_path(path, fmt::format("cannot open the directory {}", shown(parent)), errno);
-  if (auto locked = lock(directory, parent); !locked) return tl::unexpected(locked.error());
-  if (auto cleared = clear_path(path, kind); !cleared) return tl::unexpected(cleared.error());
+  if (auto locked = lock(directory, parent); !locked) return std::unexpected(locked.error());
+  if (auto cleared = clear_path(path, kind); !cleared) return std::unexpected(cleared.error());
 
   Descriptor made(new_socket(kind));
   if (made.get() < 0) return refuse_path(path, "cannot create a socket", errno);

@@ -15,8 +15,8 @@
 #include <sys/types.h>
 
 #include <cstdint>
+#include <expected>
 #include <string>
-#include <tl/expected.hpp>
 
 #include "io/unix_address.hpp"
 
@@ -34,8 +34,8 @@ struct UnixSocket {
 /// `queue_max`: maximum number of connections that wait in the kernel. Blocks for at most two seconds while
 /// another starting node holds the lock. Error: one line that names the path and says what to do. The only
 /// existing file that it ever removes is a stale socket.
-tl::expected<UnixSocket, std::string> open_unix_socket(const UnixAddress& address, int queue_max,
-                                                       UnixSocketKind kind = UnixSocketKind::stream);
+std::expected<UnixSocket, std::string> open_unix_socket(const UnixAddress& address, int queue_max,
+                                                        UnixSocketKind kind = UnixSocketKind::stream);
 
 /// Removes the path if it still belongs to this socket. Call it before the socket is closed: as long as the
 /// socket listens, no other node takes over the path.

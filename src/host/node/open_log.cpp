@@ -31,7 +31,7 @@ bool stderr_is_journal() {
 
 }  // namespace
 
-tl::expected<Log, std::string> open_log(const Settings& settings) {
+std::expected<Log, std::string> open_log(const Settings& settings) {
   try {
     auto writer = std::make_unique<LogWriter>(LogWriter::Options{.fd = STDERR_FILENO,
                                                                  .format = settings.log_format,
@@ -40,7 +40,7 @@ tl::expected<Log, std::string> open_log(const Settings& settings) {
                                                                  .node = node_name_of(settings)});
     return std::make_shared<Logger>(std::move(writer), settings.log_level);
   } catch (const std::system_error& problem) {
-    return tl::unexpected(std::string("cannot start the thread that writes the log: ") + problem.what());
+    return std::unexpected(std::string("cannot start the thread that writes the log: ") + problem.what());
   }
 }
 

@@ -2,8 +2,8 @@
 /// set or TERM is "dumb".
 #pragma once
 
+#include <expected>
 #include <string>
-#include <tl/expected.hpp>
 
 #include "config/settings.hpp"
 #include "log/log.hpp"
@@ -11,6 +11,6 @@
 namespace starling {
 
 /// Error: one line of text.
-tl::expected<Log, std::string> open_log(const Settings& settings);
+std::expected<Log, std::string> open_log(const Settings& settings);
 
 }  // namespace starling

@@ -32,7 +32,7 @@ std::vector<YamlDocument> read_texts(std::span<const ImportText> texts, YamlTree
     const Place file{.file = static_cast<std::uint16_t>(i)};
     const std::string_view text = texts[i].text;
     const auto read = tree.read(text, bounds, {.before = file});
-    auto unwrapped = read ? unwrap_manifests(tree, *read, text, bounds) : tl::unexpected(read.error());
+    auto unwrapped = read ? unwrap_manifests(tree, *read, text, bounds) : std::unexpected(read.error());
     if (!unwrapped) {
       report.error(unwrapped.error().place, unwrapped.error().message);
       continue;
@@ -162,9 +162,9 @@ void open_circles(RuleSet& set, ImportReport& report) {
 
 }  // namespace
 
-tl::expected<Imported, std::vector<ImportError>> import_rules(ImportFrom from,
-                                                              std::span<const ImportText> texts,
-                                                              ImportFor use) {
+std::expected<Imported, std::vector<ImportError>> import_rules(ImportFrom from,
+                                                               std::span<const ImportText> texts,
+                                                               ImportFor use) {
   ImportReport report;
   YamlTree tree;
   const std::vector<YamlDocument> documents = read_texts(texts, tree, report);
@@ -189,7 +189,7 @@ tl::expected<Imported, std::vector<ImportError>> import_rules(ImportFrom from,
       errors.push_back(std::move(error));
     }
     for (ImportError& error : errors) lines.count_characters(error.place);
-    return tl::unexpected(std::move(errors));
+    return std::unexpected(std::move(errors));
   }
   imported->notes = report.take_notes();
   for (ImportNote& note : imported->notes) lines.count_characters(note.place);
@@ -198,7 +198,7 @@ tl::expected<Imported, std::vector<ImportError>> import_rules(ImportFrom from,
   return std::move(*imported);
 }
 
-tl::expected<Imported, std::vector<ImportError>> import_rules(ImportFrom from, std::string_view text) {
+std::expected<Imported, std::vector<ImportError>> import_rules(ImportFrom from, std::string_view text) {
   const ImportText one{.file = "", .text = std::string(text)};
   return import_rules(from, std::span(&one, 1));
 }

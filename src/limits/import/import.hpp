@@ -8,10 +8,10 @@
 
 #include <array>
 #include <cstdint>
+#include <expected>
 #include <span>
 #include <string>
 #include <string_view>
-#include <tl/expected.hpp>
 #include <vector>
 
 #include "import/report.hpp"
@@ -34,11 +34,11 @@ struct ImportText {
 
 /// Reads the texts as one configuration, as the other project does with several files. Returns the rules with
 /// notes about them, or all errors at once. `Place::file` is an index in `texts`.
-tl::expected<Imported, std::vector<ImportError>> import_rules(ImportFrom from,
-                                                              std::span<const ImportText> texts,
-                                                              ImportFor use = ImportFor::file);
+std::expected<Imported, std::vector<ImportError>> import_rules(ImportFrom from,
+                                                               std::span<const ImportText> texts,
+                                                               ImportFor use = ImportFor::file);
 /// The same for one text.
-tl::expected<Imported, std::vector<ImportError>> import_rules(ImportFrom from, std::string_view text);
+std::expected<Imported, std::vector<ImportError>> import_rules(ImportFrom from, std::string_view text);
 
 /// Returns the text of the new rules file: its source, how to read it, the notes, the rules. `source` is the
 /// name of what was imported, a file or a directory.

@@ -20,10 +20,10 @@ const std::string& too_many_rules() {
   return message;
 }
 
-tl::expected<ConfigFile, std::vector<ConfigError>> parse_configs(std::span<const ConfigText> texts,
-                                                                 std::string_view default_domain) {
+std::expected<ConfigFile, std::vector<ConfigError>> parse_configs(std::span<const ConfigText> texts,
+                                                                  std::string_view default_domain) {
   const auto refuse = [](const std::string& file, std::string message) {
-    return tl::unexpected(std::vector<ConfigError>{ConfigError{file, 0, 0, std::move(message)}});
+    return std::unexpected(std::vector<ConfigError>{ConfigError{file, 0, 0, std::move(message)}});
   };
   if (texts.empty()) return refuse("configuration", "expected at least one file, found none");
   std::vector<ConfigDocument> documents;
@@ -43,8 +43,8 @@ tl::expected<ConfigFile, std::vector<ConfigError>> parse_configs(std::span<const
   return merge(std::move(documents), default_domain);
 }
 
-tl::expected<ConfigFile, std::vector<ConfigError>> parse_config(std::string_view text,
-                                                                const std::string& file) {
+std::expected<ConfigFile, std::vector<ConfigError>> parse_config(std::string_view text,
+                                                                 const std::string& file) {
   const ConfigText one{file, std::string(text)};
   return parse_configs(std::span(&one, 1));
 }

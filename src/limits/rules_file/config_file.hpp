@@ -11,11 +11,11 @@
 /// files must not contradict each other.
 #pragma once
 
+#include <expected>
 #include <map>
 #include <span>
 #include <string>
 #include <string_view>
-#include <tl/expected.hpp>
 #include <vector>
 
 #include "rules/rules.hpp"
@@ -73,11 +73,11 @@ struct ConfigText {
 /// Reads all files as one configuration. On failure: the errors in the order of the files, at most
 /// `config_errors_max`. One error rejects the whole configuration. `default_domain`: the value
 /// of that flag or variable; may be empty.
-tl::expected<ConfigFile, std::vector<ConfigError>> parse_configs(std::span<const ConfigText> texts,
-                                                                 std::string_view default_domain = {});
+std::expected<ConfigFile, std::vector<ConfigError>> parse_configs(std::span<const ConfigText> texts,
+                                                                  std::string_view default_domain = {});
 
 /// The same for one file.
-tl::expected<ConfigFile, std::vector<ConfigError>> parse_config(std::string_view text,
-                                                                const std::string& file);
+std::expected<ConfigFile, std::vector<ConfigError>> parse_config(std::string_view text,
+                                                                 const std::string& file);
 
 }  // namespace starling

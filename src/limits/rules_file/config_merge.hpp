@@ -4,7 +4,7 @@
 /// existing rules and must not form a cycle: in a cycle every rule would be replaced, and nothing enforced.
 #pragma once
 
-#include <tl/expected.hpp>
+#include <expected>
 #include <vector>
 
 #include "rules_file/config_file.hpp"
@@ -12,7 +12,7 @@
 
 namespace starling {
 
-tl::expected<ConfigFile, std::vector<ConfigError>> merge(std::vector<ConfigDocument> documents,
-                                                         std::string_view default_domain);
+std::expected<ConfigFile, std::vector<ConfigError>> merge(std::vector<ConfigDocument> documents,
+                                                          std::string_view default_domain);
 
 }  // namespace starling

@@ -5,10 +5,10 @@
 /// each other and save it, so its form must never change.
 #pragma once
 
+#include <expected>
 #include <span>
 #include <string>
 #include <string_view>
-#include <tl/expected.hpp>
 
 #include "base/sent_texts.hpp"
 #include "rules/sent_limit.hpp"
@@ -16,13 +16,13 @@
 namespace starling {
 
 /// Appends the definition to `out`. All keys of `entries` tell callers apart. Error: one line for the client.
-tl::expected<void, std::string> append_definition(const SentTexts& texts, std::span<const Entry> entries,
-                                                  std::string& out);
+std::expected<void, std::string> append_definition(const SentTexts& texts, std::span<const Entry> entries,
+                                                   std::string& out);
 
 /// Error: one line for the client.
-tl::expected<Rule, std::string> read_sent_rule(std::string_view name, std::string_view definition);
+std::expected<Rule, std::string> read_sent_rule(std::string_view name, std::string_view definition);
 
 /// Reads one limit of a rules file, such as `{requests: 10, per: 1s, burst: 20}`.
-tl::expected<Limit, std::string> read_one_limit(std::string_view text);
+std::expected<Limit, std::string> read_one_limit(std::string_view text);
 
 }  // namespace starling

@@ -99,13 +99,13 @@ std::string_view manifest_kind(const YamlNode& node) {
   return text_at(node, "apiVersion").empty() ? std::string_view() : text_at(node, "kind");
 }
 
-tl::expected<Unwrapped, YamlError> unwrap_manifests(YamlTree& tree, std::span<const YamlNode> documents,
-                                                    std::string_view text, const YamlBounds& bounds) {
+std::expected<Unwrapped, YamlError> unwrap_manifests(YamlTree& tree, std::span<const YamlNode> documents,
+                                                     std::string_view text, const YamlBounds& bounds) {
   Unwrapper unwrapper(tree, text, bounds);
   std::size_t number = 0;
   for (const YamlNode& document : documents)
     if (auto error = unwrapper.add({.root = document, .number = number++}))
-      return tl::unexpected(std::move(*error));
+      return std::unexpected(std::move(*error));
   return unwrapper.take();
 }
 

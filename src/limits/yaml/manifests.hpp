@@ -30,7 +30,7 @@ struct Unwrapped {
 /// Replaces each `List` by its items, and each ConfigMap by the documents in its texts. `text` is that of
 /// which `documents` were read, for the places in it. Error: a text with a name such as config.yaml is
 /// invalid YAML.
-tl::expected<Unwrapped, YamlError> unwrap_manifests(YamlTree& tree, std::span<const YamlNode> documents,
-                                                    std::string_view text, const YamlBounds& bounds);
+std::expected<Unwrapped, YamlError> unwrap_manifests(YamlTree& tree, std::span<const YamlNode> documents,
+                                                     std::string_view text, const YamlBounds& bounds);
 
 }  // namespace starling

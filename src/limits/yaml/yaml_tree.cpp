@@ -260,12 +260,12 @@ std::string YamlNode::found() const {
   return "something else";
 }
 
-tl::expected<std::span<const YamlNode>, YamlError> YamlTree::read(std::string_view text,
-                                                                  const YamlBounds& bounds,
-                                                                  const YamlOrigin& origin) {
+std::expected<std::span<const YamlNode>, YamlError> YamlTree::read(std::string_view text,
+                                                                   const YamlBounds& bounds,
+                                                                   const YamlOrigin& origin) {
   if (text.size() > bounds.bytes_max)
-    return tl::unexpected(YamlError{{.file = origin.before.file},
-                                    fmt::format("expected at most {} bytes, found more", bounds.bytes_max)});
+    return std::unexpected(YamlError{{.file = origin.before.file},
+                                     fmt::format("expected at most {} bytes, found more", bounds.bytes_max)});
   const std::size_t faults_before = faults_.size();
   TreeBuilder builder(*memory_, bounds, origin, faults_);
   try {
@@ -276,9 +276,9 @@ tl::expected<std::span<const YamlNode>, YamlError> YamlTree::read(std::string_vi
     }
     return builder.take_documents();
   } catch (const Refused& refused) {
-    return tl::unexpected(refused.error);
+    return std::unexpected(refused.error);
   } catch (const YAML::DeepRecursion& exception) {
-    return tl::unexpected(
+    return std::unexpected(
         YamlError{builder.place_of(exception.mark),
                   fmt::format("expected at most {} levels of nesting, found more", bounds.depth_max)});
   } catch (const YAML::Exception& exception) {
@@ -287,8 +287,8 @@ tl::expected<std::span<const YamlNode>, YamlError> YamlTree::read(std::string_vi
         faults_.resize(faults_before);
         return read(joined, bounds, origin);
       }
-    return tl::unexpected(YamlError{builder.place_of(exception.mark),
-                                    fmt::format("{}{}", yaml_syntax_error, shown(exception.msg))});
+    return std::unexpected(YamlError{builder.place_of(exception.mark),
+                                     fmt::format("{}{}", yaml_syntax_error, shown(exception.msg))});
   }
 }
 

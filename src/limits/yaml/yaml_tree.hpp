@@ -14,12 +14,12 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <expected>
 #include <memory>
 #include <memory_resource>
 #include <span>
 #include <string>
 #include <string_view>
-#include <tl/expected.hpp>
 #include <vector>
 
 namespace starling {
@@ -140,8 +140,8 @@ class YamlTree {
   /// place: invalid YAML, and a text that exceeds one of the bounds.
   ///
   /// A key that is there twice and a key that is no text are left out and added to `faults`.
-  tl::expected<std::span<const YamlNode>, YamlError> read(std::string_view text, const YamlBounds& bounds,
-                                                          const YamlOrigin& origin = {});
+  std::expected<std::span<const YamlNode>, YamlError> read(std::string_view text, const YamlBounds& bounds,
+                                                           const YamlOrigin& origin = {});
 
   /// At most `faults_max`.
   const std::vector<YamlError>& faults() const { return faults_; }

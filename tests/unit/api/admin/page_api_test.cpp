@@ -38,15 +38,15 @@ struct PageNode final : AdminService {
     return query.one_per_rule ? hottest : callers;
   }
   std::vector<OverrideView> first_overrides(std::size_t /*each_max*/) const override { return {}; }
-  tl::expected<OverrideView, std::string> set_override(const OverrideChange&) override {
-    return tl::unexpected(std::string("no"));
+  std::expected<OverrideView, std::string> set_override(const OverrideChange&) override {
+    return std::unexpected(std::string("no"));
   }
-  tl::expected<std::size_t, std::string> correct(const starling::Request&, std::string_view, Hits,
-                                                 std::string_view, std::optional<std::uint32_t>) override {
+  std::expected<std::size_t, std::string> correct(const starling::Request&, std::string_view, Hits,
+                                                  std::string_view, std::optional<std::uint32_t>) override {
     return 0;
   }
-  tl::expected<bool, std::string> lift_ban(const Request& /*request*/, std::string_view /*rule*/,
-                                           std::string_view /*by*/) override {
+  std::expected<bool, std::string> lift_ban(const Request& /*request*/, std::string_view /*rule*/,
+                                            std::string_view /*by*/) override {
     return false;
   }
   std::vector<OverrideView> corrections() const override { return {}; }

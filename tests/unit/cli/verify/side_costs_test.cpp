@@ -25,7 +25,7 @@ struct SummingNode {
 
 TEST_SUITE("cli.side_costs") {
   TEST_CASE("a node that tells no sums leaves no room") {
-    SideCosts costs([](const std::string&) { return tl::unexpected<std::string>("404"); });
+    SideCosts costs([](const std::string&) { return std::unexpected<std::string>("404"); });
     costs.begin({});
     CHECK(costs.room(SideCosts::For::few).requests_count == 0);
     CHECK_FALSE(costs.room(SideCosts::For::flood).is_for_traffic);

@@ -103,7 +103,7 @@ TEST_SUITE("engine.keys") {
     const auto heartbeat = net.encoder.encode(wire::Heartbeat{.sender = {7}, .sync_port = 4290});
     CHECK(net.sides[0].engine->on_datagram(net.sides[1].address, Port::heartbeat, heartbeat, net.now,
                                            net.wall(),
-                                           net.sides[0]) == tl::unexpected(Error{ErrorCode::not_sealed}));
+                                           net.sides[0]) == std::unexpected(Error{ErrorCode::not_sealed}));
   }
 
   TEST_CASE("a node with a key and one without do not meet") {

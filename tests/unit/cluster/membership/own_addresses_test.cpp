@@ -29,7 +29,7 @@ TEST_SUITE("membership.own_addresses") {
     f.list({by_name});
     CHECK(f.membership.known_count() == 2);
     const auto outcome = f.hear_own(by_name, Endpoint{Address::v4(127, 0, 0, 1), 4291});
-    CHECK(outcome == tl::unexpected(Error{ErrorCode::from_self}));
+    CHECK(outcome == std::unexpected(Error{ErrorCode::from_self}));
     CHECK(f.membership.known_count() == 1);
     CHECK(f.membership.everybody_listed_is_here());
     CHECK_FALSE(f.membership.isolated());
@@ -42,7 +42,7 @@ TEST_SUITE("membership.own_addresses") {
     wire::Heartbeat forged = f.from(self);
     for (const std::uint64_t clock_ns : {std::uint64_t{0}, std::uint64_t{1}, forged.sent_ns + 1'000'000}) {
       forged.sent_ns = clock_ns;
-      CHECK(f.hear(at(3), forged) == tl::unexpected(Error{ErrorCode::from_self}));
+      CHECK(f.hear(at(3), forged) == std::unexpected(Error{ErrorCode::from_self}));
     }
     CHECK(f.membership.known_count() == 3);
     f.hear_own(at(1), at(3));  // this one went to 10.0.0.1

@@ -10,7 +10,7 @@ namespace {
 
 namespace fs = std::filesystem;
 
-std::string only_problem(const tl::expected<ConfigTexts, ConfigProblems>& read, bool is_missing = true) {
+std::string only_problem(const std::expected<ConfigTexts, ConfigProblems>& read, bool is_missing = true) {
   REQUIRE_FALSE(read.has_value());
   REQUIRE(read.error().lines.size() == 1);
   CHECK(read.error().is_missing == is_missing);

@@ -17,7 +17,7 @@ struct Opened {
     result = unwrap_manifests(tree, *documents, text, bounds);
   }
   YamlTree tree;
-  tl::expected<Unwrapped, YamlError> result;
+  std::expected<Unwrapped, YamlError> result;
 };
 
 }  // namespace
