@@ -44,8 +44,8 @@ Address Address::v4(std::uint8_t a, std::uint8_t b, std::uint8_t c, std::uint8_t
 std::optional<Address> Address::parse(std::string_view text) {
   std::array<char, INET6_ADDRSTRLEN> terminated{};
   if (text.size() >= terminated.size()) return std::nullopt;
-  if (text.find(':') == std::string_view::npos) return parse_v4(text);
-  if (text.find('\0') != std::string_view::npos) return std::nullopt;  // inet_pton would stop there
+  if (!text.contains(':')) return parse_v4(text);
+  if (text.contains('\0')) return std::nullopt;  // inet_pton would stop there
   std::copy(text.begin(), text.end(), terminated.begin());
   Address address;
   if (inet_pton(AF_INET6, terminated.data(), address.bytes.data()) == 1) return address;

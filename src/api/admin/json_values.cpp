@@ -10,7 +10,7 @@ std::string_view JsonValues::next() {
   std::size_t end = 0;
   for (std::ptrdiff_t depth = 0; end < rest_.size();) {
     const char c = rest_[end];
-    if (depth == 0 && between.find(c) != std::string_view::npos) break;
+    if (depth == 0 && between.contains(c)) break;
     if (c == '"')
       for (++end; end < rest_.size() && rest_[end] != '"';) end += rest_[end] == '\\' ? 2U : 1U;
     end = std::min(end + 1, rest_.size());

@@ -9,7 +9,7 @@ namespace {
 
 constexpr bool is_token_char(char c) {
   return (c >= '0' && c <= '9') || (c >= 'A' && c <= 'Z') || (c >= 'a' && c <= 'z') ||
-         std::string_view("!#$%&'*+-.^_`|~").find(c) != std::string_view::npos;
+         std::string_view("!#$%&'*+-.^_`|~").contains(c);
 }
 
 /// A position in the field. Each function skips what it names and returns whether it was there.

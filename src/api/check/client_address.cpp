@@ -35,7 +35,7 @@ std::optional<Address> parse_forwarded_address(std::string_view text) {
     const std::string_view behind = text.substr(close + 1);
     if (!behind.empty() && !(behind.front() == ':' && is_port(behind.substr(1)))) return std::nullopt;
     const std::string_view inside = text.substr(1, close - 1);
-    if (inside.find(':') == std::string_view::npos) return std::nullopt;
+    if (!inside.contains(':')) return std::nullopt;
     return Address::parse(inside);
   }
   const std::size_t colon = text.find(':');

@@ -30,8 +30,7 @@ std::string_view path_of(std::string_view target) {
 }
 
 bool is_normal(std::string_view path) {
-  return path.starts_with('/') && path.find('%') == std::string_view::npos &&
-         path.find("//") == std::string_view::npos && path.find("/.") == std::string_view::npos;
+  return path.starts_with('/') && !path.contains('%') && !path.contains("//") && !path.contains("/.");
 }
 
 void append_decoded(std::string& out, std::string_view text) {

@@ -58,7 +58,7 @@ std::expected<RequestLine, HeadError> parse_request_line(std::string_view line) 
   parsed.target = line.substr(method_end + 1, version_at - method_end - 1);
   if (!is_token(parsed.method)) return malformed_line("the method is not a token");
   // One memchr per character looked for; `find_first_of` would call memchr for every character of the target.
-  const auto has = [&](char c) { return parsed.target.find(c) != std::string_view::npos; };
+  const auto has = [&](char c) { return parsed.target.contains(c); };
   if (parsed.target.empty() || has(' ') || has('\t') || has('#'))
     return malformed_line("the target is empty or has white space or a fragment in it");
 

@@ -30,8 +30,7 @@ bool all(std::string_view text, bool (*matches)(char)) {
 }  // namespace
 
 std::string Url::authority() const {
-  return host.find(':') == std::string::npos ? fmt::format("{}:{}", host, port)
-                                             : fmt::format("[{}]:{}", host, port);
+  return host.contains(':') ? fmt::format("[{}]:{}", host, port) : fmt::format("{}:{}", host, port);
 }
 
 std::string Url::server() const {

@@ -51,8 +51,7 @@ std::optional<Json> parse_limit(std::string_view text) {
   const auto hits = parse_amount(number, LimitUnit::requests);
   if (!hits || *hits > limit_requests_max) return std::nullopt;
   // "50.00" means money, and "1.000" a thousand. As hits, either would lock the caller out.
-  if (number.find('.') != std::string_view::npos &&
-      number.find_first_not_of(".0123456789") == std::string_view::npos)
+  if (number.contains('.') && number.find_first_not_of(".0123456789") == std::string_view::npos)
     return std::nullopt;
   return Json{{"requests", *hits}, {"per", per}};
 }

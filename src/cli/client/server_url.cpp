@@ -30,7 +30,7 @@ std::expected<http::Url, std::string> parse_server(std::string_view text) {
   // A password would be visible in the process list, in shell histories and in error messages.
   const std::size_t scheme = text.find("://");
   const std::string_view rest = text.substr(scheme == std::string_view::npos ? 0 : scheme + 3);
-  if (rest.substr(0, rest.find_first_of("/?#")).find('@') != std::string_view::npos)
+  if (rest.substr(0, rest.find_first_of("/?#")).contains('@'))
     return std::unexpected<std::string>(
         "expected a host and a port, found a user name or password before an @; nodes use no passwords: to "
         "send an admin token, use --token-file");

@@ -80,9 +80,7 @@ std::optional<Network> parse_listed_network(const Address& address, bool is_writ
 
 ListEntry read_network(std::string_view first, std::string_view length) {
   const auto address = parse_listed_address(first);
-  const auto network = address
-                           ? parse_listed_network(*address, first.find(':') != std::string_view::npos, length)
-                           : std::nullopt;
+  const auto network = address ? parse_listed_network(*address, first.contains(':'), length) : std::nullopt;
   if (!network) return expected_entry("a network such as 192.0.2.0/24 or 2001:db8::/32");
 
   // 192.0.2.7/24 means the network around the address, but 192.0.2.7/2 is a line that has lost its end.
@@ -188,8 +186,7 @@ bool resembles_address(std::string_view word) {
   if (start.size() < word.size() && word.find_first_of("/-\xE2", start.size()) != start.size()) return false;
   if (start.starts_with('.')) return false;
   // A date has two dots, a time two colons, and a MAC address five.
-  return std::ranges::count(start, '.') >= 3 || std::ranges::count(start, ':') >= 6 ||
-         start.find("::") != std::string_view::npos;
+  return std::ranges::count(start, '.') >= 3 || std::ranges::count(start, ':') >= 6 || start.contains("::");
 }
 
 }  // namespace starling::cli

@@ -24,7 +24,7 @@ constexpr std::string_view json_remedy =
 
 /// Of a valid JSON string.
 std::string json_string_text(std::string_view quoted) {
-  if (quoted.find('\\') == std::string_view::npos) return std::string(quoted.substr(1, quoted.size() - 2));
+  if (!quoted.contains('\\')) return std::string(quoted.substr(1, quoted.size() - 2));
   return admin::JsonBody::parse(quoted).get<std::string>();
 }
 
@@ -75,7 +75,7 @@ ListObject read_list_object(std::string_view object) {
       found.is_of_crawler = true;
     if (key == "type" && value == R"("metadata")") found.is_metadata = true;
   }
-  if (found.has_length && found.address.find('/') == std::string_view::npos) found.is_unclear = true;
+  if (found.has_length && !found.address.contains('/')) found.is_unclear = true;
   return found;
 }
 

@@ -56,7 +56,7 @@ std::vector<const CommandSpec*> all_commands(const CommandSpec& tree) {
 
 std::vector<std::string> choices_of(std::string_view value) {
   const bool is_choice =
-      value.find('|') != std::string_view::npos &&
+      value.contains('|') &&
       value.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-_|") == std::string_view::npos;
   std::vector<std::string> words;
   while (is_choice && !value.empty()) {

@@ -15,7 +15,7 @@ std::string headers_with(const http::ClientResponse& response,
     std::string lower = header.first;
     for (char& c : lower) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
     for (const std::string_view part : parts)
-      if (lower.find(part) != std::string::npos) names.insert(header.first);
+      if (lower.contains(part)) names.insert(header.first);
   }
   return fmt::format("{}", fmt::join(names, ", "));
 }

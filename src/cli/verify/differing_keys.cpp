@@ -41,7 +41,7 @@ KeyNames unsent_keys(const Json& rule, const Json& request) {
   std::string sent = fmt::format(" {} ", text_of(request, "keys"));
   std::ranges::replace(sent, ',', ' ');
   KeyNames keys;
-  if (request.is_null() || sent.find("...") != std::string::npos) return keys;
+  if (request.is_null() || sent.contains("...")) return keys;
   for (const auto& entry : member_of(rule, "match").items())
     if (sent.find(fmt::format(" {} ", shown(entry.key()))) == std::string::npos)
       keys.insert(shown(entry.key()));

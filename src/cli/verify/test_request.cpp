@@ -27,7 +27,7 @@ constexpr http::Remedies gateway_remedies{
 bool is_http_token(std::string_view text) {
   return !text.empty() && std::ranges::all_of(text, [](char c) {
     return std::isalnum(static_cast<unsigned char>(c)) != 0 ||
-           std::string_view("!#$%&'*+-.^_`|~").find(c) != std::string_view::npos;
+           std::string_view("!#$%&'*+-.^_`|~").contains(c);
   });
 }
 
@@ -134,7 +134,7 @@ std::expected<TestRequest, std::string> read_test_request(const CurlFlags& flags
       if (const auto added = add_request_header(line, options); !added) return std::unexpected(added.error());
   }
   if (const auto added = add_request_body(flags, options); !added) return std::unexpected(added.error());
-  if (!flags.user.empty() && flags.user.find(':') == std::string::npos)
+  if (!flags.user.empty() && !flags.user.contains(':'))
     return std::unexpected<std::string>("-u: expected USER:PASSWORD, found no colon");
   if (!flags.user.empty() && !options.has_header("Authorization"))
     options.headers.emplace_back("Authorization", "Basic " + standard_base64(flags.user));

@@ -121,8 +121,8 @@ std::optional<std::string> name_fault(std::string_view name) {
 /// The address in `parts`, or nothing if it is a name.
 Setting<std::optional<Address>> parse_address(const HostPort& parts, std::string_view item) {
   const std::optional<Address> address = Address::parse(parts.host);
-  const bool written_as_v6 = parts.bracketed || parts.host.find(':') != std::string_view::npos;
-  const bool is_v6 = address && parts.host.find(':') != std::string_view::npos;
+  const bool written_as_v6 = parts.bracketed || parts.host.contains(':');
+  const bool is_v6 = address && parts.host.contains(':');
   if (written_as_v6 && !is_v6)
     return refuse(fmt::format("expected an IPv6 address, found {}; with a port write it as [fd00::1]:4291",
                               in_quotes(item)));

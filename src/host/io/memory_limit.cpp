@@ -13,7 +13,7 @@ std::uint64_t memory_limit_bytes(const std::string& root) {
   std::ifstream groups(root + "/proc/self/cgroup");
   for (std::string line; std::getline(groups, line);) {
     const bool is_v2 = line.starts_with("0::/");
-    if (!is_v2 && line.find(":memory:/") == std::string::npos) continue;
+    if (!is_v2 && !line.contains(":memory:/")) continue;
     // The limits of parents apply too, and a container may have its own group mounted at the top.
     for (std::string group = line.substr(line.find('/')) + '/'; !group.empty();) {
       group.resize(group.rfind('/'));

@@ -33,7 +33,7 @@ bool is_note_or_backup(std::string_view file) {
 
 /// A mistake in such a file is an error, or its limits would go in silence.
 bool is_meant_as_configuration(const ImportText& text) {
-  const auto has = [&](std::string_view part) { return text.text.find(part) != std::string::npos; };
+  const auto has = [&](std::string_view part) { return text.text.contains(part); };
   return !is_note_or_backup(text.file) && (has("domain:") || has("\"domain\"") || has("descriptors:")) &&
          !has(std::string_view("\0", 1));
 }

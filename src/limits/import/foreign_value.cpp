@@ -57,7 +57,7 @@ std::optional<double> parse_number(const YamlNode& node) {
 }  // namespace
 
 std::string_view variable_advice(std::string_view text) {
-  if (text.find("${{") == std::string_view::npos) return {};
+  if (!text.contains("${{")) return {};
   return ", a variable of decK; `deck file render --populate-env-vars` puts in the values";
 }
 

@@ -22,8 +22,7 @@ bool is_plain(std::string_view text) {
   if (text.empty() || text.size() > 256) return false;
   if (!is_letter(text.front()) && text.front() != '/') return false;
   const bool harmless = std::all_of(text.begin(), text.end(), [](char c) {
-    return is_letter(c) || (c >= '0' && c <= '9') ||
-           std::string_view("_-./@").find(c) != std::string_view::npos;
+    return is_letter(c) || (c >= '0' && c <= '9') || std::string_view("_-./@").contains(c);
   });
   if (!harmless) return false;
   std::string lower(text);

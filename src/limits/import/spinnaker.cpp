@@ -230,7 +230,7 @@ bool SpinnakerRuleMaker::enforces_app(std::string_view app) const {
 }
 
 bool SpinnakerRuleMaker::can_be_matched(std::string_view name, const Place& place, std::string_view what) {
-  if (name.find('*') == std::string_view::npos) return true;
+  if (!name.contains('*')) return true;
   report_.not_carried(
       place, fmt::format("{}: a `*` within a name, as in {}, has no counterpart", what, in_quotes(name)));
   return false;
@@ -265,7 +265,7 @@ void SpinnakerRuleMaker::add_principals(Rule& rule) {
     // The window is the principal's, but the capacity may be the application's.
     if (capacity == nullptr)
       for (const Named& app : block_.capacity_by_app)
-        if (app.name.find('*') == std::string::npos && (lower(app.name) != deck || enforces_app(deck)))
+        if (!app.name.contains('*') && (lower(app.name) != deck || enforces_app(deck)))
           add_override(rule, {principal, app_matcher(app.name)}, app.value, window_s);
     if (!enforces_app(deck)) exempt(rule, {principal, app_matcher(deck)});
     if (principal.kind == Matcher::Kind::prefix)

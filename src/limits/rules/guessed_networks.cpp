@@ -18,7 +18,7 @@ std::string_view before_prefix_length(std::string_view text) {
 /// Envoy's `masked_remote_address` does end with a prefix length, and so may a path.
 bool seems_to_hold_addresses(std::string_view key) {
   const std::string name = lower_case(key);
-  const auto has = [&](std::string_view part) { return name.find(part) != std::string::npos; };
+  const auto has = [&](std::string_view part) { return name.contains(part); };
   const bool has_ip = name.starts_with("ip") || name.ends_with("ip") || has("_ip") || has("-ip") ||
                       has("ipv") || has("ip4") || has("ip6");
   return (has_ip || has("addr")) && !has("masked");

@@ -62,7 +62,7 @@ bool one_ends_other(std::string_view a, std::string_view b) {
 Matcher Matcher::read(std::string key, std::string written) {
   Matcher matcher{.key = std::move(key), .kind = Kind::equal, .text = std::move(written)};
   std::string& text = matcher.text;
-  if (text.find('*') == std::string::npos) {
+  if (!text.contains('*')) {
     matcher.network = Network::parse(text);
     if (matcher.network) matcher.kind = Kind::network;
     return matcher;

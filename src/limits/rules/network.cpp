@@ -36,7 +36,7 @@ std::optional<Network> Network::parse(std::string_view text) {
   const auto address = Address::parse(first);
   if (!address) return std::nullopt;
   // "::ffff:10.0.0.0/104" is IPv4 that is written as IPv6.
-  const bool written_as_v6 = first.find(':') != std::string_view::npos;
+  const bool written_as_v6 = first.contains(':');
   if (!written_as_v6 && *prefix > v4_bits_max) return std::nullopt;
   if (!written_as_v6) return of(*address, *prefix);
   return Network(read_half(address->bytes.data()), read_half(address->bytes.data() + 8), *prefix);

@@ -24,7 +24,7 @@ std::size_t bare_star(std::string_view line) {
   char last = ':';  // the last character that is not a space
   bool after_space = true;
   for (std::size_t at = 0; at < line.size(); ++at) {
-    if (line[at] == '*' && after_space && before_values.find(last) != std::string_view::npos) return at;
+    if (line[at] == '*' && after_space && before_values.contains(last)) return at;
     after_space = line[at] == ' ' || line[at] == '[' || line[at] == '{';
     if (line[at] != ' ') last = line[at];
   }
@@ -47,7 +47,7 @@ std::size_t digits_after_comma(std::string_view line) {
 
 /// What is wrong with a line wherever the parser stops.
 std::string flaw_in(std::string_view line) {
-  if (line.find('\r') != std::string_view::npos) return "lines end with a bare carriage return (CR): use LF";
+  if (line.contains('\r')) return "lines end with a bare carriage return (CR): use LF";
   if (line.starts_with("```")) return "it has a Markdown code fence: delete it";
   if (const std::size_t begin = line.find("{{"); begin != std::string_view::npos &&
                                                  !line.substr(0, begin).ends_with('$') &&
@@ -101,7 +101,7 @@ int YamlLines::column(Place place) const {
 }
 
 std::string YamlLines::hint(const YamlError& error) const {
-  const int number = starts_.size() == 1 && text_.find('\r') != std::string_view::npos ? 1 : error.place.line;
+  const int number = starts_.size() == 1 && text_.contains('\r') ? 1 : error.place.line;
   // A line with an unknown key has been parsed, so a `*` in it is a valid alias.
   const bool suspects_star = !error.message.starts_with("rule: unknown key ");
   if (const std::string cause = cause_in(line(number), suspects_star); !cause.empty()) return "; " + cause;
