@@ -1,12 +1,11 @@
 /// What a watcher remembers: the unpublished hits of each node, for the counters that it watches.
 #pragma once
 
-#include <absl/container/flat_hash_map.h>
-
 #include <cstddef>
 #include <cstdint>
 #include <vector>
 
+#include "base/hash_tables.hpp"
 #include "base/ids.hpp"
 #include "base/time.hpp"
 #include "wire/messages.hpp"

@@ -8,12 +8,11 @@
 /// in place of the time.
 #pragma once
 
-#include <absl/container/flat_hash_map.h>
-
 #include <array>
 #include <cstddef>
 #include <cstdint>
 
+#include "base/hash_tables.hpp"
 #include "base/ids.hpp"
 
 namespace starling {

@@ -4,11 +4,10 @@
 /// a limit of two digits would have denied is exact too.
 #pragma once
 
-#include <absl/container/flat_hash_map.h>
-
 #include <span>
 #include <vector>
 
+#include "base/hash_tables.hpp"
 #include "top/peak_sketch.hpp"
 #include "top/survey_view.hpp"
 

@@ -13,8 +13,6 @@
 /// streams" (2005); weighted as in Berinde et al., "Space-optimal heavy hitters" (2010).
 #pragma once
 
-#include <absl/container/flat_hash_map.h>
-
 #include <algorithm>
 #include <cstdint>
 #include <span>
@@ -22,6 +20,7 @@
 #include <vector>
 
 #include "base/check.hpp"
+#include "base/hash_tables.hpp"
 #include "counter/row_ids.hpp"
 
 namespace starling {

@@ -13,11 +13,10 @@
 /// turn.
 #pragma once
 
-#include <absl/container/flat_hash_map.h>
-
 #include <span>
 #include <vector>
 
+#include "base/hash_tables.hpp"
 #include "rules/rule_index.hpp"
 #include "usage/applied_limits.hpp"
 #include "usage/charge.hpp"

@@ -5,13 +5,13 @@
 /// addresses lie in a region without blocks.
 #pragma once
 
-#include <absl/container/node_hash_map.h>
 #include <absl/functional/function_ref.h>
 
 #include <cstdint>
 #include <string>
 #include <vector>
 
+#include "base/hash_tables.hpp"
 #include "base/key_counts.hpp"
 #include "rules/match_index.hpp"
 #include "rules/runtime_override.hpp"

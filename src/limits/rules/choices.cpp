@@ -1,10 +1,9 @@
 #include "rules/choices.hpp"
 
-#include <absl/container/flat_hash_set.h>
-
 #include <algorithm>
 #include <utility>
 
+#include "base/hash_tables.hpp"
 #include "rules/matcher.hpp"
 #include "rules/network_set.hpp"
 

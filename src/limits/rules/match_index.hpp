@@ -13,7 +13,6 @@
 /// Source: Srinivasan, Suri, Varghese, "Packet classification using tuple space search" (1999).
 #pragma once
 
-#include <absl/container/flat_hash_map.h>
 #include <absl/hash/hash.h>
 
 #include <cstdint>
@@ -25,6 +24,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/hash_tables.hpp"
 #include "rules/matching.hpp"
 
 namespace starling {

@@ -13,7 +13,6 @@
 /// has seen the first of them (at most 128 limits apply to a request).
 #pragma once
 
-#include <absl/container/flat_hash_map.h>
 #include <starling/request.hpp>
 
 #include <algorithm>
@@ -22,6 +21,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/hash_tables.hpp"
 #include "rules/rules.hpp"
 
 namespace starling {

@@ -5,10 +5,10 @@
 /// hit of a peer has arrived for that long.
 #pragma once
 
-#include <absl/container/flat_hash_map.h>
 #include <cstdint>
 #include <cstdlib>
 
+#include "base/hash_tables.hpp"
 #include "base/row_array.hpp"
 #include "usage/account.hpp"
 #include "usage/cluster_state.hpp"

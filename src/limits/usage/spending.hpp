@@ -1,10 +1,9 @@
 /// Adds up by rule the tokens, bytes and money that this node has charged and given back, for the metrics.
 #pragma once
 
-#include <absl/container/flat_hash_map.h>
-
 #include <cstddef>
 
+#include "base/hash_tables.hpp"
 #include "base/row_label.hpp"
 #include "usage/account.hpp"
 

@@ -4,7 +4,6 @@
 /// It looks at a bounded number of decisions in each second, and keeps one address for each rule.
 #pragma once
 
-#include <absl/container/flat_hash_map.h>
 #include <starling/request.hpp>
 
 #include <cstdint>
@@ -12,6 +11,7 @@
 #include <vector>
 
 #include "base/endpoint.hpp"
+#include "base/hash_tables.hpp"
 #include "base/secret_keys.hpp"
 #include "base/time.hpp"
 #include "rules/rules.hpp"

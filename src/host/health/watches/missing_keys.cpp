@@ -1,10 +1,10 @@
 #include "health/watches/missing_keys.hpp"
 
-#include <absl/container/flat_hash_set.h>
 #include <fmt/format.h>
 
 #include <algorithm>
 
+#include "base/hash_tables.hpp"
 #include "base/shown_text.hpp"
 #include "rules/matching.hpp"
 

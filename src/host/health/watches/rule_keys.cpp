@@ -1,11 +1,11 @@
 #include "health/watches/rule_keys.hpp"
 
-#include <absl/container/flat_hash_set.h>
 #include <absl/hash/hash.h>
 
 #include <algorithm>
 #include <utility>
 
+#include "base/hash_tables.hpp"
 #include "rules/matching.hpp"
 
 namespace starling {

@@ -5,7 +5,6 @@
 /// other values than the rules.
 #pragma once
 
-#include <absl/container/flat_hash_map.h>
 #include <starling/request.hpp>
 
 #include <cstddef>
@@ -15,6 +14,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/hash_tables.hpp"
 #include "rules/rules.hpp"
 
 namespace starling {
