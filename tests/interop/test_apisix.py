@@ -25,7 +25,7 @@ nginx, = need("apisix", "nginx")
 if not lua_modules[1].exists():
     skip(f"expected {lua_modules[1]}, found none; run scripts/interop --install --only apisix")
 try:
-    import yaml
+    from debian_yaml import yaml
 except ImportError:
     skip("expected python3-yaml, found none; run scripts/interop --install --only apisix")
 

@@ -18,7 +18,7 @@ from kubernetes import Facts
 from package import oci_archive
 
 try:
-    import yaml
+    from debian_yaml import yaml
 except ImportError:
     skip("expected python3-yaml, found none; run scripts/interop --install --only compose")
 

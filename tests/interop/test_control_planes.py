@@ -23,7 +23,7 @@ from harness import main, skip, wait_until
 from harness.transcript import Transcript
 
 try:
-    import yaml
+    from debian_yaml import yaml
 except ImportError:
     skip("expected python3-yaml, found none; run scripts/interop --install --only control-planes")
 

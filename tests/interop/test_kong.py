@@ -24,7 +24,7 @@ from harness.burst import together
 from test_models import StandIn as Vendor
 
 try:
-    import yaml
+    from debian_yaml import yaml
 except ImportError:
     skip("expected python3-yaml, found none; run scripts/interop --install --only kong")
 
