@@ -19,8 +19,8 @@ jobs:
         with: {fetch-depth: 0, persist-credentials: false}  # the linter compares with an old commit
       # Without these, tests would be skipped, which fails the run.
       - uses: mamba-org/setup-micromamba@v2
-        with: {environment-name: tools, create-args: go kubernetes-client}
-      - run: git config --global --add safe.directory "$PWD" && PATH="$PATH:${MAMBA_EXE%/*}:$MAMBA_ROOT_PREFIX/envs/tools/bin" .ci/run
+        with: {environment-name: tools, create-args: go=1.27 nodejs=26 python=3.15 kubernetes-client}
+      - run: git config --global --add safe.directory "$PWD" && PATH="$MAMBA_ROOT_PREFIX/envs/tools/bin:$PATH:${MAMBA_EXE%/*}" .ci/run
 
   publish:
     needs: test

@@ -23,22 +23,21 @@ jobs:
         with: {fetch-depth: 0, persist-credentials: false}  # the linter compares with an old commit
       # Without these, tests would be skipped, which fails the run.
       - uses: mamba-org/setup-micromamba@v2
-        with: {environment-name: tools, create-args: go kubernetes-client}
-      - run: git config --global --add safe.directory "$PWD" && PATH="$PATH:${MAMBA_EXE%/*}:$MAMBA_ROOT_PREFIX/envs/tools/bin" .ci/run
+        with: {environment-name: tools, create-args: go=1.27 nodejs=26 python=3.15 kubernetes-client}
+      - run: git config --global --add safe.directory "$PWD" && PATH="$MAMBA_ROOT_PREFIX/envs/tools/bin:$PATH:${MAMBA_EXE%/*}" .ci/run
 
   asan:
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     container:
       image: debian:bookworm
-      options: --privileged --init  # for setarch, and for LeakSanitizer's ptrace
+      options: --privileged --init  # for LeakSanitizer's ptrace
     steps:
-      - run: apt-get update && apt-get install --yes --no-install-recommends ca-certificates clang libclang-rt-dev llvm
+      - run: apt-get update && apt-get install --yes --no-install-recommends ca-certificates clang-22 libclang-rt-22-dev llvm-22
       - uses: actions/checkout@v5
         with: {persist-credentials: false}
       - run: scripts/install-deps --for build,test
-      # The sanitizers of clang 14 crash on kernels that randomise more than 28 bits of an address.
-      - run: setarch --addr-no-randomize scripts/check asan-unit
+      - run: scripts/check asan-unit
 
   # README's two commands, as an ordinary user on fresh systems.
   readme:

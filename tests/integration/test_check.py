@@ -95,9 +95,9 @@ class Check(unittest.TestCase):
             self.source(text)
             self.assertEqual(self.check("cppcheck")[0], expected, text)
 
-    @unittest.skipUnless(shutil.which("clang-tidy"), "clang-tidy is not installed")
+    @unittest.skipUnless(shutil.which("clang-tidy-22"), "clang-tidy-22 is not installed")
     def test_clang_tidy_fails_the_step_until_the_cause_has_gone(self):
-        entries = [{"file": f"../src/{path}", "directory": f"{self.tree}/build-clang", "command": f"clang++ -std=c++20 -I{target} -c ../src/{path}"}
+        entries = [{"file": f"../src/{path}", "directory": f"{self.tree}/build-clang", "command": f"clang++ -std=c++23 -I{target} -c ../src/{path}"}
                    for target, path in (("a", "a.cpp"), ("pair", "pair/b.cpp"), ("pair", "pair/c.cpp"))]
         self.program("meson", paper_meson.replace("[]", json.dumps(entries)))
         (self.tree / "src/pair").mkdir()

@@ -115,7 +115,7 @@ class Explains(unittest.TestCase):
             self.assertEqual(run(copy / "test", "--list", environment=environment).returncode, 0)
 
 
-@unittest.skipUnless(shutil.which("clang-tidy") and shutil.which("clang++"), "clang is not installed")
+@unittest.skipUnless(shutil.which("clang-tidy-22") and shutil.which("clang++-22"), "clang 22 is not installed")
 class UnsignedChar(ClusterCase):
     def test_the_linter_finds_what_only_a_signed_char_can_do(self):
         shutil.copytree(tree / "scripts/lib/check", self.directory / "scripts/lib/check")
@@ -127,7 +127,7 @@ class UnsignedChar(ClusterCase):
             [{"file": "../src/a.cpp", "directory": str(build), "command": "clang++ -c ../src/a.cpp"}]), encoding="utf-8")
         for condition, findings in (("c >= 0 && c < ' '", 1), ("c == -1", 1), ("static_cast<unsigned char>(c) < ' '", 0)):
             (self.directory / "src/a.cpp").write_text(f"bool f(char c) {{ return {condition}; }}\n", encoding="ascii")
-            result = run(self.directory / "scripts/lib/check/tidy.py", build, 1, "clang-tidy", "clang++", "src")
+            result = run(self.directory / "scripts/lib/check/tidy.py", build, 1, "clang-tidy-22", "clang++-22", "src")
             self.assertEqual((result.returncode, result.stdout.count("src/a.cpp:1:")), (findings, findings), result)
 
 

@@ -17,8 +17,8 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "integratio
 from harness.outcome import run_tests
 
 TREE = pathlib.Path(__file__).resolve().parents[2]
-CLANG_TIDY = next(filter(shutil.which, ("clang-tidy", "clang-tidy-14")), None)
-COMPILER = next(filter(shutil.which, ("clang++", "clang++-14")), None)
+CLANG_TIDY = shutil.which("clang-tidy-22")
+COMPILER = shutil.which("clang++-22")
 
 REDUNDANT = "#include <string>\ninline auto {0}(const std::string& text) {{ return std::string(text.c_str()); }}\n"
 UNUSED_IMPORT = "import {0}\n"
@@ -60,7 +60,7 @@ class Lint(unittest.TestCase):
         """Returns the exit code, the places of the findings and the last line."""
         build = self.tree / "build"
         build.mkdir(exist_ok=True)
-        entries = [{"directory": str(build), "file": str(path), "command": f"c++ -std=c++20 -c {path}"} for path in self.tree.rglob("*.cpp")
+        entries = [{"directory": str(build), "file": str(path), "command": f"c++ -std=c++23 -c {path}"} for path in self.tree.rglob("*.cpp")
                    if build not in path.parents]
         (build / "compile_commands.json").write_text(json.dumps(entries), encoding="utf-8")
         if CLANG_TIDY and COMPILER:

@@ -47,7 +47,7 @@ class Symbols(unittest.TestCase):
                               "long f() { return std::chrono::steady_clock::now().time_since_epoch().count(); }\n"
                               'void* g() { return std::fopen("x", "r"); }\n')
             archive = pathlib.Path(folder) / "libstarling_counter.a"
-            subprocess.run(["g++", "-std=c++20", "-c", source, "-o", f"{folder}/offence.o"], check=True)
+            subprocess.run(["g++", "-std=c++23", "-c", source, "-o", f"{folder}/offence.o"], check=True)
             subprocess.run(["ar", "rcs", archive, f"{folder}/offence.o"], check=True)
             result = subprocess.run([sys.executable, HERE / "symbols.py", SOURCE, archive], capture_output=True, text=True)
         self.assertEqual(result.returncode, 1)

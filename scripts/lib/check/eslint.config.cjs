@@ -1,4 +1,4 @@
-// ESLint's recommended rules, from the folder in which it is installed.
+// ESLint's recommended rules, from the package that is installed beside it.
 const besideEslint = require("node:module").createRequire(require("node:fs").realpathSync(process.argv[1]));
 
 module.exports = [
