@@ -15,7 +15,7 @@ namespace starling {
 struct ConfigDocument {
   template <class T>
   struct Said {
-    T value;  // no `{}` here: clang 14 crashes on it
+    T value{};
     Place place;
   };
   std::string file;

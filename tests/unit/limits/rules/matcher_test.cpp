@@ -54,8 +54,7 @@ TEST_SUITE("rules.matcher") {
                                                    {"10.0.0.0/8", Kind::network},
                                                    {"10.0.0.1/8", Kind::network},
                                                    {"2001:DB8::/32", Kind::network}}) {
-      const auto shown_text = written;  // clang 14 cannot capture a structured binding
-      CAPTURE(shown_text);
+      CAPTURE(written);
       CHECK(read(written).kind == kind);
       CHECK(read(written).to_string() == written);
       CHECK(read(written).key == "k");
