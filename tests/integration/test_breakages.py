@@ -27,6 +27,7 @@ from harness import (
 )
 from harness.breakage import BreakageCase, checked, libc, repeating
 from harness.namespaces import service
+from launch.process import open_pidfd
 
 n3 = "n3 (10.77.0.3)"
 callers = itertools.count()
@@ -158,7 +159,7 @@ class Wires(BreakageCase):
 
     def set_receive_buffer(self, size):
         """Of the running node, because net.core.rmem_max is one value for the whole machine."""
-        pidfd_getfd, process = 438, os.pidfd_open(self.n3.pid())
+        pidfd_getfd, process = 438, open_pidfd(self.n3.pid())
         self.addCleanup(os.close, process)
         for path in glob.glob(f"/proc/{self.n3.pid()}/fd/*"):
             with contextlib.suppress(OSError):

@@ -20,6 +20,7 @@ exit_deadline_s = 20.0
 _system_path = os.pathsep.join([os.environ.get("PATH", ""), "/usr/sbin", "/sbin"])
 _libc = ctypes.CDLL(None, use_errno=True)
 _pr_set_pdeathsig = 1
+_sys_pidfd_open = 434  # on every architecture
 _clone_newns = 0x00020000
 _ms_bind, _ms_rec, _ms_private = 4096, 16384, 1 << 18
 
@@ -61,10 +62,18 @@ def spawn(command: Iterable[object], log_path: Path, environment: dict[str, str]
                                 preexec_fn=prepare)  # noqa: PLW1509  Popen has no other way to prctl or into a namespace
 
 
+def open_pidfd(pid: int) -> int:
+    """As os.pidfd_open, which a Python lacks that was built with old kernel headers, such as conda-forge's."""
+    descriptor = _libc.syscall(_sys_pidfd_open, pid, 0)
+    if descriptor < 0:
+        raise OSError(ctypes.get_errno(), "pidfd_open")
+    return descriptor
+
+
 async def exited(process: subprocess.Popen) -> int:
     """Waits until the process has ended; returns its exit code, or minus the number of the signal."""
     if process.poll() is None:
-        descriptor = os.pidfd_open(process.pid)
+        descriptor = open_pidfd(process.pid)
         loop, ended = asyncio.get_running_loop(), asyncio.Event()
         loop.add_reader(descriptor, ended.set)
         try:
