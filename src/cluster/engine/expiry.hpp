@@ -32,7 +32,7 @@ class Expiry {
 
  private:
   Parts parts_;
-  Instant next_run_{};
+  Instant next_run_;
 };
 
 }  // namespace starling

@@ -37,7 +37,7 @@ class FullTableNotice {
  private:
   const EngineTallies& tallies_;
   const CounterTable& counters_;
-  Instant noticed_at_{};
+  Instant noticed_at_;
   std::uint64_t noticed_count_ = 0;     // `full_table_count` at that time
   std::uint64_t noticed_counters_ = 0;  // refused counters at that time
 };

@@ -22,7 +22,7 @@ struct JudgedReport {
   ReportVerdict verdict = ReportVerdict::no_amount;
   Hits hits = 0;  ///< of the cost or the refund; at most `hits_per_request_max`
   /// Under `count_statuses`, a call stays counted unless it is excused or refunded. This says as what.
-  std::optional<Outcome> outcome = {};
+  std::optional<Outcome> outcome;
 
   friend bool operator==(const JudgedReport&, const JudgedReport&) = default;
 };

@@ -44,7 +44,8 @@ class Kustomize:
         self._command, self.why_not = _command()
         if self.why_not is None:
             try:
-                from debian_yaml import yaml  # not of the standard library, so only where it is used
+                from debian_yaml import yaml  # here, because it may be missing
+
                 self.load = lambda text: [each for each in yaml.safe_load_all(text) if each]
             except ImportError:
                 self.why_not = "expected python3-yaml, found none; run scripts/interop --install --only kubernetes"

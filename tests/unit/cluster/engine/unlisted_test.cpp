@@ -22,6 +22,7 @@ struct Newcomer : Net {
 
   void list_all_at(Side& side) {
     std::vector<Endpoint> all;
+    all.reserve(sides.size());
     for (const Side& each : sides) all.push_back(each.address);
     side.engine->on_resolved(all, now, side);
   }

@@ -44,7 +44,7 @@ TEST_SUITE("membership.census") {
     f.pass(seconds(4));
     f.meet(mover, at(3));
     f.pass(seconds(1));
-    f.hear(at(2), f.from(mover));
+    (void)f.hear(at(2), f.from(mover));
     REQUIRE(f.membership.lost_count() == 1);
 
     f.hear_from(mover.value, at(2));
@@ -55,7 +55,7 @@ TEST_SUITE("membership.census") {
   TEST_CASE("a dead peer stays lost when an overtaken heartbeat comes from its second address") {
     Listed f;
     f.meet(other, at(2));
-    f.hear(at(3), f.from(other));
+    (void)f.hear(at(3), f.from(other));
     const wire::Heartbeat ours = f.compose(at(3));
     const wire::Heartbeat overtaken = f.from(other, &ours);
     f.pass(milliseconds(200));
@@ -64,7 +64,7 @@ TEST_SUITE("membership.census") {
     REQUIRE(f.membership.lost_count() == 1);
 
     // An answer of DNS makes the census count again.
-    f.hear(at(3), overtaken);
+    (void)f.hear(at(3), overtaken);
     f.list({1});
     CHECK(f.state_of(other) == PeerState::dead);
     CHECK(f.membership.lost_count() == 1);
