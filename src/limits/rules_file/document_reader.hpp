@@ -15,7 +15,7 @@ namespace starling {
 struct ConfigDocument {
   template <class T>
   struct Said {
-    T value{};
+    T value;  // no `{}` here: clang 22 crashes on it
     Place place;
   };
   std::string file;
