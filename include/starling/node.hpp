@@ -9,8 +9,8 @@
 ///     if (!node.decide(request).allowed) answer_429();
 ///
 /// **Threads.** Call everything, the constructor and the destructor included, on the thread that runs the
-/// loop. Callbacks run on that thread too. Only a node with `state-dir` uses other threads, to write its
-/// files. `decide` on another thread ends the process with a message.
+/// loop. Callbacks run on that thread too. The node uses other threads to write the files of `state-dir`,
+/// and to compare large sets of rules. `decide` on another thread ends the process with a message.
 ///
 /// **Errors.** Functions that return a container or take a function may throw `std::bad_alloc`; nothing else
 /// is thrown. If there is no memory to decide a request, it is allowed and counted in `Counts::failed`. A
