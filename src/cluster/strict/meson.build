@@ -3,6 +3,7 @@ strict_sources = files(
   'arrival_room.cpp',
   'attempt_grants.cpp',
   'claim_exchange.cpp',
+  'claim_sender.cpp',
   'kept_request.cpp',
   'prover.cpp',
   'rechecks.cpp',
