@@ -1,5 +1,6 @@
 /* The claims of `admission: strict` (protocol/claims.md) for one counter in one fixed window.
- * `scripts/check model` searches all schedules. The names are those of src/cluster/strict.
+ * `scripts/check model` searches all schedules. The names are those of src/cluster/strict. All claims here are full
+ * ones; homes.pml adds the short ones.
  *
  * Properties
  *   within_limit     The nodes together never admit more than the limit. After a count was raised by hand,

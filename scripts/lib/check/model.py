@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Searches all schedules of tests/model/claim.pml with spin: model.py BUILD JOBS
+"""Searches all schedules of the models in tests/model with spin: model.py BUILD JOBS
 
 A search of the protocol must be complete and find nothing. A search of a broken variant must find the violation that is
 named for it. Each search has a folder in BUILD, where `./pan -r` prints the schedule that it has found.
@@ -14,8 +14,9 @@ import re
 import shutil
 import subprocess
 import sys
+from typing import ClassVar
 
-MODEL = pathlib.Path(__file__).resolve().parents[3] / "tests/model/claim.pml"
+MODELS = pathlib.Path(__file__).resolve().parents[3] / "tests/model"
 MEMORY_MB_MAX = 500
 DEPTH_MAX = 200_000
 
@@ -23,6 +24,8 @@ DEPTH_MAX = 200_000
 @dataclasses.dataclass(frozen=True)
 class Sizes:
     """The head of the model explains them."""
+
+    model: ClassVar[str] = "claim.pml"
 
     nodes: int
     limit: int
@@ -38,9 +41,29 @@ class Sizes:
 
 
 @dataclasses.dataclass(frozen=True)
+class HomeSizes:
+    """The head of the model explains them."""
+
+    model: ClassVar[str] = "homes.pml"
+
+    nodes: int
+    limit: int
+    home: int = 0
+    fulls: int = 1
+    shorts: int = 1
+    want: int = 1
+    refills: bool = True
+    gossip: bool = True
+    join: bool = False
+    leave: bool = False
+    resettle: bool = False
+    sliding: bool = False
+
+
+@dataclasses.dataclass(frozen=True)
 class Search:
     name: str  # of a broken variant: its switch
-    sizes: Sizes
+    sizes: Sizes | HomeSizes
     violates: str = ""
 
 
@@ -51,7 +74,7 @@ JOIN_WITH_FREE_PARTS = Sizes(nodes=3, limit=6, claims=1, waiting=0, want_min=6, 
 JOIN_TIMES_OUT = Sizes(nodes=2, limit=6, claims=2, waiting=0, join=True, gone=2)
 LOST_LEAVE = Sizes(nodes=3, limit=2, claims=1, leave=True)
 RAISED_BY_HAND = Sizes(nodes=2, limit=4, claims=2, waiting=0, raise_=2)
-SEARCHES = (
+CLAIM_SEARCHES = (
     Search("free_parts", FREE_PARTS),
     Search("costs", COSTS),
     Search("three_claims", Sizes(nodes=2, limit=2, claims=3)),
@@ -78,12 +101,52 @@ SEARCHES = (
     Search("broken_peers_keep", THREE_NODES, violates="makes_progress"),
 )
 
+HOME_OF_THREE = HomeSizes(nodes=3, limit=1)
+HOME_WITH_FREE_PARTS = HomeSizes(nodes=2, limit=4, shorts=2)
+HOME_WITH_WANTS = HomeSizes(nodes=2, limit=3, shorts=2, want=2)
+HOME_WITH_TWO_FULL_CLAIMS = HomeSizes(nodes=3, limit=2, fulls=2, refills=False, gossip=False)
+HOME_JOINS = HomeSizes(nodes=3, limit=2, home=2, join=True)
+HOME_LEAVES = HomeSizes(nodes=3, limit=2, home=2, shorts=2, gossip=False, leave=True)
+HOME_SETTLES_ANEW = HomeSizes(nodes=2, limit=2, shorts=2, resettle=True)
+SLIDING_ON_TWO = HomeSizes(nodes=2, limit=2, sliding=True)
+SLIDING_ON_THREE = HomeSizes(nodes=3, limit=1, refills=False, gossip=False, sliding=True)
+SLIDING_WITH_WANTS = HomeSizes(nodes=2, limit=3, want=2, gossip=False, sliding=True)
+HOME_SEARCHES = (
+    Search("home_of_three", dataclasses.replace(HOME_OF_THREE, shorts=2)),
+    Search("home_with_two_short_claims", HomeSizes(nodes=3, limit=2, shorts=2, refills=False)),
+    Search("home_with_two_full_claims", dataclasses.replace(HOME_WITH_TWO_FULL_CLAIMS, gossip=True)),
+    Search("home_with_free_parts", HOME_WITH_FREE_PARTS),
+    Search("home_with_wants", HOME_WITH_WANTS),
+    Search("home_joins", HOME_JOINS),
+    Search("home_stays_at_join", HomeSizes(nodes=3, limit=2, gossip=False, join=True)),
+    Search("home_leaves", HOME_LEAVES),
+    Search("home_settles_anew", HOME_SETTLES_ANEW),
+    Search("sliding_on_two", SLIDING_ON_TWO),
+    Search("sliding_on_three", SLIDING_ON_THREE),
+    Search("broken_no_marks", HOME_OF_THREE, violates="within_limit"),
+    Search("broken_only_home_heeds_mark", HOME_OF_THREE, violates="within_limit"),
+    Search("broken_answers_omit_short_claims", HOME_OF_THREE, violates="within_limit"),
+    Search("broken_total_omits_free_parts", HOME_WITH_FREE_PARTS, violates="within_limit"),
+    Search("broken_last_promise_counts", HOME_WITH_WANTS, violates="within_limit"),
+    Search("broken_home_denies", HOME_OF_THREE, violates="denial_is_right"),
+    Search("broken_unsettled_home_answers", HOME_LEAVES, violates="within_limit"),
+    Search("broken_settling_ignores_views", HOME_LEAVES, violates="within_limit"),
+    Search("broken_short_claims_survive", HOME_LEAVES, violates="within_limit"),
+    Search("broken_settling_forgets_promises", HOME_SETTLES_ANEW, violates="within_limit"),
+    Search("broken_promise_replaces_mark", HOME_WITH_TWO_FULL_CLAIMS, violates="within_limit"),
+    Search("broken_mark_ends_with_grant", SLIDING_ON_TWO, violates="within_limit"),
+    Search("broken_promised_not_kept", SLIDING_ON_TWO, violates="within_limit"),
+    Search("broken_promised_renews_grant", SLIDING_WITH_WANTS, violates="within_limit"),
+    Search("broken_claim_outlives_window", SLIDING_ON_THREE, violates="within_limit"),
+)
+SEARCHES = CLAIM_SEARCHES + HOME_SEARCHES
+
 
 def run_spin(search: Search, folder: pathlib.Path) -> str:
     """Returns what the verifier has printed. Raises CalledProcessError."""
     shutil.rmtree(folder, ignore_errors=True)
     folder.mkdir(parents=True)
-    shutil.copy(MODEL, folder)
+    shutil.copy(MODELS / search.sizes.model, folder)
     switches = [f"-D{name.rstrip('_').upper()}={value:d}" for name, value in dataclasses.asdict(search.sizes).items()]
     if search.violates:
         switches.append(f"-D{search.name.upper()}")
@@ -91,7 +154,7 @@ def run_spin(search: Search, folder: pathlib.Path) -> str:
     def run(*command: str) -> str:
         return subprocess.check_output(command, cwd=folder, stderr=subprocess.STDOUT, text=True)
 
-    run("spin", *switches, "-a", MODEL.name)
+    run("spin", *switches, "-a", search.sizes.model)
     # Every step uses global variables, so partial order reduction would gain nothing.
     run("cc", "-O1", "-w", "-DSAFETY", "-DNOREDUCE", f"-DMEMLIM={MEMORY_MB_MAX}", "-o", "pan", "pan.c")
     return run("./pan", "-n", "-w22", f"-m{DEPTH_MAX}")
@@ -120,7 +183,7 @@ def check(search: Search, build: pathlib.Path) -> tuple[bool, int]:
         outcome = f"expected {search.violates or 'no violation'}, found {found or 'none'}; see {build / search.name}"
     else:
         outcome = f"violates {found}, as it must" if found else "no violation"
-    print(f"{search.name:30} {states_count:9,} states  {outcome}", flush=True)
+    print(f"{search.name:32} {states_count:9,} states  {outcome}", flush=True)
     return found == search.violates, states_count
 
 
