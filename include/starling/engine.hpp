@@ -139,7 +139,8 @@ class Engine {
   /// call; those in the result are valid until the next call. Cost: O(rules x descriptors), without memory
   /// allocation for known callers.
   ///
-  /// Under `admission: strict` it denies with `Denial::unproved` what it cannot prove at once.
+  /// Under `admission: strict` it denies with `Denial::unproved` what it cannot prove at once. The default,
+  /// `confirmed`, works like `optimistic` here, so parallel requests at several nodes can exceed a limit.
   Decision decide(const Request& request, Time now) noexcept;
   /// See `Node::decide_then`. The callback of a request that has waited runs at the end of an `on_tick`.
   std::uint64_t decide_then(const Request& request, Time now,

@@ -145,11 +145,12 @@ class Node {
   /// known callers. Never blocks. When the node is idle or has left, every request is allowed, uncounted and
   /// without `limits`; check `ready()` or `state()`.
   ///
-  /// Under `admission: strict` it denies with `Denial::unproved` what it cannot prove at once.
+  /// Under `admission: strict` it denies with `Denial::unproved` what it cannot prove at once. The default,
+  /// `confirmed`, works like `optimistic` here, so parallel requests at several nodes can exceed a limit.
   Decision decide(const Request& request) noexcept;
 
-  /// Like `decide`, but the request may wait for the peers, at most for `strict-wait`. Rules with `admission:
-  /// strict` need this form. Returns 0 if `on_decided` has been called inside this call. Otherwise it returns
+  /// Like `decide`, but the request may wait for the peers, at most for `strict-wait`. Only this form keeps
+  /// limits exactly. Returns 0 if `on_decided` has been called inside this call. Otherwise it returns
   /// a number for `withdraw`, and `on_decided` is called once, from the loop; the node has a copy of
   /// `request`.
   ///

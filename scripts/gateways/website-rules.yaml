@@ -23,7 +23,7 @@ rules:                          # the last section, so that you can append rules
     by: [client_ip]             # one count for /login, /login/ and /login.json
     ignore_case: [path]
     limits: [{requests: 20, per: 10m}]
-    admission: strict           # exact, even if parallel guesses reach several nodes
+    admission: strict           # waits for peers that a flood of guesses makes late
     when_full: deny             # if the node has no room for a new counter
     overrides:
       - *office

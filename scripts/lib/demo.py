@@ -3,9 +3,11 @@
 The pid and start time of each process are kept in a file, so that --stop only ever stops what the demo started.
 """
 
+import collections
 import contextlib
 import os
 import pathlib
+import re
 import shlex
 import shutil
 import signal
@@ -127,8 +129,37 @@ def burst(ports: Ports, query: str) -> int:
         return sum(link.recv(4096).startswith(b"HTTP/1.1 200") for link in links)
 
 
+def fresh_metrics(node: Node) -> str:
+    """A node caches the page for a moment. Each request changes the next page, so one that differs was made after this call."""
+    first = node.get("/metrics").body
+    fresh: bytes = wait_until(f"fresh metrics of {node.name}", lambda: (page := node.get("/metrics").body) != first and page, settle_s_max)
+    return fresh.decode()
+
+
+def count_unconfirmed(nodes: list[Node]) -> collections.Counter[str]:
+    """The requests that have passed without a proof since the nodes started, by reason."""
+    counts: collections.Counter[str] = collections.Counter()
+    for node in nodes:
+        for reason, count in re.findall(r'(?m)^starling_unconfirmed_total\{reason="(\w+)"\} (\S+)$', fresh_metrics(node)):
+            counts[reason] += int(float(count))
+    return counts
+
+
+def judge_default(passed: int, unconfirmed: collections.Counter[str]) -> None:
+    """The default is exact only while the peers answer in time. So an excess is no failure if the nodes have reported it."""
+    print(f"the default lets {passed} pass")
+    unconfirmed_count = sum(unconfirmed.values())
+    if not logins_limit <= passed <= logins_limit + unconfirmed_count:
+        raise Failed(f"expected {logins_limit} to pass by default, found {passed}; the nodes report {unconfirmed_count} as unconfirmed")
+    if passed > logins_limit:
+        reasons = ", ".join(f"{reason}: {count}" for reason, count in unconfirmed.most_common())
+        print(f"  {unconfirmed_count} of them passed unconfirmed ({reasons}). The default is exact only while the peers answer\n"
+              "  within 50 ms, which they may not do on a busy machine. See docs/accuracy.md#the-default.")
+
+
 class Demo:
     _ports: Ports
+    _nodes: list[Node]
 
     def __init__(self, build: pathlib.Path, binary: str, steps_count: str, requests: str, window: str, load: str, seconds: str,
                  gateway: str, keep: str) -> None:
@@ -167,13 +198,14 @@ class Demo:
             rules += (f"    overrides:\n      - match: {{principal: {caller}}}\n"
                       f"        limits: [{{requests: {caller_limit}, per: {caller_window}}}]\n")
             settings |= {"attributes": "principal=X-Api-Key|@client_ip", "trusted_hops": 1}
-        for key, admission in (("search", "optimistic"), ("login", "strict")):
-            rules += f'  - {{name: {key}, match: {{{key}: "*"}}, limits: [{{requests: {logins_limit}, per: 12h}}], admission: {admission}}}\n'
+        for key, option in (("login", ""), ("search", ", admission: optimistic")):
+            rules += f'  - {{name: {key}, match: {{{key}: "*"}}, limits: [{{requests: {logins_limit}, per: 12h}}]{option}}}\n'
         (self._state / "rules.yaml").write_text(rules)
         one, two, three = nodes = [Node(self._starling, address, f"node-{number}", self._state / f"node-{number}.log", {}, settings)
                                    for number, address in enumerate(addresses, 1)]
         for node in nodes:
             node.admin_port = self._ports.admin
+        self._nodes = nodes
 
         self._next_step(f"start the DNS server on {dns_address}:{self._ports.dns} with {peers_name}")
         dns = DnsServer(dns_address, self._state, self._ports.dns, log_queries=False, outlives=self._keep)
@@ -212,11 +244,10 @@ class Demo:
 
     def _send_burst(self) -> None:
         self._next_step(f"send {logins_count} requests at the same moment; the limit is {logins_limit}")
-        print(f"admission: optimistic lets {burst(self._ports, 'search=alice')} pass")
+        before = count_unconfirmed(self._nodes)
         passed = burst(self._ports, "login=alice")
-        print(f"admission: strict lets {passed} pass\n")
-        if passed != logins_limit:
-            raise Failed(f"expected {logins_limit} to pass the strict limit, found {passed}")
+        judge_default(passed, count_unconfirmed(self._nodes) - before)
+        print(f"admission: optimistic lets {burst(self._ports, 'search=alice')} pass\n")
 
     def _run_gateway(self) -> None:
         self._next_step(f"start nginx on {self._ports.gateway_url} in front of the three nodes, and a backend behind it")

@@ -75,7 +75,7 @@ int try_input(const std::uint8_t* data, std::size_t bytes_count) {
   const auto read = decode(message, request);
   const std::size_t descriptors_count = request.is_too_large() ? 0 : request.descriptors_count();
   std::string reply = "before";
-  const CallStatus status = method.call(message, reply);
+  const CallStatus status = method.call(message, 0, reply);
   REQUIRE_THAT(status.code == Code::ok || status.code == Code::invalid_argument);
   REQUIRE_THAT(status.code == Code::ok || !status.message.empty());
   REQUIRE_THAT(read || status.code != Code::ok);

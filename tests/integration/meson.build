@@ -51,6 +51,8 @@ foreach theme : [
   'prices',
   'model_clients',
   'strict',
+  'confirmed',
+  'demo',
   'shaping',
   'fair_shares',
   'sent_limits',

@@ -6,7 +6,7 @@ import re
 import socket
 import time
 
-from harness import HTTP_PORT, ClusterCase, main, request, wait_equal
+from harness import HTTP_PORT, ClusterCase, main, request, wait_equal, wait_until
 from harness.grpc import RATE_LIMIT, GrpcClient, rate_limit_request
 
 NO_ERROR = 0
@@ -23,8 +23,8 @@ question = rate_limit_request("default", user="a")
 
 
 class AbandonedChecks(ClusterCase):
-    def start(self, count=1, **settings):
-        self.asked = self.cluster(count, config=self.rules(rules), **settings)[0]
+    def start(self, count=1, admission="confirmed", **settings):
+        self.asked = self.cluster(count, config=self.rules(f"admission: {admission}{rules}"), **settings)[0]
 
     def send(self, text):
         """The request leaves when the client hangs up, so that the node cannot answer before that."""
@@ -73,7 +73,7 @@ class AbandonedChecks(ClusterCase):
             request(self.asked.address, HTTP_PORT, f"/v1/report?starling-lease={lease}", method="POST")
 
     def test_a_cancelled_grpc_check(self):
-        self.start(2)
+        self.start(2, admission="optimistic")  # A check that is cancelled while it waits would begin no call.
         with GrpcClient(self.asked.address) as client:
             self.asked.pause()
             client.cancel(client.begin(RATE_LIMIT, question))
@@ -88,6 +88,14 @@ class AbandonedChecks(ClusterCase):
             client.begin(RATE_LIMIT, question)
         self.asked.resume()
         self.wait_ended(4)
+
+    def test_a_grpc_check_that_is_cancelled_while_it_waits_keeps_no_slot(self):
+        self.start(2)
+        with GrpcClient(self.asked.address) as client:
+            self.asked.pause()
+            client.cancel(client.begin(RATE_LIMIT, question))
+            self.asked.resume()
+            wait_until("the slot", lambda: b"starling-lease" in client.call(RATE_LIMIT, question))
 
     def test_a_reset_without_an_error_cancels_nothing(self):
         self.start()

@@ -99,8 +99,8 @@ class AdvisedRules(ClusterCase):
     def test_what_does_not_work_with_a_bucket(self):
         self.advises(rule(BUCKET, "algorithm: sliding_window"), "remove `algorithm`")
         self.then(rule(BUCKET), "user=a: ok ok limit")
-        self.advises(rule(BUCKET, "admission: guarded"), "use `admission: strict`")
-        self.then(rule(BUCKET, "admission: strict"), "user=a: ok ok limit")
+        self.advises(rule(BUCKET, "admission: guarded"), "use `admission: confirmed`")
+        self.then(rule(BUCKET, "admission: confirmed"), "user=a: ok ok limit")
         self.advises(rule(BUCKET, "when_isolated: share"), "use `local` or `deny`")
         self.then(rule(BUCKET, "when_isolated: local"), "user=a: ok ok limit", isolated=True)
         self.then(rule(BUCKET, "when_isolated: deny"), "user=a: isolated", isolated=True)
@@ -117,16 +117,16 @@ class AdvisedRules(ClusterCase):
         self.advises(rule(limits("requests: 1000, per: 1s, burst: 1")), "raise `burst` to 10")
         self.then(rule(limits("requests: 1000, per: 1s, burst: 10")), "user=a&hits=10: ok; user=b&hits=11: cost")
         self.advises(rule(limits("requests: 2, per: 1d, burst: 2")), "lower `burst`, or remove it and use `algorithm: rolling_window`")
-        self.advises(rule(limits("requests: 3, per: 24h, burst: 3")), "with `admission: strict`, which keeps the limit in any span of one `per`")
+        self.advises(rule(limits("requests: 3, per: 24h, burst: 3")), "`algorithm: rolling_window`, which keeps the limit in any span of one `per`")
         self.then(rule(limits("requests: 2, per: 1d, burst: 1")), "user=a: ok limit")
-        self.then(rule(limits("requests: 2, per: 1d"), ROLLING, "admission: strict"), "user=a: ok ok limit")
+        self.then(rule(limits("requests: 2, per: 1d"), ROLLING), "user=a: ok ok limit")
 
     def test_rolling_windows(self):
         two, strict = limits("requests: 2, per: 1d"), "admission: strict"
         self.advises(rule(BUCKET, ROLLING), "remove `burst`")
         self.advises(rule(limits("requests: 2, per: day"), ROLLING), "write `1d`, `1w` or `30d`")
         self.then(rule(two, ROLLING), "user=a: ok ok limit")
-        self.advises(rule(two, ROLLING, "admission: guarded"), "use `admission: strict`")
+        self.advises(rule(two, ROLLING, "admission: guarded"), "use `admission: confirmed`")
         self.advises(rule(two, ROLLING, "when_isolated: share"), "add `admission: strict`")
         self.then(rule(two, ROLLING, "when_isolated: share", strict), "user=a: ok ok limit")
         self.advises(rule(two, ROLLING, ALL), "use `ban` instead of `count_denied`")

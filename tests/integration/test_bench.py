@@ -141,11 +141,11 @@ class Steps(unittest.TestCase):
         made, = front_step.summarize({"settings": front_step.defaults, "machine": "a machine", "rounds": rounds})["figures"]
         self.assertEqual((made["median"], made["met"], made["other"]), (80, False, "= 100 %: bare llhttp and libuv"))
 
-    def test_a_strict_burst_above_or_below_its_limit_misses_the_goal(self):
-        case = {"nodes": 3, "limit": 5, "requests": 60, "passed": {"optimistic": [6, 9, 15], "strict": [4, 5, 6]}}
+    def test_a_default_or_strict_burst_above_or_below_its_limit_misses_the_goal(self):
+        case = {"nodes": 3, "limit": 5, "requests": 60, "passed": {"default": [5, 5, 8], "optimistic": [6, 9, 15], "strict": [4, 5, 6]}}
         found = steps.modules["parallel"].summarize([case])
-        self.assertIn("| 3 | 5 | 60 | 10.0 (6-15) | 5.0 (4-6) |", found["text"])
-        self.assertEqual([(made["median"], made["met"]) for made in found["figures"]], [(2, False)])
+        self.assertIn("| 3 | 5 | 60 | 6.0 (5-8) | 10.0 (6-15) | 5.0 (4-6) |", found["text"])
+        self.assertEqual([(made["median"], made["met"]) for made in found["figures"]], [(1, False), (2, False)])
 
     def test_beside_a_release_a_wait_misses_its_goal_only_beyond_the_noise(self):
         def met(ours, released):
@@ -180,14 +180,36 @@ class Steps(unittest.TestCase):
 
     def test_a_cluster_is_judged_against_the_rival_and_the_baseline(self):
         def rounds(cpu):
-            return [{case: {"cpu": cpu, "packets": 1, "bytes": 1, "rate": 1, "memory": 1} for case in (*cluster.cases, "idle", "end")}]
+            return [{case: {"cpu": cpu, "packets": 1, "bytes": 1, "unconfirmed": 0.25, "rate": 1, "memory": 1}
+                     for case in (*cluster.cases, "idle", "end")}]
         results = {"nodes": rounds(70), cluster.strict.rival: rounds(100)}
         found = cluster.summarize({"seconds": 4, "sizes": {"3": results | {cluster.baseline: rounds(60)}, "30": results}})
         met = {made["what"]: made["met"] for made in found["figures"]}
         self.assertEqual([met[f"30 nodes, {case}: CPU"] for case in (cluster.zipf, cluster.zipf_strict, cluster.bucket, cluster.login)],
                          [False, True, True, None])
-        self.assertIs(met["3 nodes, Zipf, 60/1m: CPU beside the baseline"], False)
-        self.assertIn("| Zipf, 60/1m | 1.17 **missed** |", found["text"])
+        self.assertIs(met[f"3 nodes, {cluster.zipf_strict}: CPU beside the baseline"], False)
+        self.assertIn("| <= 1x | 70 us | the baseline: 60 us | 1.17 | **missed** |", found["text"])
+        self.assertIn("| Zipf, 60/1m | 25 | 25 |", found["text"].partition("passed unconfirmed")[2])
+
+    def test_a_cluster_meets_each_goal_up_to_its_bound(self):
+        def is_met(what, cost):
+            raw = cluster_results(1000)
+            for results in raw["sizes"].values():
+                for each in results[cluster.strict.rival][0].values():
+                    each["packets"] = 100
+                for each in results["nodes"][0].values():
+                    each["cpu"] = each["packets"] = cost
+                results[cluster.baseline] = results[cluster.strict.rival]
+            return {made["what"]: made["met"] for made in cluster.summarize(raw)["figures"]}[what]
+
+        for what, percent in (("3 nodes, Zipf, 60/1m: CPU", 25), ("10 nodes, Zipf, 60/1m: CPU", 40), ("30 nodes, Zipf, 60/1m: CPU", 60),
+                              ("30 nodes, all new, 5/1m, strict: CPU beside the baseline", 60),
+                              ("10 nodes, Zipf, logins: CPU beside the baseline", 80),
+                              ("3 nodes, Zipf, logins: CPU beside the baseline", 100),
+                              ("10 nodes, Zipf, 10/1s, burst 20: CPU beside the baseline", 200),
+                              ("3 nodes, all new, 5/1m: CPU beside the baseline", 250),
+                              ("30 nodes, Zipf, 10/1s, burst 20: packets beside the baseline", 300)):
+            self.assertEqual([is_met(what, percent), is_met(what, percent + 1)], [True, False], what)
 
     def test_idle_takes_the_middle_node_and_tells_the_busiest(self):
         raw = {"peers": 2, "seconds": 10, "rounds": [{"alone": 0.001, "shares": [0.002, 0.011, 0.05], "alive": 3, "packets": [5.0], "resident_bytes": [2**20]}]}
@@ -263,7 +285,7 @@ def cluster_results(rate):
     cases, sizes = (cluster.low_rate_cases, cluster.low_rate_sizes) if rate == 400 else ((*cluster.cases, "idle"), cluster.cluster_sizes)
 
     def rounds(cpu):
-        return [{case: {"cpu": cpu, "packets": 1, "bytes": 2, "rate": rate, "memory": 3} for case in (*cases, "end")}]
+        return [{case: {"cpu": cpu, "packets": 1, "bytes": 2, "unconfirmed": 0, "rate": rate, "memory": 3} for case in (*cases, "end")}]
     return {"seconds": 4, "rate": rate, "sizes": {size: {"nodes": rounds(70), cluster.strict.rival: rounds(100)} for size in sizes}}
 
 
@@ -298,8 +320,8 @@ def published_results():
         "idle": {"peers": 100, "seconds": 10, "rounds": [{"alone": 0.25, "shares": [0.5], "alive": 101, "packets": [5.0], "resident_bytes": [1]}]},
         "cluster": cluster_results(1000),
         "cluster-rate-400": cluster_results(400),
-        "strict": {case: {"strict": [1], "optimistic": [2], cluster.strict.rival: [3]} for case in cluster.strict.limits},
-        "parallel": [{"nodes": 3, "limit": 5, "requests": 60, "passed": {"optimistic": [6], "strict": [5]}}],
+        "strict": {case: {"default": [1], "strict": [1], "optimistic": [2], cluster.strict.rival: [3]} for case in cluster.strict.limits},
+        "parallel": [{"nodes": 3, "limit": 5, "requests": 60, "passed": {"default": [5], "optimistic": [6], "strict": [5]}}],
         "gateways": {"nginx 1.22": {"no limit": {"cpu_us": [20]}, "module": asking, "module, Unix socket": asking}},
         "looking": {"released": None, "cases": {"100,000 plain": {"ours": [waits]}},
                     "plans": {"plans": 100_000, "bans": 1000, "runs": {"ours": [plan_waits(7)]}}},
@@ -551,7 +573,7 @@ class Runs(unittest.TestCase):
     def test_a_parallel_burst_passes_at_least_its_limit_and_at_most_that_of_each_node(self):
         result = bench("parallel", "--quick", "--build-dir", build_dir())
         self.assertEqual(result.returncode, 0, result.stderr)
-        self.assertRegex(result.stdout, r"\| 3 \| 5 \| 60 \|( [\d.]+ \(([5-9]|1[0-5])-([5-9]|1[0-5])\) \|){2}")
+        self.assertRegex(result.stdout, r"\| 3 \| 5 \| 60 \|( [\d.]+ \(([5-9]|1[0-5])-([5-9]|1[0-5])\) \|){3}")
 
 
 def build_dir():

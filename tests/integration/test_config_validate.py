@@ -49,15 +49,15 @@ class ConfigValidate(ClusterCase):
         self.assertEqual(result.stderr, f"{path}:1:8: warning: rules: an empty list: every request passes\n")
         self.assertEqual(result.stdout, f"{path}: ok, 0 rules\n")
 
-    def test_a_small_limit_gets_a_note_on_strict_admission(self):
-        small = good.replace("500", "5")
+    def test_a_small_limit_gets_a_note_if_it_is_optimistic(self):
+        small = good.replace("500", "5").replace("name: each", "name: each, admission: optimistic")
         path = self.rules(small)
         result = self.validate(path)
         self.assertEqual((result.returncode, result.stdout), (0, f"{path}: ok, 1 rule\n"))
-        self.assertRegex(result.stderr, r'^\S*rules.yaml:2: note: rule "each" has a small limit.*`admission: strict`.*\n$')
+        self.assertRegex(result.stderr, r'^\S*rules.yaml:2: note: rule "each" has a small limit.*`admission: confirmed`.*\n$')
         (told,) = json.loads(self.validate("-o", "json", path).stdout)
         self.assertEqual((told["warnings"], told["notes"]), ([], [result.stderr.strip()]))
-        for quiet in (small.replace("name: each", "name: each, admission: strict"), small.replace("1month", "1s")):
+        for quiet in (small.replace("optimistic", "strict"), good.replace("500", "5"), small.replace("1month", "1s")):
             self.assertEqual(self.validate(self.rules(quiet)).stderr, "")
 
     def test_a_higher_limit_below_a_wider_rule_gets_a_note_that_fails_nothing(self):

@@ -34,7 +34,8 @@ class Pipeline(ClusterCase):
 
     def test_strict_fails_on_warnings_but_not_on_notes_or_free_errors(self):
         for statuses in (["2xx"], ["2xx", "4xx", "5xx"], [200, 404]):
-            path = self.file([rule(count_statuses=statuses), rule(name="login", limits=[{"requests": 5, "per": "1m"}])])
+            small = rule(name="login", limits=[{"requests": 5, "per": "1m"}], admission="optimistic")
+            path = self.file([rule(count_statuses=statuses), small])
             self.assertTrue(self.answer("config", "validate", "--strict", path)[0]["notes"])
         path = self.file([rule(count_statuses=[404])])
         self.answer("config", "validate", path)

@@ -131,8 +131,8 @@ class Bursts(StrictCase):
         answers = together(lambda node: node.check(export="a"), self.start() * 10)
         self.assertEqual([bool(each.headers["Starling-Lease"]) for each in answers if each.status == 200], [True, True])
 
-    def test_a_rule_that_is_not_strict_and_ends_above_its_limit_gets_advice(self):
-        one, two = self.cluster(2, config=self.rules(rules.replace("admission: strict", "")))
+    def test_an_optimistic_rule_that_ends_above_its_limit_gets_advice(self):
+        one, two = self.cluster(2, config=self.rules(rules.replace("admission: strict", "admission: optimistic")))
         users, links = itertools.count(), [self.pipeline(one), self.pipeline(two)]
 
         def overshoot():

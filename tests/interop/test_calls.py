@@ -89,12 +89,12 @@ class Calls:
         """Other nodes may know the last call a moment later."""
         wait_until("the next call to be denied", lambda: self.call() == 429)
 
-    def wait_all_ended(self, at_least):
-        def calls(result):
-            return sum(node.metrics().value("starling_calls_total", result=result) for node in self.nodes)
+    def calls(self, result):
+        return sum(node.metrics().value("starling_calls_total", result=result) for node in self.nodes)
 
-        wait_until("all calls to end before they expire", lambda: calls("ended") == calls("begun") >= at_least)
-        self.assertEqual(calls("expired"), 0)
+    def wait_all_ended(self, at_least):
+        wait_until("all calls to end before they expire", lambda: self.calls("ended") == self.calls("begun") >= at_least)
+        self.assertEqual(self.calls("expired"), 0)
 
     def test_so_many_calls_run_and_all_cost_what_they_say(self):
         statuses = []
@@ -144,6 +144,8 @@ class Calls:
         self.assertEqual(client.request("/?tokens=1", headers=alice).status, 200)  # unchecked, when the gateway gives up
         for node in self.nodes:
             node.resume()
+        # The late check begins no call if it is withdrawn while it waits for a peer. A later one shows that the nodes have read it.
+        wait_until("a further call", lambda: client.request("/?tokens=1", headers=alice).status == 200 and self.calls("begun") >= 2)
         self.wait_all_ended(at_least=2)
 
     def test_a_client_that_leaves_during_its_check_holds_no_place(self):

@@ -61,6 +61,7 @@ empty_when_well = {
     "Alerts": "shows only alerts that fire",
     "Counts on disk": "has no line without --state-dir; test_dashboard.py gives it one",
     "TLS: certificate": "has no line without TLS; test_dashboard.py gives it one",
+    "Passed unconfirmed": "shows only reasons that occur",
     "Waiting in queues": "has no line until a request waits; test_dashboard.py gives it one",
     "Wait in queues": "the same",
     "Packets refused": "shows only reasons that occur",

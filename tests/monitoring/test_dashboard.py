@@ -249,6 +249,21 @@ class Figures(unittest.TestCase):
         self.assert_shows("Wait in queues", busy, 3, '{domain="d", rule="gpu"}')
         self.assert_shows("Wait in queues", idle, None)
 
+    def test_only_the_reasons_for_which_requests_pass_unconfirmed_have_a_line(self):
+        late, far = (f'starling_unconfirmed_total{{reason="{reason}"}}' for reason in ("timeout", "far_peer"))
+        self.assert_shows("Passed unconfirmed", {late: "0+30x40", far: "7+0x40"}, 2, '{reason="timeout"}')
+        self.assert_shows("Passed unconfirmed", {late: "30+0x40", far: "0+0x40"}, None)
+
+    def test_waits_for_confirmation_are_not_shown_as_waits_of_strict_limits(self):
+        # Four requests a second wait 1/32 s each.
+        seconds, waits = (f"starling_confirmation_{name}_total{{}}" for name in ("wait_seconds", "waits"))
+        busy = {seconds: "0+1.875x40", waits: "0+60x40", "starling_strict_wait_seconds_total{}": "0+0x40",
+                "starling_strict_waits_total{}": "0+0x40"}
+        self.assert_shows("Waits for confirmation", busy, 4)
+        self.assert_shows("Time to confirm", busy, 1 / 32)
+        self.assert_shows("Wait under strict limits", busy, 0)
+        self.assert_shows("Time to confirm", {seconds: "2+0x40", waits: "60+0x40"}, None)
+
     def test_what_is_switched_off_has_no_line(self):
         for title, metric, off, on in (("TLS: certificate", "starling_tls_certificate_expiry_timestamp_seconds{}", 0, 607),
                                        ("Counts on disk", "starling_saved_counts_age_seconds{}", -1, 7)):

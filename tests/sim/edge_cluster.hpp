@@ -18,6 +18,7 @@ inline SimulationOptions edge_options(std::uint64_t seed, std::size_t nodes, Hit
   options.check_every_step = false;
   Rule filler = options.rules.rules[0];
   filler.name = "filler";
+  filler.admission = Admission::optimistic;
   filler.match[0].key = "filler";
   filler.limits[0].requests = 100;
   options.rules.rules[0].admission = Admission::strict;
@@ -85,12 +86,12 @@ struct EdgeCluster : Simulation {
            [](const CountedDecision&) {});
   }
   /// As `counters set`.
-  void correct(NodeIndex node, std::string_view caller, Hits used) {
+  void correct(NodeIndex node, std::string_view caller, Hits used, std::string_view key = "principal") {
     struct : Effects {  // the list of corrections is repaired like any lost packet
       void send(Port /*via*/, const Endpoint& /*to*/, std::span<const std::byte> /*datagram*/) override {}
       void notify(const Notice& /*notice*/) override {}
     } nowhere;
-    const Entry entry{.key = "principal", .value = caller};
+    const Entry entry{.key = key, .value = caller};
     const Descriptor descriptor{.entries = std::span(&entry, 1)};
     Engine& at = engine(node);
     REQUIRE(at.admin().correct({.descriptors = std::span(&descriptor, 1)}, at.rules().rules[0].name, used,

@@ -76,6 +76,7 @@ TEST_SUITE("sim.experiment") {
 
   TEST_CASE("the flush rule holds the limit to about 1 %, a fixed interval of 100 ms to about 45 %") {
     ExperimentOptions options = ten_nodes();
+    options.admission = Admission::optimistic;
     const ExperimentResult adaptive = run(options);
     CHECK(adaptive.settled);
     CHECK(adaptive.over_admission_pct.mean <= 1.2);

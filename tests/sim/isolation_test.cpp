@@ -68,7 +68,7 @@ TEST_SUITE("sim.isolation") {
   }
 
   TEST_CASE("share: what was admitted before the cluster fell apart counts") {
-    Simulation simulation(cluster_with(WhenIsolated::share, 4, 100, 7200));
+    Simulation simulation(optimistic(cluster_with(WhenIsolated::share, 4, 100, 7200)));
     settle(simulation);
     CHECK(admitted_of(simulation, 0, 60) == 60);
     simulation.run_until(simulation.now() + seconds(1));
@@ -112,7 +112,7 @@ TEST_SUITE("sim.isolation") {
 
   TEST_CASE("learning and deny are for a node that is all alone, and end with it") {
     for (const WhenIsolated policy : {WhenIsolated::learning, WhenIsolated::deny}) {
-      Simulation simulation(cluster_with(policy, 3, 10, 7200));
+      Simulation simulation(optimistic(cluster_with(policy, 3, 10, 7200)));
       settle(simulation);
       divide(simulation, {{0, 1}, {2}});
       const int expected = policy == WhenIsolated::learning ? 30 : 0;

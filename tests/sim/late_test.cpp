@@ -6,7 +6,7 @@ namespace {
 
 /// All of them, as on a node that has thousands of callers.
 SimulationOptions all_are_late(std::uint64_t seed, std::uint32_t window_s) {
-  SimulationOptions options = small_cluster(seed, 2, 1000, window_s);
+  SimulationOptions options = optimistic(small_cluster(seed, 2, 1000, window_s));
   options.engine.late_per_beat_min = 0;
   return options;
 }

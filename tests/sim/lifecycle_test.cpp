@@ -48,7 +48,7 @@ TEST_SUITE("sim.lifecycle") {
   }
 
   TEST_CASE("with little egress a joiner waits for its pages, and a limit does not wait for the joiner") {
-    SimulationOptions options = small_cluster(12, 3, 1000, 7200);
+    SimulationOptions options = optimistic(small_cluster(12, 3, 1000, 7200));
     options.engine.counters_max = 20'000;
     options.engine.components_max = 80'000;
     options.engine.egress_bytes_per_s = 50'000;
@@ -86,6 +86,7 @@ TEST_SUITE("sim.lifecycle") {
     options.engine.sync_interval = std::chrono::hours(1);  // only the leave can publish them
     Simulation simulation(options);
     settle(simulation);
+    simulation.run_until(simulation.now() + seconds(2));  // A home that settles would publish them too.
     for (int i = 0; i < 7; ++i) simulation.request(2, "alice");
     simulation.run_until(simulation.now() + seconds(1));
     CHECK(viewed(simulation, 0, "alice") == 0);

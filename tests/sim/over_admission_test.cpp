@@ -66,7 +66,7 @@ TEST_SUITE("sim.over_admission") {
   TEST_CASE("slow traffic spread over the nodes is admitted exactly up to the limit") {
     // Each request comes after the last one's packets: hits held back far from the limit must come out in
     // time.
-    Simulation simulation(small_cluster(4, 3, 100, 3600));
+    Simulation simulation(optimistic(small_cluster(4, 3, 100, 3600)));
     settle(simulation);
     Hits admitted = 0;
     for (int i = 0; i < 150; ++i) {
@@ -78,7 +78,7 @@ TEST_SUITE("sim.over_admission") {
   }
 
   TEST_CASE("a burst on all nodes at once is over-admitted by no more than what the nodes cannot know") {
-    Simulation simulation(small_cluster(5, 4, 100, 3600));
+    Simulation simulation(optimistic(small_cluster(5, 4, 100, 3600)));
     settle(simulation);
     Hits admitted = 0;
     for (int i = 0; i < 100; ++i)

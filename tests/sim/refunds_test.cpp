@@ -52,7 +52,7 @@ TEST_SUITE("sim.refunds") {
   }
 
   TEST_CASE("a node that is killed takes with it only the refunds that it had not told yet") {
-    Simulation simulation(small_cluster(1, 3, 1000, 3600));
+    Simulation simulation(optimistic(small_cluster(1, 3, 1000, 3600)));
     settle(simulation);
     REQUIRE(simulation.request(0, "alice", 1000).value());
     simulation.run_until(simulation.now() + seconds(1));

@@ -204,16 +204,31 @@ ROWS = [
         graph("Wait in queues", "Mean wait of the requests that found no free slot. If it nears the rule's `queue`, requests are denied: "
               "add slots, or send less.", "s",
               (f"{QUEUE_SECONDS} / ({QUEUE_REQUESTS} > 0)", RULE_LEGEND), empty="none has waited", id=202),
-        graph("Strict limits", "Requests under `admission: strict`: all, those that waited for the peers, and those that were decided "
-              "without a proof.", "reqps",
+        graph("Passed unconfirmed", "Requests that passed a default limit (`admission: confirmed`) without a proof that it had room. Only "
+              "these can exceed it, and most do not. docs/accuracy.md explains the reasons.", "reqps",
+              ("sum by (reason) (rate(starling_unconfirmed_total{}[rate])) > 0", "{{reason}}"), empty="none", id=205),
+        graph("Nodes that confirm", "A node that does not confirm decides all default limits as under `admission: optimistic`. "
+              "\"Passed unconfirmed\" says why.", "none",
+              ("sum(starling_confirming{})", "confirming"), ("count(starling_confirming{})", "all"), dashed="all", id=206),
+        graph("Waits for confirmation", "Requests without a strict limit that waited for a peer to confirm a default limit. Under small "
+              "limits, most requests do.", "reqps",
+              ("sum(rate(starling_confirmation_waits_total{}[rate]))", "waited"), id=207),
+        graph("Time to confirm", "Mean wait of these requests, normally one round trip between nodes. A request waits at most a tenth of "
+              "--strict-wait, 50 ms by default.", "s",
+              ("sum(rate(starling_confirmation_wait_seconds_total{}[rate])) / (sum(rate(starling_confirmation_waits_total{}[rate])) > 0)",
+               "mean"), empty="none has waited", id=208),
+        graph("Strict limits", "Only requests with a limit under `admission: strict`: all, those that waited for the peers, and those that "
+              "were decided without a proof.", "reqps",
               ("sum(rate(starling_strict_decisions_total{}[rate]))", "decided"),
               ("sum(rate(starling_strict_waits_total{}[rate]))", "waited"),
               ("sum by (result) (rate(starling_strict_unproved_total{}[rate]))", "unproved: {{result}}")),
-        graph("Wait under strict limits", "Mean time that a waiting request spends until its decision; 0 while none waits.", "s",
+        graph("Wait under strict limits", "Mean time that a waiting request with a strict limit spends until its decision; 0 while none "
+              "waits.", "s",
               ("sum(rate(starling_strict_wait_seconds_total{}[rate])) / clamp_min(sum(rate(starling_strict_waits_total{}[rate])), 0.000001)",
                "mean")),
-        graph("State of strict limits", "Requests that wait, counters with an allowance, and peers that requests no longer wait for.", "short",
-              ("sum(starling_strict_waiting_requests{})", "waiting"),
+        graph("State of claims", "Requests with a strict limit that wait now. For default and strict limits together: counters with an "
+              "allowance, and peers that requests no longer wait for.", "short",
+              ("sum(starling_strict_waiting_requests{})", "strict requests waiting"),
               ("sum(starling_strict_allowances{})", "allowances"),
               ("max(starling_strict_silent_peers{})", "silent peers")),
     ]),

@@ -11,4 +11,4 @@ rules:
   - name: login
     match: {endpoint: login, remote_address: "*"} # generic_key and remote_address in one descriptor
     limits: [{requests: 5, per: 1m}, {requests: 60, per: 1h}]
-    admission: strict                             # exactly the limit, also for parallel requests
+    admission: strict                             # waits for peers that a flood of guesses makes late

@@ -10,7 +10,7 @@ rules:
     match: {principal: "*"}
     limits: [{requests: 10000, per: month}]
     count_statuses: [2xx, 3xx]
-    admission: optimistic       # count_statuses would make the rule strict, and checks would wait for peers
+    admission: confirmed        # count_statuses would make the rule strict, and late peers could delay or deny calls
     lease: 5m
 
   # <quota-by-key bandwidth="40000" renewal-period="3600" ... />

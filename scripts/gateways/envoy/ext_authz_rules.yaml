@@ -11,4 +11,4 @@ rules:
     match: {path: [/login, "/login/*", "/login;*"], client_ip: "*"}
     ignore_case: [path]
     limits: [{requests: 5, per: 1m}, {requests: 60, per: 1h}]
-    admission: strict                             # exactly the limit, also for parallel requests
+    admission: strict                             # waits for peers that a flood of guesses makes late

@@ -17,7 +17,7 @@ from statistics import median
 from typing import Any, NamedTuple
 
 from bench import logins, rivals, strict
-from bench.figures import amount, between, figure, grid, table, verdict
+from bench.figures import amount, between, figure, grid, spread, table
 from bench.frontends import rate_limit_request
 from bench.nodes import Node, network
 from bench.processes import BenchError, run_client
@@ -43,9 +43,16 @@ class Size(NamedTuple):
     gateways_per_node: int = 1
 
 
+class Cost(NamedTuple):
+    title: str
+    unit: str
+
+
+costs = {"cpu": Cost("CPU", "us"), "packets": Cost("packets", ""), "bytes": Cost("bytes", "B")}
 cluster_sizes = {"3": Size(3), "10": Size(10), "30": Size(30), "3 shared": Size(3, gateways_per_node=10)}
 baseline = "the baseline"
-baseline_sizes = ("3", "10")  # larger clusters have their goals against the rival
+baseline_version = "0.12.0"  # for which the goals are set; its default is `optimistic`, and its claims ask all peers
+baseline_sizes = ("3", "10", "30")
 
 
 def _per_minute(requests: int, **more: object) -> dict[str, Any]:
@@ -53,23 +60,33 @@ def _per_minute(requests: int, **more: object) -> dict[str, Any]:
 
 
 zipf, new, zipf_strict, bucket, login = "Zipf, 60/1m", "all new, 5/1m", "Zipf, 100/1m, strict", "Zipf, 10/1s, burst 20", "Zipf, logins"
-daily, at_once = "Zipf, 100/1m and 5000/day", "Zipf, `at_once: 10`"
+daily, at_once, new_strict = "Zipf, 100/1m and 5000/day", "Zipf, `at_once: 10`", f"{new}, strict"
 # Cheap cases come first, because the last counts of a case are sent during the next one.
 cases = {zipf: Callers("zipf", _per_minute(60)),
          new: Callers("new", _per_minute(5), are_new=True),
          zipf_strict: Callers("hundred", _per_minute(100, admission="strict")),
          bucket: Callers("bucket", {"limits": [{"requests": 10, "per": "1s", "burst": 20}]}),
          daily: Callers("daily", {"limits": [{"requests": 100, "per": "1m"}, {"requests": 5000, "per": "day"}]}),
-         f"{new}, strict": Callers("strict", _per_minute(5, admission="strict"), are_new=True),
+         new_strict: Callers("strict", _per_minute(5, admission="strict"), are_new=True),
          login: Callers("login", _per_minute(5, count_statuses=[401, 403], ban=["5m", "1h", "1d"])),
          at_once: Callers("calls", {"at_once": 10, "lease": "1m"})}
 reported_cases = (login, at_once)
+strict_cases = (zipf_strict, new_strict, login)  # the others have the default admission
 rival_cases = (zipf, new)  # it has only fixed windows, and asks Redis once whatever the limit
 low_rate_cases, low_rate_sizes = (zipf, *reported_cases), ("10", "30", "3 shared")
+
+# What an exact default may cost beside `optimistic`: factors of the CPU time and of a bucket's packets, and the round trip to the home.
+cpu_price, flood_cpu_price, bucket_packets_price, round_trip_packets = 2, 2.5, 3, 2
+# By the size, the case and the cost. Ratios are to the rival.
 goals: dict[tuple[str, str, str], dict[str, float]] = {
-    ("3", zipf, "cpu"): {"ratio_at_most": 0.5}, ("10", zipf, "cpu"): {"ratio_at_most": 0.5}, ("30", zipf, "cpu"): {"ratio_at_most": 0.6},
-    ("30", zipf_strict, "cpu"): {"ratio_at_most": 1}, ("30", bucket, "cpu"): {"ratio_at_most": 1.1}, ("30", new, "packets"): {"at_most": 4},
-    ("30", daily, "cpu"): {"ratio_at_most": 1}}
+    ("3", zipf, "cpu"): {"ratio_at_most": 0.25}, ("10", zipf, "cpu"): {"ratio_at_most": 0.4}, ("30", zipf, "cpu"): {"ratio_at_most": 0.6},
+    ("30", zipf_strict, "cpu"): {"ratio_at_most": 1}, ("30", bucket, "cpu"): {"ratio_at_most": 1.1 * cpu_price},
+    ("30", new, "packets"): {"at_most": 4 + round_trip_packets}, ("30", daily, "cpu"): {"ratio_at_most": 1 * cpu_price}}
+# The highest ratios to the baseline. Strict rules pay no price, and homes must save where claims are most frequent.
+baseline_goals: dict[tuple[str, str, str], float] = {
+    **{(size, case, "cpu"): 1 if case in strict_cases else flood_cpu_price if callers.are_new else cpu_price
+       for size in baseline_sizes for case, callers in cases.items()},
+    ("30", new_strict, "cpu"): 0.6, ("10", login, "cpu"): 0.8, ("30", bucket, "packets"): bucket_packets_price}
 
 
 def label(rate: int) -> str:
@@ -103,11 +120,13 @@ class Cluster(NamedTuple):
 
 
 def _gossip(nodes: list[Node]) -> Totals:
-    sent = [(name, value) for node in nodes for name, value in node.metrics().items() if 'direction="sent"' in name]
+    samples = [sample for node in nodes for sample in node.metrics().items()]
+    sent = [(name, value) for name, value in samples if 'direction="sent"' in name]
     packets = [(name, value) for name, value in sent if name.startswith("starling_gossip_packets_total")]
     payload = sum(value for name, value in sent if name.startswith("starling_gossip_bytes_total"))
     return {"packets": sum(value for name, value in packets if '"heartbeat"' not in name),
-            "bytes": payload + udp_header_bytes * sum(value for _, value in packets)}
+            "bytes": payload + udp_header_bytes * sum(value for _, value in packets),
+            "unconfirmed": sum(value for name, value in samples if name.startswith("starling_unconfirmed_total"))}
 
 
 def _redis_traffic(host: str) -> Totals:
@@ -190,10 +209,20 @@ def _grid(title: str, counts: Sequence[str], rows: list[list[str]]) -> str:
     return grid([title, *(f"{count} nodes" for count in counts)], rows)
 
 
-def _baseline_table(figures: dict[str, dict[str, Any]]) -> str:
-    """`figures`: by the number of nodes and the case."""
-    rows = [[case, *(f"{between(each[case]['ratio'])} {verdict(each[case])}" for each in figures.values())] for case in cases]
-    return _grid(f"CPU beside {baseline}, goal <= 1x", list(figures), rows) + "\n" if figures else ""
+def _beside_baseline(sizes: dict[str, Any]) -> list[dict[str, Any]]:
+    def values(size: str, who: str, case: str, key: str) -> list[float]:
+        return [each[case][key] for each in sizes[size][who]]
+
+    return [figure(f"{size} nodes, {case}: {costs[key].title} beside {baseline}", costs[key].unit, values(size, "nodes", case, key),
+                   other=baseline, other_values=values(size, baseline, case, key), ratio_at_most=most)
+            for (size, case, key), most in baseline_goals.items() if baseline in sizes.get(size, {})]
+
+
+def _unconfirmed_table(sizes: dict[str, Any]) -> str:
+    """Nodes that wait for a core stop confirming, and then look cheaper than they are."""
+    rows = [[case, *(between(spread([100 * each[case]["unconfirmed"] for each in results["nodes"]])) for results in sizes.values())]
+            for case in cases if case not in strict_cases]
+    return _grid("passed unconfirmed, % of the checks", list(sizes), rows)
 
 
 def _traffic_table(sizes: dict[str, Any]) -> str:
@@ -233,22 +262,19 @@ def summarize(raw: dict[str, Any]) -> dict[str, Any]:
     if rate == rate_low:
         return {"figures": [], "tables": tables, "text": f"{tables[label(rate)]}\nCPU time, as a multiple of the rival's.\n"}
     tables |= {"cluster, traffic": _traffic_table(sizes), "cluster, upkeep": _upkeep_table(sizes)}
-    rows = [(case, key, f"{case}: {title}", unit) for case in cases
-            for key, title, unit in (("cpu", "CPU", "us"), ("packets", "packets", ""), ("bytes", "bytes", "B"))]
+    rows = [(case, key, f"{case}: {title}", unit) for case in cases for key, (title, unit) in costs.items()]
     rows += [("idle", "cpu", "idle: CPU", "us/s"), ("end", "memory", "memory", "MiB")]
     figures = [figure(f"{count} nodes, {title}", unit, [each[case][key] for each in results["nodes"]], other=strict.rival,
                       other_values=[each[case][key] for each in results[strict.rival]], **goals.get((count, case, key), {}))
                for count, results in sizes.items() for case, key, title, unit in rows]
     figures += [figure(f"{count} nodes, idle: bytes", "B/s", [each["idle"]["bytes"] for each in results["nodes"]]) for count, results in sizes.items()]
-    beside = {count: {case: figure(f"{count} nodes, {case}: CPU beside {baseline}", "us", [each[case]["cpu"] for each in results["nodes"]],
-                                   other=baseline, other_values=[each[case]["cpu"] for each in results[baseline]], ratio_at_most=1)
-                      for case in cases} for count, results in sizes.items() if baseline in results}
+    figures += _beside_baseline(sizes)
     least = min(each[case]["rate"] for results in sizes.values() for rounds in results.values() for each in rounds for case in cases)
     traffic = tuple(f"{case}: {key}" for case in cases for key in ("packets", "bytes"))
     shown = [each for each in figures if each["met"] is not None or not each["what"].endswith(traffic)]
-    figures += [made for each in beside.values() for made in each.values()]
     return {"figures": figures, "tables": tables, "text": table(shown) + f"""
-{_baseline_table(beside)}{_traffic_table(sizes)}
+{_traffic_table(sizes)}
+{_unconfirmed_table(sizes)}
 Sums of all processes, for one request. They share the machine, and get {rate:,} gRPC requests a second in all; the slowest run answered
 {least:,.0f}. Zipf is over a million callers. CPU and bytes include heartbeats, and packets do not. Bytes include the headers of IP and UDP or
 TCP. The client's own traffic is left out. Memory is what the processes hold after all cases, without their code.
@@ -256,5 +282,5 @@ TCP. The client's own traffic is left out. Memory is what the processes hold aft
 A case lasts {raw["seconds"]:g} s. The rival has only fixed windows, so its 60/1m stands beside all Zipf cases, also beside two limits.
 Each node has one gateway with 4 connections. The 3 shared nodes have 30 such gateways in all, and so have the rival's 3 instances.
 Logins have the rule of docs/bans.md and come by HTTP. Each is reported after {logins.login_s:g} s, and {100 * logins.failing_share:g} % fail.
-Calls under `at_once` are sent and reported in the same way.
+Calls under `at_once` are sent and reported in the same way. Logins are strict. Other rules have the default admission, unless they say `strict`.
 """}

@@ -16,7 +16,9 @@ limit = 4             # limit of each new caller: so low that with two nodes eac
 peek_pause_us = 50
 run_s_max = 300.0     # limit for count_delay, which needs about 10 s for a thousand samples and has its own timeout for a node that hangs
 load_callers, load_limit = 1000, 100
+# By default, the first check of such a caller waits for a claim, which is no part of the delay of gossip.
 rules = f"""domain: bench
+admission: optimistic
 rules:
   - name: delay
     match: {{principal: "delay-*"}}
@@ -89,7 +91,7 @@ def summarize(raw):
     lost = sum(each["lost"] for name in ("idle", "loaded") for each in raw[name])
     rows = [["p99 until an idle peer has a count, on loopback", between(figures[1], "ms"), ""]]
     return {"figures": figures, "rows": rows, "text": table(figures) + f"""
-Two nodes, and a client that asks A for a caller nobody knows and then looks at B, {peek_pause_us} us after each answer, until the hit is there:
+Two optimistic nodes, and a client that asks A for a caller nobody knows and then looks at B, {peek_pause_us} us after each answer, until the hit is there:
 {len(everything):,} samples, {lost} of them not there within 2 s. The time is from before A is asked to after B's answer, so it has A's HTTP, B's
 HTTP and the wait between two looks in it: {quantile([each['peek_us'] for each in everything], 0.5):.0f} us in the median \
 ({quantile([each['peek_us'] for each in everything], 0.99):,.0f} us at the 99th percentile) lie between the beginning of the last look that

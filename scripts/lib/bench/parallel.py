@@ -15,7 +15,7 @@ from bench.nodes import Node, answer_s_max, http_port, network
 from bench.processes import BenchError
 
 cases = ((5, 1, 20), (3, 5, 60), (10, 5, 100), (3, 100, 300))  # nodes, limit, parallel requests
-admissions = ("optimistic", "strict")
+admissions = {"default": "", "optimistic": "admission: optimistic, ", "strict": "admission: strict, "}  # what their rules say
 pause_s = 0.02  # so that the gossip of one burst is over before the next
 
 
@@ -38,8 +38,8 @@ def _case(binary: pathlib.Path, folder: pathlib.Path, case: tuple[int, int, int]
     count, limit, requests = case
     rules = folder / "rules.yaml"
     rules.write_text("rules:\n" + "".join(
-        f'  - {{name: {each}, match: {{{each}: "*"}}, admission: {each}, limits: [{{requests: {limit}, per: year}}]}}\n'
-        for each in admissions), encoding="ascii")
+        f'  - {{name: {each}, match: {{{each}: "*"}}, {option}limits: [{{requests: {limit}, per: year}}]}}\n'
+        for each, option in admissions.items()), encoding="ascii")
     prefix = network(count)
     hosts = [f"{prefix}.{number + 1}" for number in range(count)]
     passed: dict[str, list[int]] = {each: [] for each in admissions}
@@ -69,12 +69,13 @@ def measure(options: argparse.Namespace, folder: pathlib.Path, progress: Callabl
 
 
 def summarize(raw: list[dict[str, Any]]) -> dict[str, Any]:
-    rows = ["| nodes | limit | parallel requests | " + " | ".join(f"`{each}`" for each in admissions) + " |", "|---|---|---|---|---|"]
+    rows = ["| nodes | limit | parallel requests | default | `optimistic` | `strict` |", "|---|---|---|---|---|---|"]
     for case in raw:
         cells = [f"{statistics.mean(passed):.1f} ({min(passed)}-{max(passed)})" for passed in map(case["passed"].get, admissions)]
         rows.append(f"| {case['nodes']} | {case['limit']} | {case['requests']} | {' | '.join(cells)} |")
-    wrong = sum(passed != case["limit"] for case in raw for passed in case["passed"]["strict"])
-    return {"figures": [figure("strict, parallel bursts that pass more or less than the limit", "", [wrong], at_most=0)],
+    wrong = {each: sum(passed != case["limit"] for case in raw for passed in case["passed"][each]) for each in ("default", "strict")}
+    return {"figures": [figure(f"{each}, parallel bursts that pass more or less than the limit", "", [count], at_most=0)
+                        for each, count in wrong.items()],
             "tables": {"parallel": "\n".join(rows)}, "text": "\n".join(rows) + f"""
 
 Requests that pass in a burst: the mean of {len(raw[0]["passed"]["strict"])} callers, with the lowest and the highest. Each request has a

@@ -48,11 +48,12 @@ def _message(*fields: int | bytes) -> bytes:
                     for number, value in enumerate(fields, 1))
 
 
-def write_rules(folder: pathlib.Path, per_hour: int, admission: str = "optimistic") -> None:
+def write_rules(folder: pathlib.Path, per_hour: int, admission: str = "default") -> None:
     config = folder / "ratelimit/config"
     config.mkdir(parents=True, exist_ok=True)
     (config / "bench.yaml").write_text(f"domain: bench\ndescriptors: [{{key: principal, rate_limit: {{unit: hour, requests_per_unit: {per_hour}}}}}]")
-    (folder / "rules.yaml").write_text(f'domain: bench\nrules: [{{name: all, match: {{principal: "*"}}, admission: {admission}, '
+    option = "" if admission == "default" else f"admission: {admission}, "
+    (folder / "rules.yaml").write_text(f'domain: bench\nrules: [{{name: all, match: {{principal: "*"}}, {option}'
                                        f'limits: [{{requests: {per_hour}, per: 1h}}]}}]')
 
 

@@ -1,4 +1,4 @@
-"""`scripts/bench strict`: three nodes with `admission: strict` beside three envoyproxy/ratelimit with Redis, by gRPC."""
+"""`scripts/bench strict`: three nodes under each admission, beside three envoyproxy/ratelimit with Redis, by gRPC."""
 
 import argparse
 import contextlib
@@ -20,6 +20,7 @@ programs = (("taskset", "util-linux"), ("redis-server", "redis-server"))
 rival = "ratelimit + Redis"
 far, new = "far from a large limit", "every caller new, limit 5"
 limits = {far: rivals.limit, new: 5}
+columns = {"default": "default", "strict": "`strict`", "optimistic": "`optimistic`", rival: rival}  # their titles
 
 
 def check() -> None:
@@ -72,7 +73,7 @@ def _round(case: str, who: str, build: pathlib.Path, folder: pathlib.Path, secon
 
 def measure(options: argparse.Namespace, folder: pathlib.Path, progress: Callable[[str], None]) -> dict[str, Any]:
     rounds, seconds = (1, 0.4) if options.quick else (7, 1.0)
-    raw: dict[str, Any] = {case: {"strict": [], "optimistic": [], rival: []} for case in limits}
+    raw: dict[str, Any] = {case: {who: [] for who in columns} for case in limits}
     for number in range(rounds):
         progress(f"strict: round {number + 1} of {rounds}")
         for case, contenders in raw.items():
@@ -83,11 +84,11 @@ def measure(options: argparse.Namespace, folder: pathlib.Path, progress: Callabl
 
 def summarize(raw: dict[str, Any]) -> dict[str, Any]:
     goals = {(far, "optimistic"): 0.9, (new, rival): 2}
-    figures = [figure(f"strict, {case}", "/s", rates["strict"], other=who, other_values=rates[who], ratio_at_least=goals.get((case, who)))
-               for case, rates in raw.items() for who in ("optimistic", rival)]
-    rows = [[case, *(between(spread(rates[who])) for who in ("strict", "optimistic", rival))] for case, rates in raw.items()]
-    shown = grid(["checks a second", "`strict`", "`optimistic`", rival], rows)
+    figures = [figure(f"{ours}, {case}", "/s", rates[ours], other=who, other_values=rates[who], ratio_at_least=goals.get((case, who)))
+               for ours in ("default", "strict") for case, rates in raw.items() for who in ("optimistic", rival)]
+    rows = [[case, *(between(spread(rates[who])) for who in columns)] for case, rates in raw.items()]
+    shown = grid(["checks a second", *columns.values()], rows)
     return {"figures": figures, "tables": {"strict": shown}, "text": table(figures) + """
 Three instances, each with a client of 20 gRPC connections; the sum of their rates. All share the machine. Far from the limit there is one
-caller. Under a limit of 5 each request of a new caller waits for both peers.
+caller. Under a limit of 5 each request of a new caller needs a claim, except under `optimistic`.
 """}

@@ -36,11 +36,11 @@ class Bystander:
 
 FLOODED_WINDOW_S = 86_400
 BYSTANDERS = (Bystander("login-day", "strict", 5, FLOODED_WINDOW_S), Bystander("login-minute", "strict", 5, 60),
-              Bystander("api-day", "optimistic", 10, FLOODED_WINDOW_S), Bystander("api-minute", "optimistic", 10, 60))
+              Bystander("api-day", "confirmed", 10, FLOODED_WINDOW_S), Bystander("api-minute", "confirmed", 10, 60))
 
 
 def rules_text() -> str:
-    rules = (Bystander("keys", "optimistic", 1000, FLOODED_WINDOW_S), *BYSTANDERS)
+    rules = (Bystander("keys", "confirmed", 1000, FLOODED_WINDOW_S), *BYSTANDERS)
     return "rules:\n" + "".join(f'  - {{name: {rule.name}, match: {{{rule.name}: "*"}}, admission: {rule.admission}, '
                                 f"limits: [{{requests: {rule.limit}, per: {rule.window_s}s}}]}}\n" for rule in rules)
 
@@ -92,7 +92,8 @@ def guess_at_once(nodes: Sequence[Node], rule: Bystander, caller: str) -> int:
 
 
 def ask_in_turn(nodes: Sequence[Node], rule: Bystander, caller: str, window: float) -> int:
-    """An optimistic limit is exact only for hits that have arrived. So each node must first show those of the others."""
+    """Under a flood the default may stop confirming, and is then exact only for hits that have arrived. So each node must first
+    show those of the others."""
     passed = 0
     for node in itertools.islice(itertools.cycle(nodes), GUESSES):
         with Session(node.host, node.port, ANSWER_S_MAX) as session:

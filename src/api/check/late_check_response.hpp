@@ -1,4 +1,4 @@
-/// The HTTP response to a check that waits for its decision (`admission: strict`).
+/// The HTTP response to a check that waits for its decision (`cluster/strict`).
 #pragma once
 
 #include <functional>

@@ -1,4 +1,4 @@
-/// The answer to a request that waits for its decision (`admission: strict`).
+/// The answer to a request that waits for its decision (`cluster/strict`).
 ///
 /// An API makes it, because it knows how to write the answer. The transport keeps it for as long as the
 /// client is there: to destroy it withdraws the request.

@@ -54,7 +54,7 @@ void RlsDecider::decide_in_parts(const Request& request) {
     service_.decide({.lease = leases[i], .is_report = true});
 }
 
-RlsDecider::Outcome RlsDecider::decide() {
+RlsDecider::Outcome RlsDecider::decide(std::uint32_t timeout_ms) {
   auto request = request_.read(use_);
   // Gateways let a request pass after an error.
   if (request_.is_too_large()) {
@@ -71,6 +71,7 @@ RlsDecider::Outcome RlsDecider::decide() {
   }
   try {
     waiting_ = 0;
+    request->timeout_ms = timeout_ms;
     for (const RlsRequest::Repeated& each : request_.repeated())
       each.entry->is_secret = service_.hides({.key = each.first_key, .value = each.entry->value});
     service_.respell(request_.entries());

@@ -32,8 +32,8 @@ class RlsDecider {
     request_.clear();
     return request_;
   }
-  /// Decides and counts the request that was filled.
-  Outcome decide();
+  /// Decides and counts the request that was filled. `timeout_ms`: as in `Request`.
+  Outcome decide(std::uint32_t timeout_ms = 0);
   /// For the request that waits. `write` makes an `Answer` of `answer()`, when that is for this request.
   template <class Answer, class Write>
   std::unique_ptr<LateAnswer<Answer>> later(Write write) {

@@ -74,7 +74,7 @@ void Health::refresh() {
   }
 }
 
-CallStatus Health::Check::call(std::string_view request, std::string& reply) {
+CallStatus Health::Check::call(std::string_view request, std::uint64_t /*timeout_ms*/, std::string& reply) {
   const auto service = service_of(request);
   if (!service) return unreadable;
   if (!is_known(*service)) {

@@ -50,7 +50,7 @@ class Health {
   struct Check final : UnaryMethod {
     explicit Check(Health& owner) : health(owner) {}
     std::string_view path() const override { return "/grpc.health.v1.Health/Check"; }
-    CallStatus call(std::string_view request, std::string& reply) override;
+    CallStatus call(std::string_view request, std::uint64_t timeout_ms, std::string& reply) override;
     Health& health;
   };
   struct Watch final : StreamMethod {

@@ -67,8 +67,9 @@ class UnaryMethod {
   /// "/envoy.service.ratelimit.v3.RateLimitService/ShouldRateLimit"; must never change.
   virtual std::string_view path() const = 0;
   /// Appends the reply to `reply`; what was appended is dropped unless the code is `ok`. `request` is valid
-  /// only during the call. If it throws, the client gets `internal`.
-  virtual CallStatus call(std::string_view request, std::string& reply) = 0;
+  /// only during the call. If it throws, the client gets `internal`. `timeout_ms`: the client's
+  /// `grpc-timeout`; 0: none.
+  virtual CallStatus call(std::string_view request, std::uint64_t timeout_ms, std::string& reply) = 0;
   /// The reply to the last call, if that `is_late`. Its code is `ok`.
   virtual std::unique_ptr<LateBytes> later() { return nullptr; }
   /// Of the reply that was made last, late or not.

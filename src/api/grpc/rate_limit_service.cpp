@@ -8,10 +8,10 @@
 
 namespace starling::grpc {
 
-CallStatus RateLimitService::call(std::string_view request, std::string& reply) {
+CallStatus RateLimitService::call(std::string_view request, std::uint64_t timeout_ms, std::string& reply) {
   CallStatus status;
   try {
-    status = answer(request, reply);
+    status = answer(request, timeout_ms, reply);
   } catch (...) {
     answers_.add(Code::internal, false);  // the transport answers with this code
     throw;
@@ -29,7 +29,7 @@ std::unique_ptr<LateBytes> RateLimitService::later() {
   });
 }
 
-CallStatus RateLimitService::answer(std::string_view request, std::string& reply) {
+CallStatus RateLimitService::answer(std::string_view request, std::uint64_t timeout_ms, std::string& reply) {
   if (request.size() > rls_message_bytes_max) {  // the transport may allow more
     error_ = fmt::format("expected a RateLimitRequest of at most {} bytes, found {}", rls_message_bytes_max,
                          request.size());
@@ -39,7 +39,7 @@ CallStatus RateLimitService::answer(std::string_view request, std::string& reply
     error_ = std::move(decoded.error());
     return {.code = Code::invalid_argument, .message = error_};
   }
-  switch (decider_.decide()) {
+  switch (decider_.decide(static_cast<std::uint32_t>(std::min<std::uint64_t>(timeout_ms, UINT32_MAX)))) {
     case RlsDecider::Outcome::invalid:
       return {.code = Code::invalid_argument, .message = decider_.error()};
     case RlsDecider::Outcome::failed:

@@ -38,7 +38,7 @@ class RateLimitService final : public UnaryMethod {
     }
     return "/envoy.service.ratelimit.v3.RateLimitService/ShouldRateLimit";
   }
-  CallStatus call(std::string_view request, std::string& reply) override;
+  CallStatus call(std::string_view request, std::uint64_t timeout_ms, std::string& reply) override;
   std::unique_ptr<LateBytes> later() override;
   GivenLease lease() const override { return decider_.lease(); }
   /// `overall_code: OVER_LIMIT`. A client chooses the size of its headers, so an error would lift its limits.
@@ -51,7 +51,7 @@ class RateLimitService final : public UnaryMethod {
   const CallCounts& answers() const { return answers_; }
 
  private:
-  CallStatus answer(std::string_view request, std::string& reply);
+  CallStatus answer(std::string_view request, std::uint64_t timeout_ms, std::string& reply);
 
   RlsUse use_;
   RlsDecider decider_;

@@ -103,7 +103,7 @@ void Session::answer_unary(Call& call) {
   call.output.assign(message_prefix_bytes, '\0');
   CallStatus status;
   try {
-    status = call.unary->call(call.reader.message(), call.output);
+    status = call.unary->call(call.reader.message(), call.head.timeout_ms, call.output);
   } catch (...) {  // an exception must not cross nghttp2's C code
     ++context_.counters[ErrorReason::method_failed];
     status = {Code::internal, "the call could not be handled"};

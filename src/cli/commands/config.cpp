@@ -55,15 +55,15 @@ bool is_small(const Limit& limit) {
 }
 
 /// One line for all rules, because a file may have thousands. Empty if no rule needs it.
-std::string strict_note(const RuleSet& rules) {
+std::string small_limit_note(const RuleSet& rules) {
   const Rule* first = nullptr;
   std::size_t count = 0;
   for (const Rule& rule : rules.rules) {
     // The files of envoyproxy/ratelimit cannot say `admission`.
-    if (rule.admission == Admission::strict || rule.unit != LimitUnit::requests || rule.expected_cost > 0 ||
+    if (rule.claims_hits() || rule.unit != LimitUnit::requests || rule.expected_cost > 0 ||
         !rule.counted_path.empty() || std::ranges::none_of(rule.limits, is_small))
       continue;
-    // These are refused with `strict`.
+    // No claim makes these exact.
     if (!rule.count_open ||
         std::ranges::any_of(rule.limits, [](const Limit& limit) { return limit.delay_ms > 0; }))
       continue;
@@ -72,7 +72,7 @@ std::string strict_note(const RuleSet& rules) {
   if (first == nullptr) return {};
   return fmt::format(
       "{}: note: rule {} {} a small limit. Requests that reach several nodes at once can exceed it. To keep "
-      "it exactly, add `admission: strict` and `when_full: deny`, and let the gateway wait 1 s for an answer",
+      "it, use `admission: confirmed`, the default",
       first->from, in_quotes(first->name), count == 1 ? "has" : fmt::format("and {} more have", count - 1));
 }
 
@@ -109,8 +109,8 @@ Verdict judge(const std::string& path) {
   verdict.errors = setting_faults(config->settings);
   for (const ConfigError& warning : config->warnings)
     verdict.warnings.push_back(warning.to_string("warning: "));
-  for (const std::string& note :
-       {strict_note(config->rules), hidden_limit_note(config->rules), guessed_network_note(config->rules)})
+  for (const std::string& note : {small_limit_note(config->rules), hidden_limit_note(config->rules),
+                                  guessed_network_note(config->rules)})
     if (!note.empty() && verdict.errors.empty()) verdict.notes.push_back(note);
   return verdict;
 }

@@ -135,7 +135,7 @@ std::string render_simulation(const Json& document) {
       row("convergence at the limit", "convergence_at_limit_ms", " ms"),
       single("packets per node, window", "packets_per_node_per_window", ""),
       single("bytes per node, window", "bytes_per_node_per_window", "")};
-  if (said("admission") == "strict")
+  if (said("admission") == "strict" || said("admission") == "confirmed")
     rows.insert(rows.end(),
                 {single("requests that wait", "waited_pct", " %"), row("their wait", "wait_ms", " ms")});
   out += render_table({"", "MEAN", "P50", "P99", "MAX"}, rows);

@@ -98,12 +98,16 @@ void CallExperiment::offer(const Arrivals::Arrival& arrival) {
   if (!is_ready(arrival.node)) return;
   ++result_.offered;
   const Hits reserved = options_.charging == Charging::reserve ? highest_cost(options_) : 0;
-  auto begun = simulation_->begin_call(arrival.node, "principal", caller, reserved);
-  if (!begun) return;
+  simulation_->offer_call(
+      arrival.node, "principal", caller, reserved,
+      [this, node = arrival.node](Simulation::Begun begun) { begin(node, std::move(begun.lease)); });
+}
+
+void CallExperiment::begin(NodeIndex node, std::string lease) {
   ++result_.permitted;
   if (options_.faults && random_.chance(leaving_share)) return;
   const std::uint64_t number = next_call_++;
-  calls_.emplace(number, Call{.node = arrival.node, .lease = std::move(begun->lease), .cost = draw_cost()});
+  calls_.emplace(number, Call{.node = node, .lease = std::move(lease), .cost = draw_cost()});
   count_running(1);
   simulation_->at(simulation_->now() + draw_length(), [this, number] { end(number); });
 }

@@ -84,6 +84,7 @@ class CallExperiment {
 
   void settle();
   void offer(const Arrivals::Arrival& arrival);
+  void begin(NodeIndex node, std::string lease);
   void end(std::uint64_t number);
   void kill_one();
   bool is_ready(NodeIndex node);

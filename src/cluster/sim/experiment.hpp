@@ -42,7 +42,7 @@ struct ExperimentOptions {
   LinkOptions link;
   Regions regions;
   Scheme scheme = Scheme::gossip;
-  Admission admission = Admission::optimistic;
+  Admission admission = Admission::confirmed;
   std::optional<Duration> fixed_interval;  ///< empty: the flush rule decides when to publish
   std::uint32_t windows = 30;              ///< windows to measure
   std::uint64_t seed = 1;

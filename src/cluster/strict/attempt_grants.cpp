@@ -27,7 +27,7 @@ AttemptGrants::AttemptGrants(std::uint64_t claim_id, ClaimExchange& claims, Allo
     const Want& want = wants_[i];
     if (want.needs_all && voters.missing_count() > 0) continue;
     granted_[i] = std::min(want.hits, claims.room(claim_id, i, around));
-    allowances_.grant(want.account, granted_[i], around.now);
+    allowances_.grant(want.account, granted_[i], around.now, want.way == Way::full);
 
     // Some grants outlive their window, but the answers say too little about the next one.
     STARLING_CHECK(granted_[i] == 0 || !has_ended(want.account, around.wall));
@@ -49,7 +49,8 @@ void AttemptGrants::lower_wants_to(const Wants& still_needed) {
     const bool is_needed = needed != still_needed.end();
 
     // Otherwise the rest of a grant stays for later requests, unless this node may not keep it.
-    const bool may_stay = !is_needed && !want.has_rival && !allowances_.full(want.account);
+    const bool may_stay =
+        !is_needed && want.way == Way::full && !want.has_rival && !allowances_.full(want.account);
     const Hits unused = allowances_.take_back(want.account, may_stay ? 0 : granted_[i]);
 
     // Peers have counted on the want, so the proof needs it never to grow.

@@ -31,7 +31,7 @@ class ClaimSender {
 
   Voters& voters_;
   Gossip& gossip_;
-  Instant next_probe_{};
+  Instant next_probe_;
 };
 
 }  // namespace starling

@@ -1,5 +1,6 @@
 #include "strict/refills.hpp"
 
+#include <algorithm>
 #include <utility>
 
 namespace starling {
@@ -8,7 +9,12 @@ void Refills::on_admitted(const Want& need, bool can_wait, const ClusterState& a
   // A refill costs a packet to and from each peer, and most callers never come back to this node. So a caller
   // with fewer requests than there are nodes gets none.
   const bool is_rare = can_wait && counters_.value(need.account.counter) / need.hits < around.nodes_count;
-  if (!is_rare) plan(need, amount_after(need, around));
+  if (is_rare) return;
+
+  const Hits refill = amount_after(need, around);
+  if (refill == 0) return;
+  const bool has_home = can_wait && (homes_.may_ask(need, around) || homes_.may_promise(need));
+  if (!has_home || is_cheaper_than_home(need, refill, around)) plan(need, refill);
 }
 
 void Refills::on_unproved(const Want& need, const ClusterState& around) {
@@ -16,8 +22,13 @@ void Refills::on_unproved(const Want& need, const ClusterState& around) {
 }
 
 void Refills::add_to(Wants& wants, std::size_t wants_max, const ClusterState& around) {
-  for (auto& [key, want] : wants)
-    if (!claims_.is_claimed(want.account)) want.hits += amount_after(want, around);
+  for (auto& [key, want] : wants) {
+    const Hits refill = claims_.is_claimed(want.account) ? 0 : amount_after(want, around);
+    if (homes_.may_promise(want) && !is_cheaper_than_home(want, refill, around))
+      want.way = Way::promised;
+    else
+      want.hits += refill;
+  }
 
   for (const auto& refill : std::exchange(planned_, {}))
     if (wants.size() < wants_max) wants.insert(refill);
@@ -36,12 +47,21 @@ Hits Refills::amount_after(const Want& need, const ClusterState& around) const {
   return 2 * left >= target || allowances_.full(need.account) ? 0 : target - left;
 }
 
+/// A refill asks all peers, and takes the counter from its home. That pays only if it will serve as many
+/// requests as there are nodes. So it must cover them, and this node must have seen as many of the caller.
+bool Refills::is_cheaper_than_home(const Want& need, Hits refill, const ClusterState& around) const {
+  const CounterId& id = need.account.counter;
+  const Hits seen = allowances_.own_share(id) + allowances_.own_share(id.previous());
+  return std::min(refill, seen) / need.hits >= around.nodes_count;
+}
+
 void Refills::plan(const Want& need, Hits hits) {
   if (hits < need.hits) return;  // It would not cover another such request.
 
   const bool can_be_granted = prover_.can_ask_a_peer() && !(need.needs_all && prover_.may_miss_hits());
   if (!can_be_granted || planned_.size() >= planned_max || claims_.is_claimed(need.account)) return;
-  planned_[strict_key(need.account)] = {.account = need.account, .hits = hits, .needs_all = need.needs_all};
+  planned_[strict_key(need.account)] = {
+      .account = need.account, .hits = hits, .needs_all = need.needs_all, .is_strict = need.is_strict};
 }
 
 }  // namespace starling

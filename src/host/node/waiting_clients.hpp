@@ -1,4 +1,4 @@
-/// Knows whom to tell the decision about each request that waits in the engine (`admission: strict`).
+/// Knows whom to tell the decision about each request that waits in the engine (`cluster/strict`).
 #pragma once
 
 #include <cstdint>

@@ -15,9 +15,17 @@ bool suffers_from_delay(const AppliedLimit& limit) {
   return limit.rule->count_statuses.empty();
 }
 
+/// True if the request has arrived in an earlier window, and now takes room from its caller in this one.
+bool has_slipped(const AppliedLimit& limit, const ClusterState& cluster) {
+  const Window& window = limit.counter.window;
+  const std::chrono::milliseconds age(window.length_ms() - window.remaining_ms(cluster.wall));
+  return !limit.meter.is_bucket() && cluster.held_up_for > age;
+}
+
 bool is_late_for(const AppliedLimit& limit, const ClusterState& cluster) {
-  return std::max(cluster.paused_for, cluster.held_up_for) > Doubt::harmless_delay(limit.span_ms()) &&
-         suffers_from_delay(limit);
+  const Duration delay = std::max(cluster.paused_for, cluster.held_up_for);
+  if (delay == Duration::zero() || !suffers_from_delay(limit)) return false;
+  return delay > Doubt::harmless_delay(limit.span_ms()) || has_slipped(limit, cluster);
 }
 
 CounterId late_mark_of(const AppliedLimit& limit, WallTime wall) {

@@ -4,8 +4,9 @@
 /// that has denied while its peers counted twice its share therefore gets a *turn*: it admits one request on
 /// credit. The bucket pays that back before any node admits the next one.
 ///
-/// A strict bucket gives no credit. There the fast node *yields*: once it has denied the caller, it leaves
-/// the tokens that the slowest node does not see yet, and lets its clients come back when all nodes see them.
+/// A bucket whose last token is claimed gives no credit. There the fast node *yields*: once it has denied the
+/// caller, it leaves the tokens that the slowest node does not see yet, and lets its clients come back when
+/// all nodes see them.
 #pragma once
 
 #include <algorithm>
@@ -58,17 +59,22 @@ class Turns {
  private:
   static constexpr std::uint64_t spread_ms_max = 16;  // well above the error of a measured clock
 
+  /// A confirmed bucket that refills fast makes no claim when it is empty, so it needs turns.
+  static bool claims_last_token(const AppliedLimit& limit, const ClusterState& around) {
+    const Admission admission = admission_of(limit, around);
+    return admission == Admission::strict ||
+           (admission == Admission::confirmed && limit.regained_at_once() == 0);
+  }
   static bool is_raced_for(const AppliedLimit& limit, const ClusterState& around) {
-    return limit.meter.is_bucket() && around.nodes_count > 1 && limit.rule->admission == Admission::strict;
+    return limit.meter.is_bucket() && around.nodes_count > 1 && claims_last_token(limit, around);
   }
   /// A clock that is more wrong than the manual allows must not stop the other nodes.
   static std::uint64_t lead_ms(const AppliedLimit& limit, const ClusterState& around) {
     return std::min<std::uint64_t>(around.clock_lead_ms, limit.span_ms() / 10);
   }
-  /// Turns would break a strict limit, and the even spacing of a delay.
+  /// Turns would break an exact limit, and the even spacing of a delay.
   static bool applies(const AppliedLimit& limit, const ClusterState& around) {
-    return around.nodes_count > 1 && limit.rule->admission == Admission::optimistic &&
-           limit.meter.bucket().delay_ms == 0;
+    return around.nodes_count > 1 && !claims_last_token(limit, around) && limit.meter.bucket().delay_ms == 0;
   }
   void on_denied(const CounterId& id, const CounterTable& counters) {
     const auto by_peers = [&](const CounterId& each) {

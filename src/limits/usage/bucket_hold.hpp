@@ -24,9 +24,9 @@ struct BucketHold {
   /// All 0 if the flush rule alone decides.
   static BucketHold of(const AppliedLimit& limit, const ClusterState& around) {
     const Bucket& bucket = limit.meter.bucket();
-    // Delays and strict limits must be exact, and calls tell all peers of their end anyway.
+    // Delays and claimed limits must be exact, and calls tell all peers of their end anyway.
     if (around.hold_ms_max == 0 || bucket.delay_ms > 0 || limit.rule->lease_s > 0 ||
-        limit.rule->admission != Admission::optimistic)
+        admission_of(limit, around) != Admission::optimistic)
       return {};
     // From this size on, the flush rule lets hits wait without watchers.
     if (bucket.burst / TokenBucket::held_back_divisor >= Hits{4} * around.nodes_count) return {};

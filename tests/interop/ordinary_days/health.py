@@ -12,7 +12,8 @@ machine_codes = {
     "peer_lag",
     "log_lost",
     "strict_wait_short",
-    # These two notes stay for ten minutes after a peer has been late once.
+    # These notes stay for ten minutes after a peer has been late once.
+    "passed_unconfirmed",
     "strict_passed_unproved",
     "joined_incomplete",
 }

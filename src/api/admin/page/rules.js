@@ -124,7 +124,7 @@ class RulesTable {
     if (rule.live_count > 0) tags.push(["live", `${counted(rule.live_count, "override")} at runtime`]);
     if (rule.overrides_count > 0) tags.push(["", `${counted(rule.overrides_count, "override")} in the file`]);
     if (rule.algorithm !== "fixed_window") tags.push(["", rule.algorithm.replace("_", " ")]);
-    if (rule.admission !== "optimistic") tags.push(["", rule.admission]);
+    if (rule.admission !== "confirmed") tags.push(["", rule.admission]);
     if (rule.exact) tags.push(["", "exact"]);
     keyed(marks, tags, ([, words]) => words, ([kind, words]) => el("span", { class: `tag ${kind}` }, words), () => {});
     setText(from, shown(rule.from.replace(/^.*\//, ""), 40));

@@ -22,7 +22,7 @@ void OvershootWatch::examine(const CountedDecision& decision, const Engine& engi
   if (shares.size() < 2 || decision.exceeded ||
       std::ranges::any_of(shares, [&](const auto& share) { return share.hits > status.limit; }))
     return;
-  found_ = {.rule = rule.name, .limit = status.limit, .passed = status.used};
+  found_ = {.rule = rule.name, .limit = status.limit, .passed = status.used, .admission = rule.admission};
   told_until_ = now + std::chrono::hours(1);
 }
 

@@ -54,7 +54,7 @@ TEST_SUITE("admin.rules_json") {
       "limits":{"value":[{"requests":500,"per":"10s"}],"from":"rules.yaml:12"},
       "learning":{"value":false,"from":"default"},
       "algorithm":{"value":"sliding_window","from":"rules.yaml:12"},
-      "admission":{"value":"optimistic","from":"default"},
+      "admission":{"value":"confirmed","from":"default"},
       "when_isolated":{"value":"local","from":"default"},"when_full":{"value":"learning","from":"default"},
       "overrides":[],"enforcing":[],"ignoring":[],"replaces":[]})"));
     CHECK(document["orphans"].empty());

@@ -50,13 +50,13 @@ TEST_SUITE("admin.short_rules") {
       {"name": "each", "match": {"path": "/a", "principal": "*", "tier": "gold-*"}, "exact": false,
        "limits": [{"requests": 5, "per": "1s"}, {"requests": 60, "per": "1h"}], "unlimited": false,
        "learning": false, "from": "rules.yaml:3", "live_limits": null, "live_count": 0, "overrides_count": 0,
-       "algorithm": "fixed_window", "admission": "optimistic", "when_isolated": "local", "when_full": "learning"},
+       "algorithm": "fixed_window", "admission": "confirmed", "when_isolated": "local", "when_full": "learning"},
       {"name": "free", "match": {}, "exact": true, "limits": [], "unlimited": true,
        "learning": true, "from": "built-in", "live_limits": null, "live_count": 0, "overrides_count": 3,
        "algorithm": "sliding_window", "admission": "guarded", "when_isolated": "share", "when_full": "deny"},
       {"name": "last", "match": {}, "exact": false, "limits": [{"requests": 1, "per": "90s"}],
        "unlimited": false, "learning": false, "from": "built-in", "live_limits": null, "live_count": 0,
-       "overrides_count": 0, "algorithm": "fixed_window", "admission": "optimistic", "when_isolated": "local",
+       "overrides_count": 0, "algorithm": "fixed_window", "admission": "confirmed", "when_isolated": "local",
        "when_full": "learning"}])"));
     CHECK(f.told() == told);
   }

@@ -46,7 +46,7 @@ struct RlsMethod {
 
   Outcome call(std::string_view request) {
     std::string reply;
-    const grpc::CallStatus status = method.call(request, reply);
+    const grpc::CallStatus status = method.call(request, 0, reply);
     return {status.code, std::string(status.message), reply};
   }
 };

@@ -386,7 +386,9 @@ struct Method final : UnaryMethod {
   Method(std::string_view at, std::function<CallStatus(std::string_view, std::string&)> does)
       : path_(at), does_(std::move(does)) {}
   std::string_view path() const override { return path_; }
-  CallStatus call(std::string_view request, std::string& reply) override { return does_(request, reply); }
+  CallStatus call(std::string_view request, std::uint64_t /*timeout_ms*/, std::string& reply) override {
+    return does_(request, reply);
+  }
 
  private:
   std::string_view path_;

@@ -23,7 +23,7 @@ TEST_SUITE("rls.allocation") {
     std::string reply;
     const auto call = [&] {
       reply.clear();
-      (void)method.call(message, reply);
+      (void)method.call(message, 0, reply);
       return reply[1] == 2;  // the overall code
     };
     for (int i = 0; i < 40; ++i) (void)call();

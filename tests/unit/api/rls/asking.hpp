@@ -219,7 +219,7 @@ class Gateway {
 
   Told ask(const Asked& asked) {
     std::string reply;
-    const grpc::CallStatus status = method_.call(as_protobuf(asked), reply);
+    const grpc::CallStatus status = method_.call(as_protobuf(asked), 0, reply);
     const Told told = told_by_protobuf(status, reply);
     http::Response response;
     camel_case_ = !camel_case_;

@@ -78,7 +78,7 @@ TEST_SUITE("cli.simulate") {
         {"--loss -1%", "from 0%"},
         {"--loss nan%", "such as 1%"},
         {"--scheme raft", "gossip or split"},
-        {"--admission exact", "guarded or strict"},
+        {"--admission exact", "strict or optimistic"},
         {"--sync fixed", "adaptive, or a fixed interval"},
         {"--sync 0ms", "from 1ms"},
         {"--sync 2h", "from 1ms"},
@@ -144,7 +144,7 @@ TEST_SUITE("cli.simulate") {
                              {"jitter", "2ms"},
                              {"loss", "7%"},
                              {"scheme", "gossip"},
-                             {"admission", "optimistic"},
+                             {"admission", "confirmed"},
                              {"sync", "adaptive"},
                              {"windows", 30},
                              {"seed", 1}});
@@ -168,7 +168,8 @@ TEST_SUITE("cli.simulate") {
   }
 
   TEST_CASE("the text has the parameters, the results, and a dash for a missing result") {
-    const std::string text = render_simulation(simulation_json({}, some_result()));
+    const std::string text =
+        render_simulation(simulation_json({.admission = Admission::optimistic}, some_result()));
     CHECK(text ==
           "10 node(s), limit 1000/1s, offered 10x (even), delay 500us, loss 0%\n"
           "admission optimistic, sync adaptive; 30 window(s), seed 1\n"

@@ -286,6 +286,7 @@ TEST_SUITE("engine.flood") {
   TEST_CASE("allowances of one strict rule leave another its free parts") {
     RuleSet rules = keys_and_login(1000);
     for (Rule& rule : rules.rules) rule.admission = Admission::strict;
+    rules.rules[0].when_isolated = WhenIsolated::deny;  // Its claims ask the peer, and not only a home.
     Flooded net(rules, 0);
     for (std::uint64_t origin = 1; origin <= 2; ++origin) {
       EngineOptions options = net.options_for(OriginId{origin});

@@ -40,6 +40,12 @@ RuleSet full_rules() {
 }  // namespace
 
 TEST_SUITE("engine.rules_digest") {
+  TEST_CASE("the default and `optimistic` have one digest, as a file of either kind has in 0.12.0") {
+    RuleSet rules = full_rules();
+    rules.rules[0].admission = Admission::optimistic;
+    CHECK(rules_digest(rules, hash) == rules_digest(full_rules(), hash));
+  }
+
   TEST_CASE("whatever changes a decision changes the digest") {
     const std::vector<std::function<void(RuleSet&)>> changes{
         [](RuleSet&) {},

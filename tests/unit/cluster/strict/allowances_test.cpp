@@ -11,8 +11,9 @@ TEST_SUITE("strict.allowances") {
     CHECK(net.claims_count() == 0);
   }
 
-  TEST_CASE("the first claim brings an allowance, and one more claim refills it when half is used") {
+  TEST_CASE("the first full claim brings an allowance, and one more claim refills it when half is used") {
     StrictNet net(strict_sliding(1000), {});
+    net.leave_home("alice");
     CHECK(net.request("alice").waited == 2ms);
     const auto use = [&](int count) {
       for (int i = 0; i < count; ++i) {
@@ -29,12 +30,14 @@ TEST_SUITE("strict.allowances") {
 
   TEST_CASE("the last hits of a limit go into no allowance") {
     StrictNet net(strict_sliding(3200), {});
+    net.leave_home("alice");
     CHECK(net.request("alice", 3100).allowed);
     CHECK(net.counts().allowances == 0);
   }
 
   TEST_CASE("an allowance is forgotten a minute after its last use") {
     StrictNet net(strict_sliding(1000), {});
+    net.leave_home("alice");
     net.request("alice");
     net.run(40s, 50ms);
     CHECK(net.offer("alice").allowed);
@@ -70,6 +73,7 @@ TEST_SUITE("strict.allowances") {
 
   TEST_CASE("no allowance outlasts a peer's claim under another limit") {
     StrictNet net(strict_sliding(1000), {});
+    net.leave_home("alice");
     net.offer("alice");
     SUBCASE("it is being claimed") {
       net.run(1ms);
@@ -85,6 +89,7 @@ TEST_SUITE("strict.allowances") {
 
   TEST_CASE("an allowance ends when any node gets other rules") {
     StrictNet net(strict_sliding(1000), {});
+    net.leave_home("alice");
     net.request("alice");
     REQUIRE(net.offer("alice").allowed);
     SUBCASE("this node, also if the old limit comes back") {

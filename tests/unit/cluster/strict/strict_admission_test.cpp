@@ -76,6 +76,7 @@ TEST_SUITE("strict.strict_admission") {
   TEST_CASE("open claims are bounded, and the more peers there are, the fewer") {
     for (const std::size_t nodes : {2, 17}) {
       StrictNet net(strict_sliding(3), {.nodes = nodes});
+      for (int i = 0; i < 200; ++i) net.leave_home(std::to_string(i));
       net.lose(wire::Kind::claim, 1);
       for (int i = 0; i < 200; ++i) {
         net.offer(std::to_string(i));

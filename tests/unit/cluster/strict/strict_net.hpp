@@ -1,9 +1,11 @@
 /// Engines with one strict rule. Node 0 is the one under test.
 #pragma once
 
+#include <ranges>
 #include <set>
 
 #include "../engine/tapped_net.hpp"
+#include "gossip/rendezvous.hpp"
 
 namespace starling {
 
@@ -72,6 +74,27 @@ struct StrictNet : TappedNet {
     REQUIRE(tell(wire::Claim{.time = 1, .stakes = {asked}}));
     deliver();
     return claims(0, 1).back().ceilings.at(0).current;
+  }
+  /// Takes the caller's counter from its home at node 0, as any full claim does. Forgets the recorded
+  /// packets.
+  void leave_home(std::string_view caller) {
+    ceiling(stake(caller, rules.rules[0].limits[0].requests, hits_max));
+    packets.clear();
+  }
+  /// A caller whose counter has its home at this node.
+  std::string caller_at_home(std::size_t home) {
+    for (int number = 0;; ++number) {
+      std::string caller = "caller " + std::to_string(number);
+      const CounterKey key = stake(caller, 1, 0).key;
+      const auto weight_of = [&](std::size_t node) { return rendezvous_mix(key.value ^ origin(node).value); };
+      if (std::ranges::max(std::views::iota(std::size_t{0}, sides.size()), {}, weight_of) == home)
+        return caller;
+    }
+  }
+  std::uint64_t view() const {
+    std::uint64_t sum = 0;
+    for (std::size_t node = 0; node < sides.size(); ++node) sum += rendezvous_mix(origin(node).value);
+    return sum;
   }
   /// How many different claims of node 0 are recorded.
   std::size_t claims_count() const {

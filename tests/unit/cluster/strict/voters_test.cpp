@@ -44,6 +44,7 @@ struct TwoNetworks : StrictNet {
 TEST_SUITE("strict.voters") {
   TEST_CASE("claims go around a broken link, and only while it is broken") {
     StrictNet net(strict_sliding(1000), {.nodes = 3});
+    for (const char* caller : {"alice", "bob", "carol", "dave"}) net.leave_home(caller);
     net.is_lost = [](const auto& packet) { return packet.from == 0 && packet.to == 1; };
     const Duration first = net.request("alice").waited;
     CHECK(first > 60ms);  // a few lost packets are no reason to load a third node
@@ -83,6 +84,7 @@ TEST_SUITE("strict.voters") {
   TEST_CASE("relayed claims follow a live peer to another address") {
     TwoNetworks net(strict_sliding(1000));
     REQUIRE(net.request("alice").allowed);
+    net.leave_home("bob");
     net.break_first_network();
 
     net.is_lost = [](const auto& packet) {
@@ -109,6 +111,7 @@ TEST_SUITE("strict.voters") {
 
   TEST_CASE("a slow node reminds a peer three times before it takes it for silent") {
     StrictNet net(strict_sliding(1000), {});
+    net.leave_home("alice");
     net.lose(wire::Kind::claim, 1);
     net.offer("alice");
     net.run(375ms, 125ms);

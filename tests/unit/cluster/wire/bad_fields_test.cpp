@@ -506,6 +506,8 @@ TEST_SUITE("wire.bad_fields") {
     CHECK(refusal(ClaimFields{.limit = override_requests_max + 1}) == field(51));
     CHECK(refusal(ClaimFields{.shape = 2}) == none);
     CHECK(refusal(ClaimFields{.shape = 3}) == field(51));
+    CHECK(refusal(ClaimFields{.shape = 0x82}) == none);  // with a promise
+    CHECK(refusal(ClaimFields{.shape = 0x83}) == field(51));
   }
 
   TEST_CASE("22: the definition of a sent limit has a bound") {
