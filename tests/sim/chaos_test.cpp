@@ -80,7 +80,7 @@ TEST_SUITE("sim.chaos") {
     CHECK(run_chaos({.seed = 160'891}).failure == "");
   }
 
-  TEST_CASE("strict rules, buckets and bans keep their promises in all scenes") {
+  TEST_CASE("strict and confirmed rules, buckets and bans keep their promises in all scenes") {
     for (std::uint64_t seed = strict_seed_min; seed < strict_seed_min + 100; ++seed)
       CHECK(run_chaos({.seed = seed}).failure == "");
   }
@@ -143,6 +143,28 @@ TEST_SUITE("sim.chaos") {
 
   TEST_CASE("a call that a jump of the clock has made its node forget frees at most one other slot") {
     CHECK(run_chaos({.seed = 1'000'132'520}).failure == "");
+  }
+
+  TEST_CASE("after the faults, requests pass unconfirmed at the egress limit, and until all nodes have met") {
+    for (const std::uint64_t seed : {1'000'000'006U, 1'000'000'045U, 1'000'300'700U})
+      CHECK(run_chaos({.seed = seed}).failure == "");
+  }
+
+  TEST_CASE("hits that a fast clock has left in the next window let requests wait in vain") {
+    CHECK(run_chaos({.seed = 1'000'300'115}).failure == "");
+  }
+
+  TEST_CASE("a redirected heartbeat makes a node's own address a missing member for a moment") {
+    CHECK(run_chaos({.seed = 1'000'321'634}).failure == "");
+  }
+
+  TEST_CASE("a redirected heartbeat can make a node seem to have left, and a join can outlast the faults") {
+    for (const std::uint64_t seed : {1'000'321'124U, 1'000'322'991U})
+      CHECK(run_chaos({.seed = seed}).failure == "");
+  }
+
+  TEST_CASE("a confirmed bucket is exact although a lost delta had its floor") {
+    CHECK(run_chaos({.seed = 1'000'300'605}).failure == "");
   }
 
   TEST_CASE("a run is repeated bit for bit by its seed") {

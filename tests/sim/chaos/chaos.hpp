@@ -20,8 +20,9 @@
 /// during a start. In all scenes every check of `simulation.hpp` runs after every step. The seed reproduces a
 /// failure.
 ///
-/// Seeds from `strict_seed_min` on also have strict rules, token buckets and bans (`visitors.hpp`). In 4 of
-/// 17 of these, each node has two addresses, and one address breaks (`broken_address.hpp`).
+/// Seeds from `strict_seed_min` on also have strict and confirmed rules, token buckets and bans
+/// (`visitors.hpp`). In 4 of 17 of these, each node has two addresses, and one address breaks
+/// (`broken_address.hpp`).
 #pragma once
 
 #include <cstdint>
@@ -31,8 +32,14 @@
 
 namespace starling::sim {
 
-/// Lower seeds draw no strict rule, token bucket or ban, so that known seeds keep their runs.
+/// Lower seeds draw no strict or confirmed rule, token bucket or ban, so that known seeds keep their runs.
 inline constexpr std::uint64_t strict_seed_min = 1'000'000'000;
+
+/// In these runs, rules that would have the default admission are optimistic. Some checks, such as `flood`,
+/// apply only to rules that take no claims.
+constexpr bool has_optimistic_rules(std::uint64_t seed) {
+  return seed < strict_seed_min || seed % 19 >= 14;
+}
 
 /// In these runs, all windows roll.
 constexpr bool has_rolling_rules(std::uint64_t seed) {

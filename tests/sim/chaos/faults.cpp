@@ -35,6 +35,7 @@ std::string shown(const std::vector<Link>& links) {
 class Weather final : public Fault {
  public:
   Weather(LinkOptions bad, LinkOptions calm) : bad_(bad), calm_(calm) {}
+  bool falsifies_packets() const override { return bad_.damage > 0; }
   std::string begin(Simulation& simulation) override {
     simulation.network().set_options(bad_);
     return "network: " + bad_.to_string();
@@ -167,6 +168,7 @@ void start_anew(Simulation& simulation, NodeIndex node) {
 class OtherInstallation final : public Fault {
  public:
   OtherInstallation(NodeIndex node, Installation other) : node_(node), other_(other) {}
+  std::optional<NodeIndex> foreign_node() const override { return node_; }
   std::string begin(Simulation& simulation) override {
     simulation.set_installation(node_, other_);
     start_anew(simulation, node_);
@@ -186,7 +188,6 @@ class Dns final : public Fault {
  public:
   Dns(NodeIndex node, std::string_view what, std::vector<Endpoint> listed)
       : node_(node), what_(what), listed_(std::move(listed)) {}
-  bool hides_members() const override { return true; }
   std::string begin(Simulation& simulation) override {
     simulation.set_dns(node_, listed_);
     return fmt::format("node {}: DNS answer {}, {} addresses", node_, what_, listed_.size());

@@ -7,6 +7,7 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -23,8 +24,10 @@ class Fault {
   virtual void end(Simulation&) {}
   /// True if it sets a node's wall clock wrong.
   virtual bool moves_clock() const { return false; }
-  /// True if a node may be ignorant of a member, so that `when_isolated: deny` does not wait for it.
-  virtual bool hides_members() const { return false; }
+  /// True if it forges or damages packets.
+  virtual bool falsifies_packets() const { return false; }
+  /// The node in whose place a pod of another installation runs.
+  virtual std::optional<NodeIndex> foreign_node() const { return std::nullopt; }
 };
 
 struct PlannedFault {

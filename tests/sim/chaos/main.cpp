@@ -69,10 +69,11 @@ int run_program(int argc, char** argv) {
   app.footer("Exit codes: 0 all checks passed, 1 a check failed, 2 wrong usage.");
 
   std::uint64_t seed = 1;
-  CLI::Option* one = app.add_option("--seed", seed,
-                                    "Tell the story of this seed. Seeds from 1000000000 on also have strict "
-                                    "rules, token buckets, bans and rolling windows [default: 1]")
-                         ->check(CLI::NonNegativeNumber);
+  CLI::Option* one =
+      app.add_option("--seed", seed,
+                     "Tell the story of this seed. Seeds from 1000000000 on also have strict "
+                     "and confirmed rules, token buckets, bans and rolling windows [default: 1]")
+          ->check(CLI::NonNegativeNumber);
   std::pair<std::uint64_t, std::uint64_t> seeds;
   const CLI::Option* range = app.add_option("--seeds", seeds, "Run these seeds, and print those that fail")
                                  ->type_name("FIRST:LAST")

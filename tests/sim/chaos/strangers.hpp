@@ -38,6 +38,7 @@ class Strangers final : public Fault {
   explicit Strangers(bool forge, bool has_key = false) : forge_(forge), state_(std::make_shared<State>()) {
     state_->has_key = has_key;
   }
+  bool falsifies_packets() const override { return forge_; }
   std::string begin(Simulation& simulation) override;
   void end(Simulation&) override { state_->over = true; }
 

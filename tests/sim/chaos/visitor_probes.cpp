@@ -21,6 +21,20 @@ constexpr Duration meet_again_within = seconds(5);
 
 }  // namespace
 
+void VisitorProbes::expect_calm() {
+  if (may_lack_proofs()) return;
+
+  // An address that has never answered gets heartbeats ever more rarely (protocol/membership.md,
+  // "Discovery").
+  for (NodeIndex node = 0; node < simulation_.nodes_count(); ++node)
+    if (simulation_.engine(node).membership().nodes_count() < simulation_.nodes_count()) return;
+
+  // A joining node confirms nothing (docs/accuracy.md, "The default"). `run` demands proofs in any case.
+  for (NodeIndex node = 0; node < simulation_.nodes_count(); ++node)
+    if (simulation_.engine(node).state() == EngineState::joining) return;
+  simulation_.at(simulation_.now() + known_within, [&visitors = visitors_] { visitors.demand_proofs(); });
+}
+
 void VisitorProbes::run() {
   idle(meet_again_within);
   visitors_.check_rest(simulation_);
@@ -28,6 +42,7 @@ void VisitorProbes::run() {
   // A full table cannot count a new caller (docs/sizing.md).
   if (visitors_.scene() == Scene::full) return;
   if (waits_for_forged_records()) return;
+  if (!may_lack_proofs()) visitors_.demand_proofs();
   for (std::size_t index = 0; index < visitors_.rules().size() && visitors_.failure().empty(); ++index)
     probe_rule(index);
 }
@@ -46,7 +61,7 @@ void VisitorProbes::probe_rule(std::size_t index) {
   // An old caller has its whole limit again after two windows. That takes too long for a long window or a
   // ban.
   const seconds window(limit.burst > 0 ? limit.bucket().window_s() : limit.window_s);
-  if (!visitors_.is_exactness_promised() || !rule.ban_s.empty() || window > seconds(10)) return;
+  if (visitors_.may_have_early_hits() || !rule.ban_s.empty() || window > seconds(10)) return;
   idle(2 * window);
   probe_limit({.rule = index, .name = "0", .status = 0});
 }
@@ -70,10 +85,27 @@ bool VisitorProbes::misses_broken_address() {
   return false;
 }
 
+/// A far peer turns confirming off, and so does a missing member (docs/accuracy.md, "The default"). A forger
+/// can invent both (protocol/attacks.md).
+bool VisitorProbes::may_lack_proofs() {
+  return has_regions() || misses_broken_address() || visitors_.scene() == Scene::forged;
+}
+
+/// The exceptions of a confirmed limit are in docs/accuracy.md, "The default".
+bool VisitorProbes::is_exact(const Rule& rule) {
+  if (rule.admission != Admission::confirmed) return rule.admission == Admission::strict;
+  if (has_regions() || rule.limits.front().delay_ms > 0) return false;
+
+  // An invented peer stays alive for minutes, and answers no claim (protocol/attacks.md).
+  for (NodeIndex node = 0; node < simulation_.nodes_count(); ++node)
+    if (simulation_.engine(node).membership().nodes_count() > simulation_.nodes_count()) return false;
+  return true;
+}
+
 void VisitorProbes::probe_limit(const Visitor& visitor) {
   if (rule_of(visitor).limits.front().burst > 0)
     probe_bucket(visitor);
-  else if (rule_of(visitor).admission == Admission::strict)
+  else if (is_exact(rule_of(visitor)))
     probe_window(visitor);
 }
 
@@ -108,13 +140,13 @@ void VisitorProbes::probe_bucket(const Visitor& visitor) {
 
   // An optimistic bucket may exceed its burst by an eighth and one request, and by the hits that are on their
   // way (protocol/README.md, "Token buckets"). So it gets each volley at a single node.
-  const bool is_strict = rule.admission == Admission::strict;
-  const double excess_max = is_strict ? 0 : static_cast<double>(bucket.burst) / 8 + 1;
+  const bool is_proved = is_exact(rule);
+  const double excess_max = is_proved ? 0 : static_cast<double>(bucket.burst) / 8 + 1;
 
   for (int round = 0; round < 3; ++round) {
     const auto due = static_cast<Hits>(std::max(std::floor(truth.left(simulation_.wall(0))), 0.0));
     const auto only =
-        is_strict ? std::nullopt : std::optional(visitors_.random().below(simulation_.nodes_count()));
+        is_proved ? std::nullopt : std::optional(visitors_.random().below(simulation_.nodes_count()));
     volley(visitor, due + surplus_of(rule), only);
 
     double excess = 0;

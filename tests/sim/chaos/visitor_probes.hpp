@@ -1,5 +1,6 @@
 /// Checks after the faults that each rule of `visitors.hpp` gives a caller what the manual promises: exactly
-/// the limit of a strict window, the burst and the rate of a bucket, and a ban that all nodes end in time.
+/// the limit of a strict or confirmed window, the burst and the rate of a bucket, and a ban that all nodes
+/// end in time.
 ///
 /// It tries a new caller, and after a rest also one that has lived through the faults.
 #pragma once
@@ -16,6 +17,9 @@ class VisitorProbes {
   /// Both must outlive this.
   VisitorProbes(Simulation& simulation, Visitors& visitors) : simulation_(simulation), visitors_(visitors) {}
 
+  /// Call after the faults, while the load goes on. If all nodes have met, no request may pass without a
+  /// proof once they have exchanged their counts. Otherwise that holds from `run` on.
+  void expect_calm();
   /// Call when all views agree. A failure goes to `Visitors::fail`.
   void run();
 
@@ -32,6 +36,8 @@ class VisitorProbes {
   void probe_rule(std::size_t index);
   bool waits_for_forged_records();
   bool misses_broken_address();
+  bool may_lack_proofs();
+  bool is_exact(const Rule& rule);
   void probe_limit(const Visitor& visitor);
   void probe_window(const Visitor& visitor);
   void probe_bucket(const Visitor& visitor);

@@ -3,11 +3,31 @@
 #include <fmt/format.h>
 
 namespace starling::sim {
+namespace {
 
-Rule draw_visitor_rule(Random& random, std::size_t number) {
+Rule rule_numbered(std::size_t number) {
   Rule rule;
   rule.name = fmt::format("visited-{}", number);
   rule.match = {Matcher{.key = rule.name, .kind = Matcher::Kind::any, .text = ""}};
+  return rule;
+}
+
+void draw_bucket(Random& random, Rule& rule) {
+  rule.limits = {{.requests = pick<Hits>(random, {1, 2, 5}),
+                  .window_s = pick(random, {1U, 2U, 10U}),
+                  .burst = pick<Hits>(random, {1, 5, 20})}};
+}
+
+void draw_window(Random& random, Rule& rule) {
+  rule.limits = {
+      {.requests = pick<Hits>(random, {1, 5, 20, 60}), .window_s = pick(random, {3U, 10U, 60U, 3600U})}};
+  if (random.chance(0.3)) rule.algorithm = Algorithm::sliding_window;
+}
+
+}  // namespace
+
+Rule draw_visitor_rule(Random& random, std::size_t number) {
+  Rule rule = rule_numbered(number);
 
   // Each rule has at least one of the three options that the other rules of a run lack.
   const bool is_bucket = random.chance(0.4);
@@ -16,15 +36,12 @@ Rule draw_visitor_rule(Random& random, std::size_t number) {
   if (random.chance(0.45)) rule.when_isolated = WhenIsolated::deny;
   if (random.chance(0.3)) rule.when_full = WhenFull::deny;
 
-  Limit& limit = rule.limits.emplace_back();
   if (is_bucket) {
-    limit = {.requests = pick<Hits>(random, {1, 2, 5}),
-             .window_s = pick(random, {1U, 2U, 10U}),
-             .burst = pick<Hits>(random, {1, 5, 20})};
-    if (!bans && rule.admission != Admission::strict && random.chance(0.3)) limit.delay_ms = 1000;
+    draw_bucket(random, rule);
+    if (!bans && rule.admission != Admission::strict && random.chance(0.3))
+      rule.limits.front().delay_ms = 1000;
   } else {
-    limit = {.requests = pick<Hits>(random, {1, 5, 20, 60}), .window_s = pick(random, {3U, 10U, 60U, 3600U})};
-    if (random.chance(0.3)) rule.algorithm = Algorithm::sliding_window;
+    draw_window(random, rule);
   }
   if (!bans) return rule;
 
@@ -35,6 +52,21 @@ Rule draw_visitor_rule(Random& random, std::size_t number) {
   rule.count_statuses = {401};
   rule.lease_s = pick(random, {3U, 8U});
   return rule;
+}
+
+Rule draw_confirmed_rule(Random& random, std::size_t number) {
+  Rule rule = rule_numbered(number);
+  if (random.chance(0.2)) rule.when_isolated = WhenIsolated::deny;
+  if (random.chance(0.3)) rule.when_full = WhenFull::deny;
+  if (random.chance(0.25))
+    draw_bucket(random, rule);
+  else
+    draw_window(random, rule);
+  return rule;
+}
+
+void drop_confirmation(Rule& rule) {
+  if (rule.admission == Admission::confirmed) rule.admission = Admission::optimistic;
 }
 
 Hits size_of(const Rule& rule) {

@@ -1,0 +1,157 @@
+#include "chaos/exactness.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cmath>
+#include <utility>
+
+#include "sim/true_bucket.hpp"
+
+namespace starling::sim {
+namespace {
+
+/// Under `count_statuses`, hits are given back (docs/bans.md). A bucket with `delay` admits on credit
+/// (docs/accuracy.md, "The default").
+bool is_exact(const Rule& rule) {
+  return rule.claims_hits() && rule.count_statuses.empty() && rule.limits.front().delay_ms == 0;
+}
+
+}  // namespace
+
+std::uint64_t Exactness::unproved_count(NodeIndex node, std::size_t rule) const {
+  if (!is_exact(rules_[rule])) return 0;
+  const EngineCounts counts = simulation_.engine(node).counts();
+
+  // Each side of a partition allows a strict limit, unless the rule denies there (docs/strict.md).
+  if (rules_[rule].admission == Admission::strict)
+    return rules_[rule].when_isolated == WhenIsolated::deny ? 0 : counts.strict.passed_unproved;
+
+  // The other reasons are no excuse here. Visitors can wait, are few, have slow limits, and meet no old node.
+  // A full table shows in the decision itself.
+  const ConfirmationCounts& given_up = counts.confirmation;
+  return given_up[Unconfirmed::timeout] + given_up[Unconfirmed::backoff] +
+         given_up[Unconfirmed::missing_node] + given_up[Unconfirmed::far_peer] +
+         given_up[Unconfirmed::joining];
+}
+
+std::string Exactness::check(const Asked& asked, const CountedDecision& decision) {
+  const Rule& rule = rules_[asked.rule];
+  const LimitStatus& status = decision.limits.front();
+  if (!is_exact(rule)) return {};
+
+  // The end of a ban resets the count (docs/bans.md).
+  Caller& caller =
+      callers_.try_emplace({asked.rule, asked.caller}, Caller{.first_asked_at = asked.at}).first->second;
+  caller.was_banned = caller.was_banned || status.begins_ban > 0;
+  if (!decision.allowed || caller.was_banned) return {};
+
+  // One tick decides several requests, so the node's count tells only that this one may be among them.
+  const bool has_given_up = unproved_count(asked.node, asked.rule) > asked.unproved_before;
+  if (has_given_up && !may_still_give_up(asked.node) && asked.at >= calm_since_)
+    return fmt::format("calm: node {} lets a request pass without a proof; so far{}", asked.node,
+                       reasons_of(asked.node));
+
+  // A full table lets new callers pass (docs/sizing.md).
+  const bool is_excused = !status.counted || excuses_.cover(asked.node, asked.rule) ||
+                          excuses_.may_be_forged(caller.first_asked_at);
+  caller.admitted.push_back({.node = asked.node,
+                             .origin = simulation_.engine(asked.node).origin(),
+                             .at = simulation_.now(),
+                             .wall = simulation_.wall(asked.node),
+                             .window = decision.counters.front().window,
+                             .hits = status.hits,
+                             .rate = status.rate,
+                             .is_excused = is_excused,
+                             .is_proved = !is_excused && !has_given_up});
+  if (!caller.admitted.back().is_proved) return {};
+
+  const std::string excess = check_limit(rule, status.limit, caller);
+  return excess.empty() ? excess : fmt::format("exact: caller {}: {}", asked.caller, excess);
+}
+
+std::string Exactness::check_limit(const Rule& rule, Hits limit, const Caller& caller) const {
+  const Admitted& last = caller.admitted.back();
+
+  std::vector<Admitted> proved;
+  std::vector<Admitted> known;
+  for (const Admitted& each : caller.admitted) {
+    if (!still_counts(each)) continue;
+    if (each.is_proved) proved.push_back(each);
+    if (&each == &last || (!each.is_excused && each.at < calm_since_)) known.push_back(each);
+  }
+  if (!still_counts(last)) return {};
+
+  const Hits used = rule.has_bucket() ? used_of_bucket(rule, proved) : used_of_window(rule, proved);
+  if (used > limit)
+    return fmt::format("running nodes have proved {} hits of {}, the last at node {}", used, limit,
+                       last.node);
+
+  // A bucket forgives the debt of a partition (protocol/README.md, "Token buckets").
+  if (last.at >= calm_since_ && !rule.has_bucket() && used_of_window(rule, known) > limit)
+    return fmt::format("node {} ignores hits from the time of the faults", last.node);
+  return {};
+}
+
+/// These causes are in protocol/README.md, "Confirmed limits", and in protocol/attacks.md.
+bool Exactness::may_still_give_up(NodeIndex node) {
+  constexpr auto wait_and_backoff = std::chrono::milliseconds(550);
+
+  // A volley has used up a low egress limit.
+  Duration limited_for{};
+  for (NodeIndex each = 0; each < simulation_.nodes_count(); ++each)
+    if (simulation_.is_up(each)) limited_for += simulation_.engine(each).counts().egress_limited_for;
+  if (std::exchange(egress_limited_for_, limited_for) != limited_for) egress_limited_at_ = simulation_.now();
+  if (simulation_.now() <= egress_limited_at_ + wait_and_backoff) return true;
+
+  // An attacker has redirected a heartbeat, so the node takes its own address for a missing member.
+  if (!simulation_.engine(node).membership().lists_self()) return true;
+
+  // A clock that was ahead has left hits in a window that the askers do not read yet.
+  return simulation_.wall(node) < simulation_.wall_highest();
+}
+
+/// A node that ends can lose its unsent hits (docs/accuracy.md, "Faults").
+bool Exactness::still_counts(const Admitted& admitted) const {
+  if (!simulation_.is_up(admitted.node)) return false;
+  const Engine& engine = simulation_.engine(admitted.node);
+  return engine.origin() == admitted.origin && engine.state() != EngineState::left &&
+         !excuses_.may_be_forgotten(admitted.window, admitted.at);
+}
+
+std::string Exactness::reasons_of(NodeIndex node) const {
+  const EngineCounts counts = simulation_.engine(node).counts();
+  std::string text = fmt::format(" strict {}", counts.strict.passed_unproved);
+  for (std::size_t i = 0; i < unconfirmed_names.size(); ++i)
+    if (counts.confirmation.unconfirmed[i] > 0)
+      text += fmt::format(", {} {}", unconfirmed_names[i], counts.confirmation.unconfirmed[i]);
+  return text;
+}
+
+Hits Exactness::used_of_window(const Rule& rule, const std::vector<Admitted>& all) {
+  const Admitted& last = all.back();
+  const WallTime span_begin = last.wall - std::chrono::seconds(last.window.length_s);
+  Hits current = 0;
+  Hits previous = 0;
+  for (const Admitted& each : all) {
+    if (each.window == last.window) current += each.hits;
+    const bool has_rolled_out = rule.rolls() && each.wall <= span_begin;
+    if (each.window.id.value + 1 == last.window.id.value && !has_rolled_out) previous += each.hits;
+  }
+
+  if (rule.algorithm == Algorithm::fixed_window) return current;
+  if (rule.rolls()) return current + previous;
+  return current + previous * last.window.remaining_ms(last.wall) / last.window.length_ms();
+}
+
+Hits Exactness::used_of_bucket(const Rule& rule, const std::vector<Admitted>& all) {
+  // A reload changes the rate, so earlier hits may have drained faster.
+  Limit limit = rule.limits.front();
+  limit.requests = all.back().rate;
+  TrueBucket bucket(limit.bucket());
+  for (const Admitted& each : all)
+    if (each.rate == limit.requests) bucket.take(each.hits, each.wall);
+  return static_cast<Hits>(std::ceil(static_cast<double>(limit.burst) - bucket.left(all.back().wall)));
+}
+
+}  // namespace starling::sim

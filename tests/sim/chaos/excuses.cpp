@@ -1,0 +1,132 @@
+#include "chaos/excuses.hpp"
+
+#include <algorithm>
+#include <optional>
+
+namespace starling::sim {
+namespace {
+
+using std::chrono::milliseconds;
+using std::chrono::seconds;
+
+constexpr Duration look_interval = milliseconds(20);
+/// A limit is exact "from two seconds after all nodes have the change" (docs/accuracy.md, "Strict limits").
+constexpr Duration limits_settle_within = seconds(2);
+/// A claim that began under a wrong clock has ended after this time.
+constexpr Duration claims_end_within = strict_wait_default;
+/// Nodes notice false versions and false peers only after some heartbeats.
+constexpr Duration forgeries_fade_within = seconds(4);
+
+/// Clocks must agree within a tenth of a window (docs/accuracy.md, "Faults"). In all but fixed windows, any
+/// skew can add hits (protocol/README.md, "Confirmed limits" and "Token buckets").
+Duration skew_max_of(const Rule& rule) {
+  if (rule.has_bucket() || rule.algorithm != Algorithm::fixed_window) return {};
+  return Duration(seconds(rule.limits.front().window_s)) / 10;
+}
+
+}  // namespace
+
+Excuses::Excuses(Simulation& simulation, Scene scene, const std::vector<Rule>& rules)
+    : simulation_(simulation), scene_(scene), rules_(rules), discords_(rules.size()) {
+  watch();
+}
+
+void Excuses::on_planned(const PlannedFault& plan) {
+  const Instant begin = simulation_.now() + plan.begin;
+  if (const auto node = plan.fault->foreign_node())
+    foreign_pods_.push_back({.node = *node, .begin = begin, .end = simulation_.now() + plan.end});
+  if (scene_ == Scene::forged && plan.fault->falsifies_packets())
+    forged_since_ = std::min(forged_since_, begin);
+}
+
+void Excuses::on_peace() {
+  forged_until_ = simulation_.now() + forgeries_fade_within;
+}
+
+bool Excuses::cover(NodeIndex node, std::size_t rule) {
+  look();
+  const Discord& discord = discords_[rule];
+  if (simulation_.now() < std::max(discord.clocks_until, discord.limits_until)) return true;
+  if (is_foreign(node)) return true;
+
+  for (NodeIndex other = 0; other < simulation_.nodes_count(); ++other)
+    if (other != node && simulation_.is_up(other) && is_unaware_of(node, other)) return true;
+  return false;
+}
+
+/// A node whose clock jumps ahead by a window can forget counts (docs/accuracy.md, "Faults").
+bool Excuses::may_be_forgotten(const Window& window, Instant admitted_at) const {
+  if (admitted_at > clock_was_ahead_at_ + claims_end_within) return false;
+  for (NodeIndex node = 0; node < simulation_.nodes_count(); ++node)
+    if (simulation_.may_have_forgotten(node, window)) return true;
+  return false;
+}
+
+/// Whoever has the key can refund any count, and answer claims (protocol/attacks.md).
+bool Excuses::may_be_forged(Instant first_asked_at) const {
+  return simulation_.now() >= forged_since_ && first_asked_at < forged_until_;
+}
+
+/// A fault may begin and end between two requests.
+void Excuses::watch() {
+  look();
+  simulation_.at(simulation_.now() + look_interval, [this] { watch(); });
+}
+
+void Excuses::look() {
+  const Instant now = simulation_.now();
+  Duration ahead{};
+  Duration behind{};
+  for (NodeIndex node = 0; node < simulation_.nodes_count(); ++node) {
+    ahead = std::max<Duration>(ahead, simulation_.clock_skew(node));
+    behind = std::max<Duration>(behind, -simulation_.clock_skew(node));
+  }
+  if (ahead > Duration::zero()) clock_was_ahead_at_ = now;
+
+  for (std::size_t rule = 0; rule < rules_.size(); ++rule) {
+    if (ahead + behind > skew_max_of(rules_[rule])) discords_[rule].clocks_until = now + claims_end_within;
+    if (!have_one_limit(rules_[rule])) discords_[rule].limits_until = now + limits_settle_within;
+  }
+}
+
+bool Excuses::have_one_limit(const Rule& rule) {
+  std::optional<Hits> first;
+  for (NodeIndex node = 0; node < simulation_.nodes_count(); ++node) {
+    if (!simulation_.is_up(node)) continue;
+    const std::vector<Rule>& loaded = simulation_.engine(node).rules().rules;
+    const Hits limit = std::ranges::find(loaded, rule.name, &Rule::name)->limits.front().requests;
+    if (first.value_or(limit) != limit) return false;
+    first = limit;
+  }
+  return true;
+}
+
+/// A pod of another installation is no member, and has limits of its own (protocol/membership.md).
+bool Excuses::is_foreign(NodeIndex node) const {
+  const Instant now = simulation_.now();
+  return std::ranges::any_of(foreign_pods_, [&](const ForeignPod& pod) {
+    return pod.node == node && pod.begin <= now && now <= pod.end;
+  });
+}
+
+/// True if `other` is no live peer, and the node cannot tell that it is missing.
+bool Excuses::is_unaware_of(NodeIndex node, NodeIndex other) {
+  const Membership& membership = simulation_.engine(node).membership();
+  const Peer* peer = membership.find(simulation_.engine(other).origin());
+  if (peer != nullptr && peer->live()) return false;
+
+  bool is_listed = false;
+  for (const auto& [endpoint, candidate] : membership.addresses().all()) {
+    if (simulation_.node_at(endpoint) != other) continue;
+
+    // A redirected heartbeat can hide a node (protocol/attacks.md, "An attacker on the path").
+    // Its address then seems to be this node's own, or that of a node which has left.
+    if (scene_ == Scene::sealed && (candidate.is_self || membership.is_vacant(candidate))) return true;
+    is_listed = is_listed || candidate.in_dns;
+  }
+
+  // Sides that list only their own nodes each allow the limit (docs/accuracy.md, "Strict limits").
+  return !is_listed;
+}
+
+}  // namespace starling::sim

@@ -1,0 +1,64 @@
+/// Knows when and where a fault of the run suspends the promise that a limit is exact (`exactness.hpp`).
+///
+/// An excuse covers only the hits that its cause can reach, and only while that cause lasts. Each rests on an
+/// input of the nodes, such as a clock or a DNS answer, and names the page that documents the exception.
+/// Lost packets, cuts, pauses and restarts are no excuse: a node must notice those itself.
+#pragma once
+
+#include <vector>
+
+#include "chaos/chaos.hpp"
+#include "chaos/faults.hpp"
+#include "sim/simulation.hpp"
+
+namespace starling::sim {
+
+class Excuses {
+ public:
+  /// `rules`: those of the visitors. They and `simulation` must outlive this.
+  Excuses(Simulation& simulation, Scene scene, const std::vector<Rule>& rules);
+  /// A timer of the simulation points to this object.
+  Excuses(const Excuses&) = delete;
+  Excuses& operator=(const Excuses&) = delete;
+
+  /// Call for each fault, when the faults begin.
+  void on_planned(const PlannedFault& plan);
+  /// Call when the faults end.
+  void on_peace();
+
+  /// True if a hit that the node admits now may exceed the rule's limit.
+  bool cover(NodeIndex node, std::size_t rule);
+  /// True if a node may have dropped a hit that was admitted in this window at that time.
+  bool may_be_forgotten(const Window& window, Instant admitted_at) const;
+  /// True if a forged packet may have changed the counts of a caller that first asked at that time.
+  bool may_be_forged(Instant first_asked_at) const;
+
+ private:
+  struct ForeignPod {
+    NodeIndex node = 0;
+    Instant begin;
+    Instant end;
+  };
+  /// Until when the nodes have disagreed about what a rule needs.
+  struct Discord {
+    Instant clocks_until;
+    Instant limits_until;
+  };
+
+  void watch();
+  void look();
+  bool have_one_limit(const Rule& rule);
+  bool is_foreign(NodeIndex node) const;
+  bool is_unaware_of(NodeIndex node, NodeIndex other);
+
+  Simulation& simulation_;
+  Scene scene_;
+  const std::vector<Rule>& rules_;
+  std::vector<Discord> discords_;  // by rule
+  std::vector<ForeignPod> foreign_pods_;
+  Instant clock_was_ahead_at_;
+  Instant forged_since_ = never;
+  Instant forged_until_ = never;
+};
+
+}  // namespace starling::sim
