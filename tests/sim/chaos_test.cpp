@@ -90,6 +90,10 @@ TEST_SUITE("sim.chaos") {
       CHECK(run_chaos({.seed = seed}).failure == "");
   }
 
+  TEST_CASE("a provisional floor is sent, also if its node writes an ordinary one before the flush") {
+    CHECK(run_chaos({.seed = 1'000'330'359}).failure == "");
+  }
+
   TEST_CASE("a heartbeat that an outsider sends back hides only a node that has never been heard") {
     CHECK(run_chaos({.seed = 1'000'010'219}).failure == "");
   }

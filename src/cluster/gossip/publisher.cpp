@@ -178,8 +178,11 @@ void Publisher::publish_due(Instant now) {
     }
 
     // A companion is a counter that peers must get before this one.
-    const CounterRow companion = has_companions ? store.companion_of(counter) : no_counter_row;
-    if (companion != no_counter_row) give_version(companion);
+    while (has_companions) {
+      const CounterRow companion = store.companion_of(counter);
+      if (companion == no_counter_row) break;
+      give_version(companion);
+    }
     give_version(counter);
   }
   parts_.long_windows.publish(now);
