@@ -54,6 +54,7 @@ std::string Exactness::check(const Asked& asked, const CountedDecision& decision
 
   // A full table lets new callers pass (docs/sizing.md).
   const bool is_excused = !status.counted || excuses_.cover(asked.node, asked.rule) ||
+                          excuses_.may_lack_level(asked.node, asked.rule, decision.counters.front()) ||
                           excuses_.may_be_forged(caller.first_asked_at);
   caller.admitted.push_back({.node = asked.node,
                              .origin = simulation_.engine(asked.node).origin(),

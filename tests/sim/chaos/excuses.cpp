@@ -62,6 +62,13 @@ bool Excuses::may_be_forgotten(const Window& window, Instant admitted_at) const 
   return false;
 }
 
+/// A floor is relative to all hits before it, also to those of a node that is gone, which no claim can ask
+/// (protocol/README.md, "Token buckets").
+bool Excuses::may_lack_level(NodeIndex node, std::size_t rule, const CounterId& hits) const {
+  return rules_[rule].has_bucket() &&
+         (simulation_.has_refused(node, hits) || simulation_.has_refused(node, hits.previous()));
+}
+
 /// Whoever has the key can refund any count, and answer claims (protocol/attacks.md).
 bool Excuses::may_be_forged(Instant first_asked_at) const {
   return simulation_.now() >= forged_since_ && first_asked_at < forged_until_;

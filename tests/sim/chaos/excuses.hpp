@@ -30,6 +30,8 @@ class Excuses {
   bool cover(NodeIndex node, std::size_t rule);
   /// True if a node may have dropped a hit that was admitted in this window at that time.
   bool may_be_forgotten(const Window& window, Instant admitted_at) const;
+  /// True if the node may take the hits of a bucket for drained, because it has refused an earlier one.
+  bool may_lack_level(NodeIndex node, std::size_t rule, const CounterId& hits) const;
   /// True if a forged packet may have changed the counts of a caller that first asked at that time.
   bool may_be_forged(Instant first_asked_at) const;
 
