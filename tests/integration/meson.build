@@ -47,6 +47,7 @@ foreach theme : [
   'plain_budgets',
   'refused_overrides',
   'running_calls',
+  'slots',
   'abandoned_checks',
   'prices',
   'model_clients',

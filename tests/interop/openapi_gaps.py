@@ -14,6 +14,9 @@ refusals = [
     # It depends on the node's rules or calls.
     r"rule: expected (the name of a rule|a rule that counts)",
     r"rule .* has no limit per",
+    r"rule .* has no `at_once`",
+    r"used: expected 0, because calls",
+    r"starling-lease: expected that of a running call",
     r"per: expected .* and one is a bill, found none",
     r"limits: expected \w+, the unit of rule",
     r"at_once: rule .* does not count running calls",

@@ -189,10 +189,10 @@ ROWS = [
               ('sum(rate(starling_unmatched_requests_total{reason=~"domain|keys"}[rate]))', "requests that match no rule"),
               ("sum(rate(starling_forwarded_ignored_total{}[rate]))", "X-Forwarded-For ignored")),
         graph("Calls running", "Calls under rules with `at_once`, `expected_cost` or `lease` that hold something, by the node that "
-              "permitted them.", "short",
+              "holds it.", "short",
               (f"sum {NODE} (starling_calls_open{{}})", NODE_LEGEND), stack=True),
         graph("Ends of calls", "Leases that came back, and those that never did (expired). Many that expire: a gateway does not report "
-              "the ends of its calls, so callers are denied too early.", "suffix: calls/s",
+              "the ends of its calls, so callers are denied too early. lapsed: a gateway stopped renewing them.", "suffix: calls/s",
               ("sum by (result) (rate(starling_calls_total{}[rate]))", "{{result}}")),
         graph("Costs of calls", "Calls that ended with and without a cost; those without were free. Of the known costs, estimated: "
               "guessed by the gateway; unpriced: charged the highest prices, because the rules file lacks the model.", "suffix: calls/s",

@@ -22,9 +22,10 @@ void GatewayApi::on_request(const http::RequestView& request, http::Response& re
   if (is_check_path(request.path)) return check_.on_request(request, response);
   if (request.path == json_path) return rls_.on_request(request, response);
   if (request.path == report_path) return reports_.on_request(request, response);
+  if (request.path == renew_path) return reports_.on_renewal(request, response);
   if (request.path == health_path) return answer_health(request, response);
-  response.set_message(404, fmt::format("expected /v1/check, {}, {} or {}, found {}", report_path, json_path,
-                                        health_path, in_quotes(request.path)));
+  response.set_message(404, fmt::format("expected /v1/check, {}, {}, {} or {}, found {}", report_path,
+                                        renew_path, json_path, health_path, in_quotes(request.path)));
 }
 
 void GatewayApi::answer_health(const http::RequestView& request, http::Response& response) const {

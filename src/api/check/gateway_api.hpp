@@ -1,4 +1,4 @@
-/// Handles all requests on the check port: the check API, reports, `POST /json` and `GET /healthcheck`.
+/// Handles all requests on the check port: checks, reports, renewals, `POST /json` and `GET /healthcheck`.
 ///
 /// The health check works like that of Envoy's reference service. It responds with 200 while gateways should
 /// use this node. It responds with 500 until the node has the peers' counts, and from the moment that it

@@ -13,7 +13,26 @@ namespace {
 
 constexpr std::string_view report_failed_text = "the report could not be counted; the node's log says why";
 
+/// Browsers and crawlers may repeat a GET, so it must change nothing.
+void refuse_method(http::Response& response) {
+  response.set_message(405, "expected POST").add_header("Allow", "POST");
+}
+
 }  // namespace
+
+void ReportApi::on_renewal(const http::RequestView& request, http::Response& response) {
+  if (request.method != "POST") return refuse_method(response);
+
+  const auto parameters = http::parse_query(request.query, reader_.scratch());
+  const std::span<const Entry> given = parameters ? *parameters : std::span<const Entry>();
+  const auto lease = std::ranges::find(given, lease_name, &Entry::key);
+  if (lease == given.end())
+    response.set_message(400, "expected the parameter starling-lease, with the Starling-Lease of the check");
+  else if (!service_.renew(lease->value))
+    response.set_message(410,
+                         "starling-lease: expected that of a running call whose check was answered with "
+                         "Starling-Renews, found another; stop renewing it");
+}
 
 void ReportApi::on_request(const http::RequestView& request, http::Response& response) {
   writer_.answers().add_status_of(response, [&] {
@@ -23,10 +42,7 @@ void ReportApi::on_request(const http::RequestView& request, http::Response& res
 }
 
 void ReportApi::route(const http::RequestView& request, http::Response& response) {
-  if (request.method != "POST") {  // browsers and crawlers may repeat a GET, so it must not count
-    response.set_message(405, "expected POST").add_header("Allow", "POST");
-    return;
-  }
+  if (request.method != "POST") return refuse_method(response);
 
   const auto parameters = http::parse_query(request.query, reader_.scratch());
   const auto has = [&](std::string_view key) {

@@ -6,6 +6,8 @@
 /// that call instead of naming a caller (`frontend/call_report.hpp`).
 ///
 /// A valid report gets status 200, unless it could not be counted.
+///
+/// `POST /v1/renew` takes the same lease, and tells that its call still runs.
 #pragma once
 
 #include <optional>
@@ -26,6 +28,8 @@ class ReportApi {
       : service_(service), reader_(reader), writer_(writer) {}
 
   void on_request(const http::RequestView& request, http::Response& response);
+  /// A renewal is no request of a client, so the metrics of requests leave it out.
+  void on_renewal(const http::RequestView& request, http::Response& response);
 
  private:
   void route(const http::RequestView& request, http::Response& response);

@@ -59,15 +59,19 @@ int set_used(const CountersCall& call) {
 void add_change(CLI::App* parent, int& exit_code, bool is_reset) {
   const auto call = std::make_shared<CountersCall>();
   CLI::App* command = parent->add_subcommand(
-      is_reset ? "reset" : "set", is_reset ? "Reset a caller's counts in the current windows of a rule"
-                                           : "Set what a caller has used in the current windows of a rule");
+      is_reset ? "reset" : "set",
+      is_reset ? "Reset a caller's counts in the current windows of a rule, and end its calls"
+               : "Set what a caller has used in the current windows of a rule");
   add_change_options(*command, call->asking);
   command->add_option("--rule", call->rule, "Name of the rule")->type_name("NAME")->required();
   if (!is_reset)
     command->add_option("--used", call->used, "The new count, in the unit of the rule, such as 1500 or 12.50")
         ->type_name("AMOUNT")
         ->required();
-  command->add_option("--per", call->per, "Only the limit with this window, such as 1h or month")
+  command
+      ->add_option("--per", call->per,
+                   is_reset ? "Only the limit with this window, such as 1h or month; at_once: only the calls"
+                            : "Only the limit with this window, such as 1h or month")
       ->type_name("WINDOW");
   command->add_option("--as", call->as, "Your name, shown with the change [default: $USER@HOSTNAME]")
       ->type_name("NAME");

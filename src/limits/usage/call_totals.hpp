@@ -14,6 +14,8 @@ struct CallTotals {
   std::uint64_t repeated = 0;   ///< leases that came once more
   std::uint64_t unknown = 0;    ///< texts that are no leases
   std::uint64_t expired = 0;    ///< calls of this node whose end was never reported
+  std::uint64_t lapsed = 0;     ///< calls whose slots this node has freed, because their renewals had stopped
+  std::uint64_t renewals = 0;   ///< that have reached this node, without those of ended calls
   std::uint64_t uncounted = 0;  ///< costs for which the table of counters had no space
   /// Calls that have ended here with a cost for all limits that wait for one, and reports without a lease.
   std::uint64_t costs_known = 0;

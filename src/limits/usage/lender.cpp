@@ -40,6 +40,7 @@ bool holds_expected_cost(const AppliedLimits& applied, const AppliedLimit& limit
 
 std::string_view Lender::begin(const AppliedLimits& applied, const ClusterState& cluster,
                                CounterTable& counters) {
+  lease_.renewed_slots.clear();
   lease_.lease_s = lease_s_of(applied);
   if (lease_.lease_s == 0) return {};
 
@@ -57,6 +58,10 @@ std::string_view Lender::begin(const AppliedLimits& applied, const ClusterState&
     if (takes_place(limit)) call.places.push_back(place_of_call(limit, cluster));
   }
   lease_.has_slots = call.holds_something();
+
+  // A renewal may reach any node, so all must know them.
+  if (applied.traits.renews && cluster.takes_renewals && !renewed_.is_full())
+    hand_over_slots(call, cluster.now);
 
   // Only this node can free what the call holds, so it remembers that until the call ends or expires.
   remember_or_release(std::move(call), applied, cluster, counters);
@@ -83,7 +88,8 @@ std::optional<OpenCalls::Hold> Lender::take_hold(const AppliedLimits& applied, c
   const Account account = limit.account();
   OpenCalls::Hold hold{.account = account,
                        .begun = account.counter,
-                       .until = cluster.now + std::chrono::seconds(account.holder.lease_s)};
+                       .until = cluster.now + std::chrono::seconds(account.holder.lease_s),
+                       .began_at = cluster.wall};
 
   // The table had no room for the slot. Then the call counts only if its caller has come before, so that
   // invented callers hold nothing.
@@ -96,7 +102,9 @@ std::optional<OpenCalls::Hold> Lender::take_hold(const AppliedLimits& applied, c
   }
 
   // The limiter has counted a slot already. An expected cost is counted here, unless the table is full.
-  if (!is_slot) {
+  if (is_slot) {
+    hold.old_at = cluster.now + CallAges::old_after;
+  } else {
     if (!holds_expected_cost(applied, limit)) return std::nullopt;
     const Hits room = usage_.room_for_calls(account, cluster, counters);
     const auto opened = usage_.calls().open(account.holder, room, cluster.wall, counters);
@@ -107,6 +115,25 @@ std::optional<OpenCalls::Hold> Lender::take_hold(const AppliedLimits& applied, c
   // The row for the end would fit later too, but then beyond the size of the table.
   (void)counters.add_own(ended_of(hold.begun), 0, cluster.wall);
   return hold;
+}
+
+/// Moves the call's slots to the renewed calls, and names them in the lease. A slot for which the table had
+/// no room stays, because no peer knows it.
+void Lender::hand_over_slots(OpenCalls::Call& call, Instant now) {
+  const auto is_counted_slot = [](const OpenCalls::Hold& hold) {
+    return hold.account.kind == LimitKind::at_once && !hold.is_overflow;
+  };
+  std::vector<Account> slots;
+  for (const OpenCalls::Hold& hold : call.holds) {
+    if (!is_counted_slot(hold)) continue;
+    const Holder& holder = slots.emplace_back(hold.account).holder;
+    lease_.renewed_slots.push_back({.caller = holder.caller, .rule = holder.rule, .lease_s = holder.lease_s});
+  }
+  if (slots.empty()) return;
+
+  std::erase_if(call.holds, is_counted_slot);
+  call.is_renewed = true;
+  renewed_.begin(lease_, std::move(slots), now);
 }
 
 void Lender::remember_or_release(OpenCalls::Call call, const AppliedLimits& applied,
@@ -120,7 +147,8 @@ void Lender::remember_or_release(OpenCalls::Call call, const AppliedLimits& appl
   // The end of a call that is not remembered could free nothing, so it must hold nothing.
   if (call.rule == RuleTag{}) return release(call, cluster, counters);
 
-  if (call.holds_something() || std::ranges::any_of(applied.all, has_hits_to_settle))
+  // A call with nothing but hits is remembered to notice a missing report. A renewed one would lapse instead.
+  if (call.holds_something() || (!call.is_renewed && std::ranges::any_of(applied.all, has_hits_to_settle)))
     open_.begin(lease_.number, std::move(call));
 }
 
@@ -141,6 +169,7 @@ void Lender::settle(const ClusterState& cluster, CounterTable& counters) {
     release(call, cluster, counters);
   }
 
+  if (!resets_.empty()) end_reset_calls(cluster, counters);
   while (const auto overdue = open_.next_overdue(cluster.now)) expire(*overdue, cluster, counters);
 }
 
@@ -162,6 +191,7 @@ Hits Lender::end_hold(const OpenCalls::Hold& hold, const ClusterState& cluster, 
     today.counter.window = Window::at(cluster.wall, today.counter.window.length_s);
   const Hits room = usage_.room_for_calls(today, cluster, counters);
 
+  if (hold.is_old) ages_.remove(hold.begun, hold.began_at, cluster.wall, counters);
   if (hold.is_overflow)
     usage_.overflow().give_back(hold.begun, 1);
   else
@@ -176,11 +206,38 @@ void Lender::free_place(const OpenCalls::Place& place, const ClusterState& clust
     usage_.give_back(place.account, place.hits, {}, cluster, counters, place.counted_at);
 }
 
+// An operator resets a caller's calls. The news is a time, so a late or repeated one ends no later call.
+
+bool Lender::reset(const CounterId& begun, const ClusterState& cluster, CounterTable& counters) {
+  const CounterId news = calls_reset_of(begun);
+  const Hits at_ms = ms_since_epoch(cluster.wall);
+  const Hits more = saturating_sub(at_ms, counters.own_hits(counters.find(news)));
+  if (!usage_.charges().raise(news, more, 0, cluster.wall, counters)) return false;
+
+  on_reset(news, at_ms);
+  end_reset_calls(cluster, counters);
+  return true;
+}
+
+void Lender::on_reset(const CounterId& news, Hits at_ms) {
+  WallTime& time = resets_[calls_reset_of(news).key];
+  time = std::max(time, WallTime{std::chrono::milliseconds(at_ms)});
+}
+
+/// They end as if their time were over, under all of their rules.
+void Lender::end_reset_calls(const ClusterState& cluster, CounterTable& counters) {
+  for (const std::uint64_t number : open_.begun_by(std::exchange(resets_, {}))) {
+    const OpenCalls::Call call = open_.end(number);
+    for (const OpenCalls::Place& place : call.places) expire_place(place, cluster, counters);
+    for (const OpenCalls::Hold& hold : call.holds) expire_hold(hold, cluster, counters);
+  }
+}
+
 // A call's time is over. Its rules may have different leases, so a part of it can go on.
 
 void Lender::expire(std::uint64_t number, const ClusterState& cluster, CounterTable& counters) {
   const OpenCalls::Call call = open_.end(number);
-  OpenCalls::Call rest{.holds = {}, .rule = call.rule, .until = never};
+  OpenCalls::Call rest{.holds = {}, .rule = call.rule, .until = never, .is_renewed = call.is_renewed};
 
   for (const OpenCalls::Place& place : call.places) {
     if (place.until > cluster.now)
@@ -193,7 +250,7 @@ void Lender::expire(std::uint64_t number, const ClusterState& cluster, CounterTa
   bool is_unreported = call.holds.empty() && std::ranges::none_of(call.places, &OpenCalls::Place::is_brief);
   for (const OpenCalls::Hold& hold : call.holds) {
     if (hold.until > cluster.now)
-      rest.holds.push_back(hold);
+      rest.holds.push_back(tell_age(hold, cluster, counters));
     else if (expire_hold(hold, cluster, counters))
       is_unreported = true;
   }
@@ -202,6 +259,14 @@ void Lender::expire(std::uint64_t number, const ClusterState& cluster, CounterTa
     open_.begin(number, std::move(rest));
   else if (is_unreported)
     ++totals_.expired;
+}
+
+OpenCalls::Hold Lender::tell_age(OpenCalls::Hold hold, const ClusterState& cluster, CounterTable& counters) {
+  if (hold.old_at > cluster.now) return hold;
+  ages_.add(hold.begun, hold.began_at, cluster.wall, counters);
+  hold.old_at = never;
+  hold.is_old = true;
+  return hold;
 }
 
 void Lender::expire_place(const OpenCalls::Place& place, const ClusterState& cluster,

@@ -9,7 +9,8 @@ namespace starling {
 
 void OpenCalls::begin(std::uint64_t number, Call&& call) {
   room_.take(call.rule);
-  for (const Hold& hold : call.holds) call.until = std::min(call.until, hold.until);
+  if (call.is_renewed) ++renewed_count_;
+  for (const Hold& hold : call.holds) call.until = std::min({call.until, hold.until, hold.old_at});
   for (const Place& place : call.places) {
     call.until = std::min(call.until, place.until);
     hits_.on_opened(place.account.counter.key, place.hits);
@@ -31,6 +32,7 @@ OpenCalls::Call OpenCalls::end(std::uint64_t number) {
   Call call = std::move(found->second);
   calls_.erase(found);
   room_.give_back(call.rule);
+  if (call.is_renewed) --renewed_count_;
   for (const Place& place : call.places) hits_.on_closed(place.account.counter.key, place.hits);
   ends_.erase({call.until, number});
   const LeaseMark mark(hash_, self_, number);
@@ -43,6 +45,20 @@ OpenCalls::Call OpenCalls::end(std::uint64_t number) {
 std::optional<std::uint64_t> OpenCalls::next_overdue(Instant now) const {
   if (ends_.empty() || ends_.begin()->first > now) return std::nullopt;
   return ends_.begin()->second;
+}
+
+std::vector<std::uint64_t> OpenCalls::begun_by(const absl::flat_hash_map<CounterKey, WallTime>& times) const {
+  const auto is_meant = [&](const Hold& hold) {
+    const auto time = times.find(hold.begun.key);
+    return time != times.end() && hold.began_at <= time->second;
+  };
+  std::vector<std::uint64_t> numbers;
+  for (const auto& [number, call] : calls_)
+    if (std::ranges::any_of(call.holds, is_meant)) numbers.push_back(number);
+
+  // The order of the map differs from run to run, and a simulation must not.
+  std::ranges::sort(numbers);
+  return numbers;
 }
 
 void OpenCalls::look_for_marks(CounterKey key, Hits hits) {

@@ -101,6 +101,9 @@ Words words_of(Incident incident) {
       return {LogLevel::warn, seconds(600),
               "calls were over only by their `lease`, because no gateway reported their end; until then they "
               "counted as running"};
+    case Incident::calls_lapsed:
+      return {LogLevel::warn, seconds(600),
+              "calls lost their slots, because their gateway stopped renewing them and reported no end"};
     case Incident::unpriced:
       return {LogLevel::warn, seconds(60),
               "calls were charged the highest prices, because `prices` lacks their model"};

@@ -160,7 +160,8 @@ TEST_SUITE("check.gateway_api") {
       const Answer answer = gateway.send(get(path));
       CHECK(answer.status == 404);
       CHECK(message_of(answer) ==
-            "expected /v1/check, /v1/report, /json or /healthcheck, found \"" + std::string(path) + "\"");
+            "expected /v1/check, /v1/report, /v1/renew, /json or /healthcheck, found \"" + std::string(path) +
+                "\"");
     }
   }
 }

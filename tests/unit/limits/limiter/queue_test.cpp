@@ -141,6 +141,59 @@ TEST_SUITE("limiter.queue") {
     CHECK(world.ask().allowed);
   }
 
+  TEST_CASE("a request with a head start overtakes only those that arrived less than that before it") {
+    QueueWorld world("", "at_once: 1, overrides: [{match: {principal: alice}, head_start: 5s}]");
+    std::uint64_t batch_waits_ms = 4000;
+    SUBCASE("within") {}
+    SUBCASE("beyond") {
+      batch_waits_ms = 6000;
+    }
+    const std::uint64_t batch = world.ask(new_ticket, bob).ticket;
+    world.pass_ms(batch_waits_ms);
+    world.ask(batch, bob);
+    const std::uint64_t user = world.ask().ticket;
+    world.pass_ms(25);
+    world.ask(batch, bob);
+    world.ask(user);
+
+    world.free_slot();
+    const bool batch_is_first = batch_waits_ms > 5000;
+    if (batch_is_first) CHECK_FALSE(world.ask(user).allowed);
+    CHECK(world.ask(batch, bob).allowed == batch_is_first);
+    CHECK(world.ask(user).allowed != batch_is_first);
+  }
+
+  TEST_CASE("requests with the same head start keep their order while the bar falls") {
+    QueueWorld world("", "at_once: 1, overrides: [{match: {principal: alice}, head_start: 5m}]");
+    const std::uint64_t older = world.ask().ticket;
+    world.pass_ms(1000);
+    const std::uint64_t younger = world.ask().ticket;
+    world.ask(older);
+    world.free_slot();
+
+    world.pass_ms(25);
+    CHECK_FALSE(world.ask(younger).allowed);
+    CHECK(world.ask(older).allowed);
+  }
+
+  TEST_CASE("a head start does not shorten the time that a request may wait") {
+    QueueWorld world("", "at_once: 1, overrides: [{match: {principal: alice}, head_start: 1m}]");
+    const std::uint64_t ticket = world.ask().ticket;
+    world.pass_ms(29'000);
+    CHECK(world.ask(ticket).ticket == ticket);
+  }
+
+  TEST_CASE("a promise of renewals is accepted only for a slot, and only while all peers take them") {
+    WrittenWorld world(WrittenWorld::each("at_once: 9"));
+    CHECK_FALSE(world.send({}).awaits_renewals);
+    CHECK(world.send({.renews = true}).awaits_renewals);
+    world.around.takes_renewals = false;
+    CHECK_FALSE(world.send({.renews = true}).awaits_renewals);
+
+    WrittenWorld budget(WrittenWorld::each("limits: [{tokens: 9, per: 1h}], expected_cost: 1"));
+    CHECK_FALSE(budget.send({.renews = true}).awaits_renewals);
+  }
+
   TEST_CASE("a joining node hands out no slot") {
     QueueWorld world;
     world.free_slot();

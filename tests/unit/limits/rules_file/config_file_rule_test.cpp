@@ -89,7 +89,8 @@ TEST_SUITE("rules_file.config_file_rule") {
     check_errors(with("overrides: [~]"), {"5:17: override: expected a map, found nothing"});
     check_errors(with("overrides: [{}]"),
                  {"5:17: override: expected a `match`, found none; for example `match: {principal: alice}`",
-                  "5:17: override: expected `limits`, `at_once`, `unlimited: true` or `learning`, found none "
+                  "5:17: override: expected `limits`, `at_once`, `head_start`, `unlimited: true` or "
+                  "`learning`, found none "
                   "of them"});
     check_errors(with("overrides: [{match: {}, learning: true}]"),
                  {"5:25: override: match: expected 1 to 16 keys, found 0"});
@@ -102,13 +103,14 @@ TEST_SUITE("rules_file.config_file_rule") {
         {"5:66: limits: two limits with the same `per`"});
     check_errors(with("overrides: [{match: {p: a}, color: 5}]"),
                  {"5:33: override: unknown key \"color\"; expected one of: match, limits, at_once, "
-                  "unlimited, learning"});
+                  "head_start, unlimited, learning"});
     check_errors(with("overrides: [{match: {p: a}, learning: true, learning: true}]"),
                  {"5:49: duplicate key \"learning\""});
     check_errors(with("overrides: [{match: {p: a}, learning: often}]"),
                  {"5:43: override: learning: expected true or false, found \"often\""});
     check_errors(with("overrides: [{match: {p: a}, unlimited: false}]"),
-                 {"5:17: override: expected `limits`, `at_once`, `unlimited: true` or `learning`, found none "
+                 {"5:17: override: expected `limits`, `at_once`, `head_start`, `unlimited: true` or "
+                  "`learning`, found none "
                   "of them"});
     check_errors(with("overrides: [{match: {p: a}, unlimited: true, limits: [{requests: 1, per: 1s}]}]"),
                  {"5:17: override: expected either `limits` or `unlimited: true`, found both; remove one"});

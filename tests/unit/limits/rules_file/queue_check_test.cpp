@@ -26,6 +26,9 @@ TEST_SUITE("rules_file.queue_check") {
     for (const auto& [keys, remedy] : std::vector<std::array<std::string, 2>>{
              {"limits: [{requests: 9, per: 1s}], queue: 30s", "add `at_once`"},
              {"at_once: 9, queue: 30s, quota_mode: true", "a rule for each"},
+             {"at_once: 9, overrides: [{match: {user: a}, head_start: 1m}]", "add `queue`"},
+             {"at_once: 9, queue: 30s, overrides: [{match: {user: a}, head_start: 301s}]", "from 0s to 5m"},
+             {"at_once: 9, queue: 30s, overrides: [{match: {user: a}, head_start: [1m]}]", "from 0s to 5m"},
              {"at_once: 9, queue: 301s", "from 1s to 5m"},
              {"at_once: 9, queue: 500ms", "whole seconds"},
              {"at_once: 9, queue: 30s, limits: [{requests: 9, per: 1s}], ban: 1h", "another `domain`"}}) {
@@ -49,6 +52,32 @@ TEST_SUITE("rules_file.queue_check") {
           errors[0].find(R"(`queue` of "gpu" does not work with `ban` of "flood")") != std::string::npos,
           errors[0]);
     }
+  }
+
+  TEST_CASE("two queues get a warning if a check can need both, and neither lies within the other") {
+    const auto warnings_of = [](const std::string& one, const std::string& other) {
+      const auto config = parse_config(
+          fmt::format(
+              "rules: [{{name: a, at_once: 9, queue: 30s, {}}}, {{name: b, at_once: 5, queue: 30s, {}}}]",
+              one, other),
+          "f");
+      REQUIRE(config);
+      return config->warnings;
+    };
+    for (const auto& [one, other] : std::vector<std::array<std::string, 2>>{
+             {"match: {model: large}", "match: {user: '*'}"},
+             {"match: {model: '*'}", "match: {user: '*'}"},
+             {"match: {model: '*'}", "match: {model: '*', user: '*'}, by: [user]"}}) {
+      const auto warnings = warnings_of(one, other);
+      REQUIRE_MESSAGE(warnings.size() == 1, other);
+      CHECK(warnings[0].to_string().contains(R"(`queue` of "b" crosses `queue` of "a")"));
+    }
+    for (const auto& [one, other] : std::vector<std::array<std::string, 2>>{
+             {"match: {}", "match: {user: '*'}"},
+             {"match: {model: large}", "match: {model: large, user: '*'}"},
+             {"match: {model: '*', user: '*'}", "match: {model: '*'}"},
+             {"match: {model: large}", "match: {model: small, user: '*'}"}})
+      CHECK_MESSAGE(warnings_of(one, other).empty(), other);
   }
 
   TEST_CASE("a ban for failures, other values, other paths or another domain is fine") {
