@@ -50,6 +50,8 @@ void starling_client_start(StarlingClient* client);
 void starling_client_ask(StarlingClient* client, StarlingQuestion* question, StarlingWaiter* waiter);
 /// For a request that ends while it waits.
 void starling_client_abandon(StarlingWaiter* waiter);
+/// The renewal is dropped if its node fails.
+void starling_client_renew_call(StarlingClient* client, StarlingText lease);
 /// `status`, `r` and `costs`: as for `starling_question_report`.
 void starling_client_end_call(StarlingClient* client, StarlingText lease, ngx_uint_t status,
                               ngx_http_request_t* r, const ngx_array_t* costs);

@@ -1,8 +1,10 @@
 #!/usr/bin/env python3
 """The nginx module in a real nginx, under AddressSanitizer. test_sites.py and test_calls.py use the plain build."""
 
+import collections
 import contextlib
 import http.client
+import pathlib
 import re
 import select
 import signal
@@ -44,6 +46,7 @@ class ModuleCase(GatewayCase):
     maps = ""       # before the server
     timeout = "1s"
     workers = ""    # lines at the top of nginx.conf, for an nginx with a master
+    is_sanitized = True
 
     def command(self, node_address, listen, scratch, variant):
         substitutes = {**self.substitutes(node_address, listen), "starling_timeout 1s": f"starling_timeout {self.timeout}",
@@ -57,14 +60,14 @@ class ModuleCase(GatewayCase):
         if variant == "two":
             substitutes[NODE] += f" {self.subnet.host(2)}"
         copied("nginx-module/site.conf", scratch / "site.conf", substitutes)
-        config = nginx_conf(scratch, [nginx_module.built(sanitized=True)], 64 if variant == "cramped" else 4096)
+        config = nginx_conf(scratch, [nginx_module.built(sanitized=self.is_sanitized)], 64 if variant == "cramped" else 4096)
         if self.workers:
             config.write_text(config.read_text(encoding="utf-8").replace("master_process off;", self.workers), encoding="utf-8")
         return [program("nginx"), "-p", scratch, "-e", "stderr", "-c", config]
 
     def start_proxy(self, node_address, listen, scratch, variant):
         process = Process(self.command(node_address, listen, scratch, variant), scratch.with_suffix(".log"),
-                          nginx_module.sanitizer_environment())
+                          nginx_module.sanitizer_environment() if self.is_sanitized else None)
         self.addCleanup(lambda: self.assertNotRegex(process.log(), "Sanitizer|runtime error|exited on signal|open socket"))
         return process
 
@@ -83,6 +86,9 @@ class ModuleCase(GatewayCase):
         client = self.enterContext(socket.create_connection((self.subnet.host(first_gateway_host + 1), gateway_port), 20 * patience()))
         client.sendall(f"GET {target} HTTP/1.1\r\nHost: a\r\nX-Api-Key: {key}\r\n\r\n".encode())
         return client
+
+    def logged(self, text):
+        return (self.directory / "access").read_text(encoding="ascii").count(text)
 
     def wait_logged(self, *lines):
         wait_equal("the access log", lambda: re.sub(r" (\d+\.\d{3}|-)$", "", (self.directory / "access").read_text(encoding="ascii"),
@@ -571,9 +577,6 @@ class Overload(ModuleCase):
         wait_equal("the open checks", slow.open_count, 1200)
         return slow
 
-    def logged(self, text):
-        return (self.directory / "access").read_text(encoding="ascii").count(text)
-
     def test_an_overdue_request_is_refused_and_gets_its_hit_back(self):
         self.timeout = "1s"
         node = self.with_rules(self.one_failure)
@@ -640,6 +643,135 @@ class Overload(ModuleCase):
         slow = self.behind(self.beside(0))
         slow.close()
         wait_equal("the requests that have passed", lambda: self.logged("200 UNCHECKED"), 1200)
+
+
+class Tap:
+    """Stands between nginx and a real node, and keeps what nginx sends."""
+
+    def __init__(self, case, node, number):
+        self.address, self._parts = case.subnet.host(number), []
+        case.addCleanup(Service(self.address, node, self._parts.append).close)
+
+    def sent(self):
+        return b"".join(self._parts).decode()
+
+    def messages(self):
+        """Pairs of `renew` or `report` and a lease, in the order of sending."""
+        return re.findall(r"POST /v1/(renew|report)\?starling-lease=([^& ]+)[& ]", self.sent())
+
+    def renewed(self, since=0):
+        """How often each lease was renewed after the first `since` messages."""
+        return collections.Counter(lease for kind, lease in self.messages()[since:] if kind == "renew")
+
+    def wait_renewed(self, calls_count):
+        since = len(self.messages())
+        wait_equal("the calls that are renewed", lambda: len(self.renewed(since)), calls_count)
+
+
+class Renewals(ModuleCase):
+    """test_renewals.py has what holds for all gateways."""
+
+    timeout = "20s"
+    held = "proxy_set_header X-Hold 1; proxy_pass http://backend;"  # the call runs until `end_stream`
+
+    def test_each_call_with_a_slot_is_renewed_at_its_own_node_and_not_before_2_s(self):
+        rules = self.rules("""rules:
+          - {name: early, match: {early: "*"}, at_once: 1}
+          - {name: late, match: {late: "*"}, at_once: 1}
+          - {name: budget, match: {budget: "*"}, expected_cost: 1, limits: [{tokens: 9, per: year}]}""")
+        first, second = (Tap(self, self.node(n, config=rules, max_counters="10000").wait_ready(), 8 + n) for n in (1, 2))
+        self.lines = f"""starling_limit early=a; starling_limit budget=a; root {self.directory};
+                         location /posts {{ try_files $uri /index.php; }}
+                         location = /index.php {{ starling_limit late=a; starling_node {second.address}; {self.held} }}"""
+        self.gateway(first)
+        began, client = time.monotonic(), self.begin(target="/posts")
+        wait_until("a renewal", lambda: first.renewed() or second.renewed())
+        self.assertGreater(time.monotonic() - began, 1.9)
+        wait_until("two renewals at each node", lambda: min(first.renewed().total(), second.renewed().total()) >= 2)
+
+        self.backend().end_stream()
+        self.assertEqual(client.recv(12), b"HTTP/1.1 200")
+        for tap, calls_count in ((first, 2), (second, 1)):
+            wait_equal("the reports", lambda tap=tap: tap.sent().count("/v1/report"), calls_count)
+            [lease] = tap.renewed()
+            self.assertIn(("report", lease), tap.messages())
+
+    def test_a_client_can_neither_promise_renewals_nor_see_the_promise(self):
+        self.lines += "location /hasty { starling_wait off; proxy_pass http://backend; }"
+        tap = Tap(self, self.with_rules(one_call), 9)
+        self.gateway(tap)
+        self.assertEqual(self.get("/hasty?starling-wait=1s", "bob", Starling_Renews="1", Starling_Queue="new").status, 200)
+        self.assertNotIn("starling-renews", tap.sent().lower())
+        answer = self.get()
+        self.assertIn("Starling-Renews: 1", tap.sent())
+        self.assertEqual((answer.status, answer.headers["Starling-Renews"]), (200, None))
+
+    def open_500(self):
+        """Returns the connections of 150 requests whose clients will leave, and those of the others."""
+        of_http_1 = [self.begin(target="/pixel") for _ in range(200)]
+        of_http_2 = [self.enterContext(streams(self.subnet.host(first_gateway_host + 1), 8001, "alice", 100)) for _ in range(3)]
+        return of_http_1[:50] + of_http_2[:1], of_http_1[50:] + of_http_2[1:]
+
+    def test_500_calls_and_500_waiting_requests_outlast_a_reload_and_clients_that_leave(self):
+        self.workers = "worker_processes 1;"
+        self.lines += f"location /pixel {{ starling_wait 5m; {self.held} }}"
+        node = self.with_rules("rules: [{name: gpu, match: {}, at_once: 500, lease: 10m, queue: 5m}]", log_level="info")
+        tap = Tap(self, node, 9)
+        process = self.gateway(tap)
+        leaving_calls, staying_calls = self.open_500()
+        wait_equal("the calls", self.backend().requests_count, 500)
+        leaving_waiters, staying_waiters = self.open_500()
+        wait_equal("the waiting requests", lambda: node.metrics().sum("starling_queue_requests_total"), 500)
+        tap.wait_renewed(500)
+
+        process.signal(signal.SIGHUP)
+        wait_until("the reload", lambda: "gracefully shutting down" in process.log())
+        for client in leaving_waiters:
+            client.close()
+        wait_equal("the requests that have left the queue", lambda: self.logged("499 DELAYED"), 150)
+        for client in leaving_calls:
+            client.close()
+        wait_equal("the calls that have begun", self.backend().requests_count, 650)
+        tap.wait_renewed(500)
+        self.assertEqual(self.backend().requests_count(), 650)
+
+        for _ in range(850):
+            self.backend().end_stream()
+        outcomes = {"499 DELAYED": 150, "499 PASSED": 150, "200 PASSED": 350, "200 DELAYED": 350}
+        wait_equal("the access log", lambda: {each: self.logged(each) for each in outcomes}, outcomes)
+        for client in staying_calls + staying_waiters:
+            client.close()
+        wait_until("the old worker to exit", lambda: "exited with code 0" in process.log())
+        wait_equal("the ended calls", lambda: node.metrics().sum("starling_calls_total", result="ended"), 850)
+        self.assertGreaterEqual(node.metrics().sum("starling_renewals_total"), 2 * 500)
+        last_messages = {lease: kind for kind, lease in tap.messages()}
+        self.assertEqual(collections.Counter(last_messages.values()), {"report": 850})
+
+
+class Memory(ModuleCase):
+    is_sanitized = False  # AddressSanitizer holds back freed memory
+    lines = by_key + "location /chat { starling_wait 5m; proxy_pass http://backend; }"
+    timeout = "20s"
+
+    def test_requests_with_long_tokens_take_no_more_memory_while_they_wait(self):
+        count, token_bytes = 50, 2000
+        node = self.with_rules("rules: [{name: gpu, match: {}, at_once: 1, lease: 10m, queue: 5m}]", log_level="info")
+        self.assertEqual(node.check(principal="holder").status, 200)
+        process = self.gateway(node)
+        for number in range(count):
+            self.begin(f"{number:x>{token_bytes}}", "/chat")
+        wait_equal("the waiting requests", lambda: node.metrics().sum("starling_queue_requests_total"), count)
+
+        def resident_bytes_after_a_second():
+            """Time is that of the pauses that the node hands out, so a slow machine makes as many checks."""
+            until_s = node.metrics().sum("starling_queue_wait_seconds_total") + count
+            wait_until("the requests to ask again", lambda: node.metrics().sum("starling_queue_wait_seconds_total") >= until_s)
+            status = pathlib.Path(f"/proc/{process.pid()}/status").read_text(encoding="ascii")
+            return 1024 * int(re.search(r"RssAnon:\s+(\d+)", status)[1])
+
+        before = resident_bytes_after_a_second()
+        # Each request asks at least ten times in a second. The heap may grow once, for the checks that are open at a time.
+        self.assertLess((resident_bytes_after_a_second() - before) / count, 4 * token_bytes)
 
 
 if __name__ == "__main__":
