@@ -29,9 +29,11 @@ from gateways import (
 from gateways.case import backend_host, backend_port, first_gateway_host, gateway_port
 from gateways.copied import copied
 from gateways.printed import printed
-from gateways.process import lua_modules
+from gateways.process import first_line_of, lua_modules, program
 from harness import HTTP_PORT, Answer, patience, request
 from harness.transcript import Transcript, repeat_if_window_ends
+
+batch, user = (callers[0], "batch"), (callers[1], "user")  # a caller and its class
 
 
 def guide(heading, language="yaml"):
@@ -65,9 +67,9 @@ def wait_asked_in_vain(node, count):
 
 
 def take_slot(node):
-    """Returns a function that frees the slot."""
+    """Returns a function that frees the slot, or None if no slot is free."""
     lease = node.check(holds="slot").headers["Starling-Lease"]
-    return lambda: request(node.address, HTTP_PORT, f"/v1/report?starling-lease={lease}", "POST")
+    return lease and (lambda: request(node.address, HTTP_PORT, f"/v1/report?starling-lease={lease}", "POST"))
 
 
 def answer_of(client):
@@ -85,9 +87,10 @@ class Way:
             if name.startswith("test_"):
                 setattr(cls, name, None)
 
-    def start(self, nodes_count=1, queue="5m", **more_rules):
+    def start(self, nodes_count=1, queue="5m", overrides=(), **more_rules):
         """One slot, which is taken at the last node, and a gateway at the first."""
-        self.start_node(nodes_count, gpu={"match": {}, "at_once": 1, "lease": "1h", "queue": queue}, **more_rules)
+        gpu = {"match": {}, "at_once": 1, "lease": "1h", "queue": queue}
+        self.start_node(nodes_count, gpu=gpu | ({"overrides": overrides} if overrides else {}), **more_rules)
         self.free_slot = take_slot(self.nodes[-1])
         self.started = self.start_gateway(self.asked)
 
@@ -138,13 +141,15 @@ class Waits(Way):
         self.start(queue="1s")
         wait_queued(self.asked, self.send_forgeries())
 
-    def order_of_beginnings(self, count):
+    def order_of_beginnings(self, senders):
         """The requests arrive at the two gateways in turn. Returns their numbers as the service gets them."""
-        clients, earlier_count = [], self.backend().requests_count()
-        for number in range(count):
+        clients, count, earlier_count = [], len(senders), self.backend().requests_count()
+        for number, (caller, caller_class) in enumerate(senders):
             node = self.nodes[number % 2]
             queued_count = queues_of(node)["requests"]
-            clients.append(self.send(number=1 + number % 2, headers=f"X-Hold: {number}\r\n"))
+            clients.append(
+                self.send(caller, 1 + number % 2, headers=f"X-Hold: {number}\r\nX-Class: {caller_class}\r\n")
+            )
             wait_queued(node, queued_count + 1)
             wait_pauses(self.nodes, 400 * len(clients))  # the order is only rough, so the arrivals are apart
 
@@ -155,21 +160,30 @@ class Waits(Way):
             self.backend().end_stream()
         for client in clients:
             self.assert_no_ticket(answer_of(client), 200)
-        return [int(dict(headers)["X-Hold"]) for headers in self.backend().arrived[earlier_count:]]
+        arrived = self.backend().arrived[earlier_count:]
+        return [int(value) for headers in arrived for name, value in headers if name.lower() == "x-hold"]
+
+    def assert_order(self, senders, expected):
+        """A gateway that the machine stalls loses its turn, so one of five rounds must be right."""
+        self.start_gateway(self.nodes[1], 2)
+        for _ in range(5):
+            order = self.order_of_beginnings(senders)
+            if order == expected:
+                return
+            self.free_slot = wait_until("the last call to end", lambda: take_slot(self.asked))
+        self.fail(f"expected the order {expected}, found {order}")
 
     def test_requests_begin_in_the_order_of_their_arrival_at_two_gateways(self):
         self.start(2)
-        self.start_gateway(self.nodes[1], 2)
-        # A gateway that the machine stalls loses its turn. Without an order, one round in 120 would be right.
-        for _ in range(5):
-            order = self.order_of_beginnings(5)
-            if order == sorted(order):
-                return
-            self.free_slot = wait_until("the last call to end", self.slot_if_free)
-        self.fail(f"expected the order of arrival, found {order}")
+        self.assert_order([batch] * 5, [0, 1, 2, 3, 4])  # without an order, one round in 120 would be right
 
-    def slot_if_free(self):
-        return self.asked.check(holds="slot", hits=0).status == 200 and take_slot(self.asked)
+    def tell_users_apart(self):
+        """Returns a `match` for the users. A gateway whose test can send the key `class` does that."""
+        return {"principal": user[0]}
+
+    def test_users_with_a_head_start_go_before_the_batch_and_keep_their_own_order(self):
+        self.start(2, overrides=[{"match": self.tell_users_apart(), "head_start": "1m"}])
+        self.assert_order([batch, user, user], [1, 2, 0])
 
     def test_a_wait_that_expires_ends_with_one_ordinary_denial(self):
         self.start(queue="1s")
@@ -288,6 +302,10 @@ class NginxModule(Waits, NoticesLeavers, test_contract.NginxModule):
     def set_wait(self, wait_ms):
         self.edits = (*self.edits, ("starling_wait 30s", f"starling_wait {f'{wait_ms}ms' if wait_ms else 'off'}"))
 
+    def tell_users_apart(self):
+        self.edits = (*self.edits, ("limit client_ip=", "limit class=$http_x_class client_ip="))
+        return {"class": "user"}
+
     def test_only_the_check_that_waits_is_repeated(self):
         self.edits = {self.directive: "starling_limit early=1; starling_limit holds=slot; starling_limit late=1;"}
         rules = {key: {"match": {key: "*"}, "limits": per_year(9)} for key in ("early", "late")}
@@ -367,16 +385,48 @@ class Apisix(Waits, Points, GatewayCase):
         return Process(command, scratch.with_suffix(".log"))
 
 
-class NginxAuthRequest(DeniesAtOnce, test_contract.NginxAuthRequest):
-    pass
+class HaProxyLua(Waits, NoticesLeavers, test_contract.HaProxyLua):
+    def before_check(self, *actions):
+        check = "    http-request lua.starling\n"
+        self.edits = (*self.edits, (check, "".join(f"    http-request {each}\n" for each in actions) + check))
 
+    def set_wait(self, wait_ms):
+        self.before_check(f"set-var(txn.starling_wait_ms) int({wait_ms})")
 
-class HaProxyLua(DeniesAtOnce, test_contract.HaProxyLua):
-    pass
+    def tell_users_apart(self):
+        self.before_check("set-var(txn.class) req.hdr(x-class)", "set-var(txn.starling_keys) str(class)")
+        return {"class": "user"}
+
+    def denials_in_logs(self):
+        return self.started.log().count(" rule="), super().denials_in_logs()[1]
+
+    def test_a_client_that_leaves_gives_up_its_place(self):
+        if "version 2.6" not in first_line_of(program("haproxy"), "-v"):
+            self.skipTest("later versions notice that a client has left only when they connect to the service")
+        super().test_a_client_that_leaves_gives_up_its_place()
+
+    def test_a_request_can_wait_for_longer_than_the_timeout_of_its_client(self):
+        self.edits = (("timeout client 60s", f"timeout client {patience():.0f}s"),)
+        self.start()
+        client = self.send()
+        wait_pauses([self.asked], 1500 * patience())
+        self.free_slot()
+        self.assertEqual(answer_of(client).status, 200)
 
 
 class HaProxyLuaWithoutCalls(HaProxyLua):
+    """This file reports no ends, so only the first request gets the slot."""
+
     file = "haproxy/haproxy.cfg"
+    test_requests_begin_in_the_order_of_their_arrival_at_two_gateways = None
+    test_users_with_a_head_start_go_before_the_batch_and_keep_their_own_order = None
+    test_a_restart_of_the_node_releases_no_waiting_request = None
+    test_waiting_is_no_denial_counts_once_and_shows_as_waiting = None
+    test_a_client_that_leaves_gives_up_its_place = None
+
+
+class NginxAuthRequest(DeniesAtOnce, test_contract.NginxAuthRequest):
+    pass
 
 
 class HaProxySpoe(DeniesAtOnce, test_contract.HaProxySpoe):

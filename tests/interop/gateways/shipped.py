@@ -82,10 +82,11 @@ class NginxAuthRequest(_Shipped):
 class HaProxy(_Shipped):
     file = "haproxy/haproxy.cfg"
     more_arguments = ""  # for SPOE
+    script_edits = ()  # for starling.lua
 
     def start_proxy(self, node_address, listen, scratch, variant):
         shutil.copytree(gateways / "haproxy", scratch, dirs_exist_ok=True)
-        copied("haproxy/starling.lua", scratch / "starling.lua", {"timeout_s = 1 ": f"timeout_s = {self.timeout_s()} "})
+        copied("haproxy/starling.lua", scratch / "starling.lua", {"timeout_s = 1 ": f"timeout_s = {self.timeout_s()} ", **dict(self.script_edits)})
         calls = {"#calls ": ""} if "#calls " in dict(self.edits) else {}
         timeouts = {f"processing {shipped_s}s": f"processing {self.timeout_s(shipped_s)}s" for shipped_s in (1, 3)}
         copied("haproxy/starling-spoe.conf", scratch / "starling-spoe.conf",
