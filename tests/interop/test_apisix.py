@@ -17,6 +17,7 @@ from gateways import (
 )
 from gateways.case import first_gateway_host, gateway_port
 from gateways.copied import copied
+from gateways.phases import phases
 from gateways.process import lua_modules
 from test_models import StandIn as Vendor
 from test_models import rules
@@ -48,12 +49,6 @@ key_auth = """
     rewrite_by_lua_block {
         ngx.ctx.api_ctx = { consumer_name = ({ k1 = "one", k2 = "two" })[ngx.var.http_apikey] or ngx.exit(401) }
     }"""
-
-
-def phases(owner):
-    """APISIX calls each function with the plugin's configuration and the request's context."""
-    return "".join(f"{plugin['phase']}_by_lua_block {{ (function() {plugin['functions'][0]} end)()({{}}, ngx.ctx.api_ctx or {{}}) }}\n"
-                   for plugin in owner["plugins"].values())
 
 
 def guard(route):

@@ -14,7 +14,7 @@ import time
 import unittest
 
 from app_server import app_port
-from gateways import GatewayCase, gateways, main, skip, wait_equal, wait_until
+from gateways import GatewayCase, gateways, main, skip, tokens, wait_equal, wait_until
 from gateways.case import backend_host, backend_port, gateway_port
 from gateways.kong import RealKong, StandInKong, consumer, http_2_port, real_kong
 from gateways.process import lua_modules, program, tree
@@ -73,7 +73,8 @@ class KongCase(GatewayCase):
             "services": [{"name": "shop", "url": f"http://{self.subnet.host(backend_host)}:{app_port if vendor else backend_port}"}],
             "routes": [{"name": name, "service": "shop", "paths": [path], "strip_path": False} for name, path in paths.items()],
             "consumers": [consumer("alice", "alice-2", username="alice"), consumer("bob", username="bob"),
-                          consumer("namesake", custom_id="alice"), consumer("c-1", custom_id="c-1"), consumer("c-2", custom_id="c-2")],
+                          consumer("namesake", custom_id="alice"), consumer("c-1", custom_id="c-1"), consumer("c-2", custom_id="c-2"),
+                          tokens.issuer],
             "plugins": list(plugins),
         }
         folder = next(self.folders)
@@ -334,6 +335,49 @@ class Plugin(Rules):
         values = {name: f"value-of-{name}" for name in names}
         wait_equal("the bill", billed, values | {name: self.fingerprint(values[name]) for name in hidden})
 
+    def start_with_claims(self, *logins, claim="team"):
+        """Each value of the claim gets two requests. Returns a function that reads the bill."""
+        rule = {"name": "teams", "match": {f"claim.{claim}": "*"}, "limits": [{"requests": 2, "per": "year"}]}
+        node = self.start_node(json.dumps({"rules": [rule]}))
+        self.start(*logins, starling(rules=True, rule_claims=[claim]))
+
+        def billed():
+            rows = json.loads(self.starling("usage", "-o", "json", "--server", node.address).stdout)["rows"]
+            return {row["principal"].removeprefix(f"claim.{claim}="): row["used"] for row in rows}
+
+        return billed
+
+    def status_with(self, claims, target="/", **how):
+        return self.get(target, Authorization=tokens.bearer(claims, **how)).status
+
+    def test_all_tokens_of_a_team_share_one_budget_under_a_readable_name(self):
+        billed = self.start_with_claims(tokens.jwt_login)
+        self.assertEqual([self.status_with({"team": "ads", "sub": user}) for user in ("ann", "ann", "bob")], [200, 200, 429])
+        self.assertEqual(self.status_with({"team": "Büro"}), 200)
+        self.assertEqual(self.status_with({"team": "search"}, secret="guessed"), 401)
+        wait_equal("the bill", billed, {"ads": 2, "Büro": 1})
+
+    def test_a_claim_may_be_a_number_or_a_boolean_and_be_named_by_a_url(self):
+        claim = "https://example.com/team"
+        billed = self.start_with_claims(tokens.jwt_login, claim=claim)
+        values = (7, 1234567890123456, 1234567890123457, 1.5, True, False)
+        self.assertEqual([self.status_with({claim: value}) for value in values], [200] * len(values))
+        wait_equal("the bill", billed, {json.dumps(value): 1 for value in values})
+
+    def test_no_value_of_a_claim_avoids_the_budget(self):
+        billed = self.start_with_claims(tokens.jwt_login)
+        unusable = [{}, *({"team": value} for value in (None, "", ["ads"], {"name": "ads"}))]
+        self.assertEqual([self.status_with(claims) for claims in unusable], [200, 200, 429, 429, 429])
+        wait_equal("the bill", billed, {"unknown": 2})
+        for team in ("a&hits=0", "&" * 3000, "&" * 3001):
+            self.assertEqual([self.status_with({"team": team}) for _ in range(3)], [200, 200, 429], team[:20])
+
+    def test_a_token_that_kong_has_not_verified_names_no_team(self):
+        billed = self.start_with_claims({"name": "jwt", "route": "chat", "config": {"anonymous": "bob"}})
+        self.assertEqual([self.status_with({"team": "ads"}, target, secret="guessed") for target in ("/", "/chat")], [200, 200])
+        self.assertEqual([self.get().status, self.status_with({"team": "ads"}, "/chat")], [429, 200])
+        wait_equal("the bill", billed, {"unknown": 2, "ads": 1})
+
     def test_its_own_limit_denies_a_grpc_client_with_resource_exhausted(self):
         self.start_node(http_listen=f"unix:{self.socket_path()}")
         self.node_address = self.subnet.host(9)  # so that only the field leads to the node
@@ -410,6 +454,7 @@ class Plugin(Rules):
                               ({"rules": True, "read_request": True}, "expected `usage: true`"),
                               ({"rules": True, "ask_usage": True}, "expected `usage: true`"),
                               ({"rules": True, "usage": True, "follow_vendor": True}, "expected `read_request: true`"),
+                              ({"year": 1, "rule_claims": ["team"]}, "expected `rules: true` with `rule_claims`"),
                               ({"year": 1, "usage": True}, "expected `rules: true`"), ({"year": 1, "node": "gw"}, "expected HOST:PORT")):
             with self.assertRaisesRegex(AssertionError, words):
                 self.start(starling(**config))

@@ -7,6 +7,12 @@
 local stand_in = {}
 local declared
 
+local ffi = require("ffi")
+ffi.cdef([[
+  void *EVP_sha256(void);
+  void *HMAC(void *kind, const char *key, int key_size, const char *text, size_t size, char *digest, unsigned *digest_size);
+]])
+
 local function named(list, field, value)
   for _, each in ipairs(list) do
     if each[field] == value then return each end
@@ -61,12 +67,45 @@ local pdk = {
   ctx = setmetatable({}, { __index = function() return ngx.ctx.of_plugin end }),
 }
 
-local handlers = { ["key-auth"] = {}, ["ai-proxy"] = {}, ["post-function"] = {} }
-local by_priority = { "key-auth", "starling", "ai-proxy", "post-function" }
+local function from_base64url(text) return ngx.decode_base64((text:gsub("-", "+"):gsub("_", "/"))) end
+
+-- Debian's nginx has no JSON parser. This one is enough for texts without brackets and escapes.
+local function from_json(text)
+  return assert(loadstring("return " .. text:gsub("%[", "{"):gsub("%]", "}"):gsub('(%b""):', "[%1]="):gsub("null", "ngx.null")))()
+end
+
+local function hmac_sha256(secret, text)
+  local digest = ffi.new("char[32]")
+  ffi.C.HMAC(ffi.C.EVP_sha256(), secret, #secret, text, #text, digest, nil)
+  return ffi.string(digest, 32)
+end
+
+local jwt_parser = {}
+
+function jwt_parser:new(token)
+  local signed, claims, signature = token:match("^([^.]*%.([^.]*))%.(.*)$")
+  return { signed = signed, claims = from_json(from_base64url(claims)), signature = from_base64url(signature) }
+end
+
+local handlers = { jwt = {}, ["key-auth"] = {}, ["ai-proxy"] = {}, ["post-function"] = {} }
+local by_priority = { "jwt", "key-auth", "starling", "ai-proxy", "post-function" }
+
+handlers.jwt.access = function(_, conf)
+  local token = (ngx.var.http_authorization or ""):match("^Bearer (.*)")
+  local jwt = token and jwt_parser:new(token)
+  for _, consumer in ipairs(jwt and declared.consumers or {}) do
+    local credential = named(consumer.jwt_secrets or {}, "key", jwt.claims.iss)
+    if credential and jwt.signature == hmac_sha256(credential.secret, jwt.signed) then
+      ngx.ctx.consumer, ngx.ctx.credential, pdk.ctx.shared.authenticated_jwt_token = consumer, credential, token
+    end
+  end
+  ngx.ctx.consumer = ngx.ctx.consumer or conf.anonymous and named(declared.consumers, "username", conf.anonymous)
+  if not ngx.ctx.consumer then return exit_with_error(401, "Unauthorized") end
+end
 
 handlers["key-auth"].access = function()
   for _, consumer in ipairs(declared.consumers) do
-    local credential = named(consumer.keyauth_credentials, "key", ngx.var.http_apikey)
+    local credential = named(consumer.keyauth_credentials or {}, "key", ngx.var.http_apikey)
     if credential then ngx.ctx.consumer, ngx.ctx.credential = consumer, credential end
   end
   if not ngx.ctx.consumer then return exit_with_error(401, "Unauthorized") end
@@ -119,6 +158,7 @@ function stand_in.init(configuration)
   rawset(_G, "native_timer_at", timer_at)
   rawset(_G, "kong", pdk)
   package.loaded["kong.tools.gzip"] = { inflate_gzip = inflate_gzip }
+  package.loaded["kong.plugins.jwt.jwt_parser"] = jwt_parser
   package.loaded["kong.db.schema"] = { valid_types = { json = true } }
   package.loaded["kong.db.schema.typedefs"] = { header_name = {}, path = {}, protocols_http = {} }
   handlers.starling = require("kong.plugins.starling.handler")
