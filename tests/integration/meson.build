@@ -7,8 +7,8 @@ integration_env = {
 }
 
 # These need root, or much CPU time.
-long_themes = ['admin_access', 'advised_rules', 'bind', 'http_hostile', 'image', 'keys', 'listed_networks', 'many_gateways',
-  'network', 'records', 'regions', 'saturated', 'saved_counts', 'sent_limits', 'suggest', 'tls', 'top']
+long_themes = ['admin_access', 'advised_rules', 'bind', 'heartbeat_socket', 'http_hostile', 'image', 'keys', 'listed_networks',
+  'many_gateways', 'network', 'records', 'regions', 'saturated', 'saved_counts', 'sent_limits', 'suggest', 'tls', 'top']
 foreach theme : [
   'discovery',
   'one_limit',
@@ -73,6 +73,7 @@ foreach theme : [
   'edits',
   'keys',
   'network',
+  'heartbeat_socket',
   'pods',
   'listed_networks',
   'bind',

@@ -331,7 +331,7 @@ spec:
             description: >-
               {{ printf "%.1f" $value }} packets/s could not be sent or received. Next: `{{ with $labels.namespace }}kubectl -n
               {{ . }} exec {{ $labels.pod }} -c starling -- {{ end }}starling status -o json` shows the reason (`datagrams.socket`).
-              For `send_failed`, check routes and firewalls. For `send_dropped`, the send buffer is full; raise `net.core.wmem_max`.
+              For `send_failed`, check routes and firewalls. For `send_dropped`, the send buffer is full; raise `net.core.wmem_default`.
               For `receive_dropped`, the receive buffer is full; give the node more CPU, or raise `net.core.rmem_max` and restart the
               node.
             runbook: k8s/runbook.md#starlingudperrors

@@ -1,0 +1,55 @@
+#!/usr/bin/env python3
+"""Heartbeats that cannot leave must not hold up those to live peers."""
+
+import ipaddress
+import subprocess
+
+from harness import NetworkCase, main, skip, wait_equal, wait_until, why_not
+from launch.process import find
+
+
+def heartbeat_errors(node, reason):
+    return node.metrics().value("starling_udp_errors_total", socket="heartbeat", reason=reason)
+
+
+class HeartbeatSocket(NetworkCase):
+    nodes_count = 3
+
+    def run_at(self, number, program, *words):
+        with self.subnet.inside(number):
+            subprocess.run([find(program), *words], check=True)
+
+    def drop_at_device(self, number, address):
+        """As an eBPF policy does. The classic BPF compares the destination, and returns TC_ACT_SHOT or TC_ACT_OK."""
+        code = f"4,32 0 0 30,21 0 1 {int(ipaddress.ip_address(address))},6 0 0 2,6 0 0 0"
+        self.run_at(number, "tc", "qdisc", "add", "dev", "eth0", "clsact")
+        try:
+            self.run_at(number, "tc", *"filter add dev eth0 egress protocol ip bpf da bytecode".split(), code)
+        except subprocess.CalledProcessError:
+            self.skipTest("expected a kernel with cls_bpf, found none")
+
+    def test_a_device_that_drops_the_packets_to_one_address_does_not_split_the_cluster(self):
+        first, second, third = self.cluster_by_name(config=self.one_rule(100))
+        third.terminate()
+        self.drop_at_device(1, third.address)
+
+        wait_until("dropped heartbeats", lambda: heartbeat_errors(first, "send_failed") >= 3, 60)
+        self.assertEqual(heartbeat_errors(first, "send_queued"), 0)
+        wait_equal("the peers of the second node", second.alive_peers, [first.name])
+        first.hit(100, principal="alice")
+        self.wait_totals([second], 100, principal="alice")
+
+    def test_the_socket_has_room_for_heartbeats_to_machines_that_are_off(self):
+        self.cluster_by_name()
+        with self.subnet.inside(1):
+            told = subprocess.run([find("ss"), "-uanm", "sport = :4291"], capture_output=True, text=True, check=True)
+        with open("/proc/sys/net/core/wmem_max", encoding="ascii") as allowed:
+            wanted = min(int(allowed.read()), 4 << 20)
+        # Linux shows twice the size that a program has asked for.
+        self.assertIn(f",tb{2 * wanted},", told.stdout)
+
+
+if __name__ == "__main__":
+    if reason := why_not():
+        skip(reason)
+    main()
