@@ -49,6 +49,30 @@ TEST_SUITE("engine.full_table") {
     CHECK(net.total(net.sides[0], "alice") == 600);
   }
 
+  TEST_CASE(
+      "a node that refuses all counts of a dead origin again and again asks for them ever more rarely") {
+    SmallTable net(one_limit(1000, 3600));
+    net.small().replace_rules(one_limit(1000, 1));
+    Net::Side& origin = net.add();
+    net.add();
+
+    // The table has room for a second in each round, but no answer arrives in that time.
+    net.copies = [&](const Net::Datagram& datagram, std::size_t to) {
+      return to == 0 && datagram.via == Port::sync && net.small().has_room() ? 0 : 1;
+    };
+    net.settle();
+    net.ask(origin, "alice", 600);
+    net.pass(seconds(1));
+    origin.engine.reset();
+
+    for (int round = 0; round < 15; ++round) {
+      net.ask_many(200);
+      net.pass(seconds(4));
+    }
+    CHECK(net.small().counts().gossip.refetches >= 3);
+    CHECK(net.small().counts().gossip.refetches <= 6);
+  }
+
   TEST_CASE("an ended window gives way, unless there is room or a decision needs it") {
     RuleSet rules = one_limit(10, 60);
     int callers = 70;
