@@ -93,6 +93,9 @@ Hits Doubt::honest_denials_max(const AppliedLimit& limit, const ClusterState& cl
   const bool is_estimate = limit.has_slid_failures ||
                            (limit.meter.slides() && balance.current + limit.needed() <= limit.status.limit);
   if (peer_rules_ == PeerRules::newer) return flood_factor * one_window;
+  // A bucket takes the hits of a clock that is ahead for a debt.
+  if (limit.meter.is_bucket() && cluster.clock_gap_ms > limit.span_ms() / 10)
+    return flood_factor * one_window;
   if (limit.has_slid_failures && (limit.meter.is_bucket() || balance.previous >= limit.status.limit))
     return 2 * one_window;
   if (is_estimate) return flood_factor * one_window;

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <cmath>
-#include <utility>
 
 #include "sim/true_bucket.hpp"
 
@@ -48,7 +47,7 @@ std::string Exactness::check(const Asked& asked, const CountedDecision& decision
 
   // One tick decides several requests, so the node's count tells only that this one may be among them.
   const bool has_given_up = unproved_count(asked.node, asked.rule) > asked.unproved_before;
-  if (has_given_up && !may_still_give_up(asked.node) && asked.at >= calm_since_)
+  if (has_given_up && !excuses_.may_still_give_up(asked.node) && asked.at >= calm_since_)
     return fmt::format("calm: node {} lets a request pass without a proof; so far{}", asked.node,
                        reasons_of(asked.node));
 
@@ -92,24 +91,6 @@ std::string Exactness::check_limit(const Rule& rule, Hits limit, const Caller& c
   if (last.at >= calm_since_ && !rule.has_bucket() && used_of_window(rule, known) > limit)
     return fmt::format("node {} ignores hits from the time of the faults", last.node);
   return {};
-}
-
-/// These causes are in protocol/README.md, "Confirmed limits", and in protocol/attacks.md.
-bool Exactness::may_still_give_up(NodeIndex node) {
-  constexpr auto wait_and_backoff = std::chrono::milliseconds(550);
-
-  // A volley has used up a low egress limit.
-  Duration limited_for{};
-  for (NodeIndex each = 0; each < simulation_.nodes_count(); ++each)
-    if (simulation_.is_up(each)) limited_for += simulation_.engine(each).counts().egress_limited_for;
-  if (std::exchange(egress_limited_for_, limited_for) != limited_for) egress_limited_at_ = simulation_.now();
-  if (simulation_.now() <= egress_limited_at_ + wait_and_backoff) return true;
-
-  // An attacker has redirected a heartbeat, so the node takes its own address for a missing member.
-  if (!simulation_.engine(node).membership().lists_self()) return true;
-
-  // A clock that was ahead has left hits in a window that the askers do not read yet.
-  return simulation_.wall(node) < simulation_.wall_highest();
 }
 
 /// A node that ends can lose its unsent hits (docs/accuracy.md, "Faults").

@@ -60,8 +60,6 @@ class Exactness {
   };
 
   std::string check_limit(const Rule& rule, Hits limit, const Caller& caller) const;
-  /// True if a cause that outlasts the faults can keep this node from a proof.
-  bool may_still_give_up(NodeIndex node);
   bool still_counts(const Admitted& admitted) const;
   std::string reasons_of(NodeIndex node) const;
 
@@ -74,8 +72,6 @@ class Exactness {
   const std::vector<Rule>& rules_;
   std::map<std::pair<std::size_t, std::string>, Caller> callers_;  // by rule and name
   Instant calm_since_ = never;
-  Duration egress_limited_for_{};  // of all nodes together, at the last look
-  Instant egress_limited_at_;
 };
 
 }  // namespace starling::sim

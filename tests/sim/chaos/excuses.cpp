@@ -1,7 +1,7 @@
 #include "chaos/excuses.hpp"
 
 #include <algorithm>
-#include <optional>
+#include <utility>
 
 namespace starling::sim {
 namespace {
@@ -24,10 +24,17 @@ Duration skew_max_of(const Rule& rule) {
   return Duration(seconds(rule.limits.front().window_s)) / 10;
 }
 
+/// A hit counts in its window and the next, and a bucket carries a debt for four more (protocol/README.md,
+/// "Token buckets").
+Duration hits_count_for(const Rule& rule) {
+  const Limit& limit = rule.limits.front();
+  return rule.has_bucket() ? 5 * seconds(limit.bucket().window_s()) : 2 * seconds(limit.window_s);
+}
+
 }  // namespace
 
-Excuses::Excuses(Simulation& simulation, Scene scene, const std::vector<Rule>& rules)
-    : simulation_(simulation), scene_(scene), rules_(rules), discords_(rules.size()) {
+Excuses::Excuses(Simulation& simulation, Scene scene, const std::vector<Rule>& rules, bool has_low_egress_limit)
+    : simulation_(simulation), scene_(scene), rules_(rules), has_low_egress_limit_(has_low_egress_limit), discords_(rules.size()) {
   watch();
 }
 
@@ -54,6 +61,29 @@ bool Excuses::cover(NodeIndex node, std::size_t rule) {
   return false;
 }
 
+/// These causes are in protocol/README.md, "Confirmed limits", and in protocol/attacks.md.
+bool Excuses::may_still_give_up(NodeIndex node) {
+  constexpr auto wait_and_backoff = milliseconds(550);
+
+  // A volley has used up a low egress limit.
+  look_at_egress();
+  if (simulation_.now() <= egress_limited_at_ + wait_and_backoff) return true;
+
+  // An attacker has redirected a heartbeat, so the node takes its own address for a missing member.
+  if (scene_ == Scene::sealed && !simulation_.engine(node).membership().lists_self()) return true;
+
+  // A clock that was ahead has left hits in a window that the askers do not read yet.
+  return simulation_.wall(node) < simulation_.wall_highest();
+}
+
+/// A forger can invent hits (protocol/attacks.md). A reload can lower the limit below the caller's rate. And
+/// clocks must agree (docs/accuracy.md, "Faults").
+bool Excuses::may_ban_honest(std::size_t rule) {
+  look();
+  if (simulation_.now() >= forged_since_) return true;
+  return rules_[rule].count_statuses.empty() && simulation_.now() < discords_[rule].bans_until;
+}
+
 /// A node whose clock jumps ahead by a window can forget counts (docs/accuracy.md, "Faults").
 bool Excuses::may_be_forgotten(const Window& window, Instant admitted_at) const {
   if (admitted_at > clock_was_ahead_at_ + claims_end_within) return false;
@@ -77,6 +107,7 @@ bool Excuses::may_be_forged(Instant first_asked_at) const {
 /// A fault may begin and end between two requests.
 void Excuses::watch() {
   look();
+  look_at_egress();
   simulation_.at(simulation_.now() + look_interval, [this] { watch(); });
 }
 
@@ -90,22 +121,37 @@ void Excuses::look() {
   }
   if (ahead > Duration::zero()) clock_was_ahead_at_ = now;
 
-  for (std::size_t rule = 0; rule < rules_.size(); ++rule) {
-    if (ahead + behind > skew_max_of(rules_[rule])) discords_[rule].clocks_until = now + claims_end_within;
-    if (!have_one_limit(rules_[rule])) discords_[rule].limits_until = now + limits_settle_within;
+  for (std::size_t index = 0; index < rules_.size(); ++index) {
+    const Rule& rule = rules_[index];
+    Discord& discord = discords_[index];
+    const bool clocks_differ = ahead + behind > skew_max_of(rule);
+    const auto [lowest, highest] = limits_of(rule);
+    if (clocks_differ) discord.clocks_until = now + claims_end_within;
+    if (lowest < highest) discord.limits_until = now + limits_settle_within;
+    if (clocks_differ || lowest < rule.limits.front().requests) discord.bans_until = now + hits_count_for(rule);
   }
 }
 
-bool Excuses::have_one_limit(const Rule& rule) {
-  std::optional<Hits> first;
+void Excuses::look_at_egress() {
+  if (!has_low_egress_limit_) return;
+  for (NodeIndex node = 0; node < simulation_.nodes_count(); ++node) {
+    if (!simulation_.is_up(node)) continue;
+    const Engine& engine = simulation_.engine(node);
+    const Duration limited_for = engine.gossip().outbox().limited_for();
+    if (std::exchange(egress_limited_for_[engine.origin()], limited_for) != limited_for)
+      egress_limited_at_ = simulation_.now();
+  }
+}
+
+std::ranges::minmax_result<Hits> Excuses::limits_of(const Rule& rule) {
+  std::ranges::minmax_result<Hits> found{.min = hits_max, .max = 0};
   for (NodeIndex node = 0; node < simulation_.nodes_count(); ++node) {
     if (!simulation_.is_up(node)) continue;
     const std::vector<Rule>& loaded = simulation_.engine(node).rules().rules;
     const Hits limit = std::ranges::find(loaded, rule.name, &Rule::name)->limits.front().requests;
-    if (first.value_or(limit) != limit) return false;
-    first = limit;
+    found = {.min = std::min(found.min, limit), .max = std::max(found.max, limit)};
   }
-  return true;
+  return found;
 }
 
 /// A pod of another installation is no member, and has limits of its own (protocol/membership.md).

@@ -1,10 +1,13 @@
-/// Knows when and where a fault of the run suspends the promise that a limit is exact (`exactness.hpp`).
+/// Knows when and where a fault of the run suspends a promise: that a limit is exact (`exactness.hpp`), or that
+/// an honest caller is not banned.
 ///
 /// An excuse covers only the hits that its cause can reach, and only while that cause lasts. Each rests on an
 /// input of the nodes, such as a clock or a DNS answer, and names the page that documents the exception.
 /// Lost packets, cuts, pauses and restarts are no excuse: a node must notice those itself.
 #pragma once
 
+#include <algorithm>
+#include <map>
 #include <vector>
 
 #include "chaos/chaos.hpp"
@@ -16,7 +19,7 @@ namespace starling::sim {
 class Excuses {
  public:
   /// `rules`: those of the visitors. They and `simulation` must outlive this.
-  Excuses(Simulation& simulation, Scene scene, const std::vector<Rule>& rules);
+  Excuses(Simulation& simulation, Scene scene, const std::vector<Rule>& rules, bool has_low_egress_limit);
   /// A timer of the simulation points to this object.
   Excuses(const Excuses&) = delete;
   Excuses& operator=(const Excuses&) = delete;
@@ -28,6 +31,10 @@ class Excuses {
 
   /// True if a hit that the node admits now may exceed the rule's limit.
   bool cover(NodeIndex node, std::size_t rule);
+  /// True if a cause that outlasts the faults can keep this node from a proof now.
+  bool may_still_give_up(NodeIndex node);
+  /// True if a caller at half of the rule's written limit may be banned now.
+  bool may_ban_honest(std::size_t rule);
   /// True if a node may have dropped a hit that was admitted in this window at that time.
   bool may_be_forgotten(const Window& window, Instant admitted_at) const;
   /// True if the node may take the hits of a bucket for drained, because it has refused an earlier one.
@@ -45,17 +52,23 @@ class Excuses {
   struct Discord {
     Instant clocks_until;
     Instant limits_until;
+    Instant bans_until;
   };
 
   void watch();
   void look();
-  bool have_one_limit(const Rule& rule);
+  void look_at_egress();
+  /// The lowest and the highest limit that a running node has for this rule.
+  std::ranges::minmax_result<Hits> limits_of(const Rule& rule);
   bool is_foreign(NodeIndex node) const;
   bool is_unaware_of(NodeIndex node, NodeIndex other);
 
   Simulation& simulation_;
   Scene scene_;
   const std::vector<Rule>& rules_;
+  bool has_low_egress_limit_;
+  std::map<OriginId, Duration> egress_limited_for_;  // at the last look
+  Instant egress_limited_at_;
   std::vector<Discord> discords_;  // by rule
   std::vector<ForeignPod> foreign_pods_;
   Instant clock_was_ahead_at_;

@@ -75,20 +75,19 @@ bool VisitorProbes::waits_for_forged_records() {
   return false;
 }
 
-/// After a restart, an address that does not work any more is a missing member (protocol/README.md, "Strict
-/// limits"). Forged heartbeats from that address have the same effect (protocol/attacks.md).
+/// Forged heartbeats from an address that does not work any more make it a missing member
+/// (protocol/attacks.md).
 bool VisitorProbes::misses_broken_address() {
-  const bool has_restarted = simulation_.starts_count() > simulation_.nodes_count();
-  if (!simulation_.is_dual_stack() || (!has_restarted && visitors_.scene() != Scene::forged)) return false;
+  if (!simulation_.is_dual_stack() || visitors_.scene() != Scene::forged) return false;
   for (NodeIndex node = 0; node < simulation_.nodes_count(); ++node)
     if (simulation_.engine(node).membership().known_count() > simulation_.nodes_count()) return true;
   return false;
 }
 
-/// A far peer turns confirming off, and so does a missing member (docs/accuracy.md, "The default"). A forger
-/// can invent both (protocol/attacks.md).
+/// A far peer turns confirming off (docs/accuracy.md, "The default"). A forger can invent one, or a missing
+/// member (protocol/attacks.md).
 bool VisitorProbes::may_lack_proofs() {
-  return has_regions() || misses_broken_address() || visitors_.scene() == Scene::forged;
+  return has_regions() || visitors_.scene() == Scene::forged;
 }
 
 /// The exceptions of a confirmed limit are in docs/accuracy.md, "The default".
