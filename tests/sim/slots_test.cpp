@@ -238,6 +238,25 @@ TEST_SUITE("sim.slots") {
     CHECK(waited_under("3s") == seconds(2));
   }
 
+  TEST_CASE("the oldest request gets a free slot, also if a younger one waits at another node") {
+    Pool pool(3, "at_once: 1, lease: 10m, queue: 1m");
+    Pool::Call* running = &pool.begin(0);
+    for (NodeIndex trial = 0; trial < 10; ++trial) {
+      Pool::Call& older = pool.arrive(trial % 3);
+      pool.pass(milliseconds(1000 + 53 * trial));
+      Pool::Call& younger = pool.arrive((trial + 1) % 3);
+      pool.pass(seconds(1));
+
+      pool.end(*running, younger.node);
+      pool.pass(milliseconds(500));
+      REQUIRE(older.has_begun());
+      pool.end(older, older.node);
+      pool.pass(seconds(1));
+      REQUIRE(younger.has_begun());
+      running = &younger;
+    }
+  }
+
   TEST_CASE("after an edit of `lease`, a node that starts later counts a call that it takes up") {
     Pool pool(2, "at_once: 1, lease: 10m");
     pool.begin(0);

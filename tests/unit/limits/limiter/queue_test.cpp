@@ -194,6 +194,19 @@ TEST_SUITE("limiter.queue") {
     CHECK_FALSE(budget.send({.renews = true}).awaits_renewals);
   }
 
+  TEST_CASE("a bar from a clock that is far ahead keeps no slot idle") {
+    for (const int lead_ms : {900, 1100}) {
+      QueueWorld world;
+      const std::uint64_t ticket = world.ask().ticket;
+      world.pass_ms(5000);
+      world.ask(ticket);
+
+      world.wall -= std::chrono::milliseconds(lead_ms);
+      world.free_slot();
+      CHECK(world.ask().allowed == (lead_ms > 1000));
+    }
+  }
+
   TEST_CASE("a joining node hands out no slot") {
     QueueWorld world;
     world.free_slot();

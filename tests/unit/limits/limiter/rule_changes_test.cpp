@@ -161,6 +161,8 @@ class EditedLimiter {
 
     for (std::uint32_t rule = 0; rule < set_.rules.size(); ++rule)
       REQUIRE(index_of(world_, rule) == index_of(fresh, rule));
+    for (std::uint32_t rule = 0; rule < set_.rules.size(); ++rule)
+      REQUIRE(hidden_limits_of(world_, rule) == hidden_limits_of(fresh, rule));
     for (const char* user : {"ann", "Ann", "bob", "eve"})
       for (const char* plan : {"gold", "free"})
         for (const char* ip : {"10.0.1.1", "10.0.1.77"}) {
@@ -205,6 +207,16 @@ class EditedLimiter {
     const OverrideSummary none;
     const OverrideSummary& summary = index.summary(rule) == nullptr ? none : *index.summary(rule);
     return {index.mixes_limits(index.tag(rule)), summary.empty(), summary.has_other_keys(), summary.meters()};
+  }
+
+  /// For each limit of a runtime override, whether `top` knows that a caller's name may not show it.
+  std::vector<bool> hidden_limits_of(LimiterWorld& world, std::uint32_t rule) const {
+    const OverrideSummary* summary = world.limiter.index().summary(rule);
+    std::vector<bool> hidden;
+    for (const auto& [id, each] : overrides_)
+      for (const Limit& limit : each.limits)
+        hidden.push_back(summary != nullptr && summary->has_hidden_limit(limit.window_s, limit.requests));
+    return hidden;
   }
 
   using Judged = std::tuple<std::string, LimitSource, bool, Hits, Hits, std::uint32_t, std::uint64_t, bool,

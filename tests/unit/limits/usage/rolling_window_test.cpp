@@ -91,6 +91,20 @@ TEST_SUITE("usage.rolling_window") {
     CHECK(world.used() == 2);
   }
 
+  TEST_CASE("a cost that is reported with a lease counts for one window from its report") {
+    RollingWorld world("limits: [{tokens: 1000, per: 1m}], lease: 5m");
+    const std::string lease(world.send({}).lease);
+    world.advance(10'000);
+    const CallCost cost{.unit = LimitUnit::tokens, .hits = 700};
+    world.send({.lease = lease, .costs = std::span(&cost, 1)});
+
+    // The check has counted one of them.
+    world.advance(60'000);
+    CHECK(world.used() == 699);
+    world.advance(1000);
+    CHECK(world.used() == 0);
+  }
+
   TEST_CASE("a hit that a node gives back after its own pause stays given back in the next window") {
     RollingWorld world("limits: [{requests: 5, per: 1m}], count_statuses: [401], lease: 5m");
     REQUIRE(world.passing(3) == 3);
