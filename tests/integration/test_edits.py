@@ -77,7 +77,8 @@ class Edits(ClusterCase):
 
     def test_an_override_that_drops_a_budget_says_so(self):
         node = self.node(1, config=self.write("n1.yaml", "plan", amount="usd: 25")).wait_ready()
-        self.assertIn("the budget per 366d is no longer counted", self.say(node, "override set --rule plan --limit 25usd/1month"))
+        said = self.say(node, "override set --rule plan --limit 25usd/1month")
+        self.assertIn("the limit per 366d is no longer counted for these callers; to keep counting", said)
         self.say(node, "override delete --rule plan")
         self.assertNotIn("no longer counted", self.say(node, "override set --rule plan --limit 30usd/366d"))
 

@@ -129,7 +129,7 @@ class SetClock(RollingCase):
 
     def test_a_day_and_a_week_hold_through_a_key_rollout_in_the_next_window(self):
         old_key, new_key = (self.starling("keygen").stdout for _ in range(2))
-        reason = "has budgets of a day or more, but uses other gossip keys"
+        reason = "has counts of a day or more, but uses other gossip keys"
         for per in ("24h", "7d"):
             with self.subTest(per):
                 self.config(rule("user", f"requests: 3, per: {per}"))
