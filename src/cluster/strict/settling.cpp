@@ -52,8 +52,8 @@ void Settling::ask(Instant now, Effects& effects) {
 }
 
 void Settling::ask_ahead(Duration heartbeat_interval, Instant now, Effects& effects) {
-  // A question and its answer are two packets for each pair of nodes. With this pause, the rollout of a large
-  // cluster adds less than half to its heartbeats.
+  // A question and its answer are two packets for each pair of nodes. So a large cluster pauses between its
+  // rounds, unless a refused short claim needs one.
   const bool is_large = voters_.all().size() + 1 >= HeartbeatInterval::slow_nodes_min;
   if (!is_large || now >= asked_at_ + 5 * heartbeat_interval) ask(now, effects);
 }
