@@ -6,6 +6,7 @@ A row of a recipe's `text` block has columns that are two or more spaces apart:
     METHOD TARGET, circumstance, ...      200×3 429      a header or a part of the body of each of these answers (optional)
 
 The test of a recipe is named after its heading. It runs the printed rows, and then rows of its own for what the prose promises.
+A recipe with `###` sections for several gateways has one such test for each.
 """
 
 import base64
@@ -16,21 +17,29 @@ import json
 import re
 import socket
 import subprocess
+import textwrap
 import threading
 import time
 import unittest
+from types import MappingProxyType
 
+import test_kong
 from gateways import (
     GatewayCase,
     Process,
     copied,
+    gateways,
     main,
     need,
     nginx_conf,
     nginx_module,
+    shipped,
     skip,
+    tokens,
+    wait_equal,
 )
 from gateways.case import backend_host, backend_port, first_gateway_host, gateway_port
+from gateways.kong import RealKong, StandInKong, real_kong
 from gateways.printed import printed
 from gateways.process import program, tree
 from gateways.sites import handshake
@@ -116,9 +125,11 @@ class LoginService(http.server.BaseHTTPRequestHandler):
 
 
 class RecipeCase(GatewayCase):
+    section = None  # the `###` heading of this gateway, if the recipe has several
+
     def setUp(self):
         super().setUp()
-        self.text = read_recipes()[self._testMethodName]
+        self.text = re.sub(rf"(?ms)^### (?!{self.section}$).*?(?=^### |\Z)", "", read_recipes()[self._testMethodName])
         self.blocks = re.findall(r"(?ms)^```(\w*)\n(.*?)^```", self.text)
         self.service_address, self.gateway_address = self.subnet.host(backend_host), self.subnet.host(first_gateway_host + 1)
         self.sockets = []
@@ -204,6 +215,8 @@ class RecipeCase(GatewayCase):
                     headers["X-Want-Status"] = "404"
                 case ["as", user, "on", "plan", plan]:
                     headers["Cookie"] = f"{user}:{plan}"
+                case ["costing", amount, "tokens"]:
+                    headers["X-Want-Tokens"] = amount
                 case ["token", *claims]:
                     headers["Authorization"] = "Bearer " + self.token(**dict(claim.split("=") for claim in claims))
                 case [flaw, "token"]:
@@ -401,28 +414,42 @@ class WithNginx(RecipeCase):
         self.expect_printed()
 
 
-class WithHaProxy(RecipeCase):
+def with_expiry(claims):
+    """A token lasts an hour, unless `exp` is given. None leaves that claim out."""
+    return {name: value for name, value in {"exp": int(time.time()) + 3600, **claims}.items() if value is not None}
+
+
+class Issuer:
+    """Signs tokens for a RecipeCase."""
+
+    def setUp(self):
+        super().setUp()
+        self.private_key = self.directory / "issuer.key"
+        openssl("genrsa", "-out", self.private_key, "2048")
+        self.public_key = openssl("rsa", "-in", self.private_key, "-pubout").decode()
+
+    def token(self, alg="RS256", **claims):
+        parts = {"alg": alg, "typ": "JWT"}, {"aud": "shop", **with_expiry(claims)}
+        signed = ".".join(base64url(json.dumps(part).encode()) for part in parts)
+        signature = b"" if alg == "none" else openssl("dgst", "-sha256", "-sign", self.private_key, data=signed.encode())
+        return f"{signed}.{base64url(signature)}"
+
+    def bad_token(self, flaw):
+        if flaw == "forged":
+            return self.token(sub="eve", plan="pro").rpartition(".")[0] + "." + self.token(sub="eve", plan="free").rpartition(".")[2]
+        return self.token(sub="eve", exp={"expired": int(time.time()) - 120, "endless": None}[flaw])
+
+
+class WithHaProxy(Issuer, RecipeCase):
     def start_proxy(self, node_address, listen, scratch, variant):
         frontend, arguments = self.take("haproxy"), self.take("haproxy")
-        openssl("genrsa", "-out", self.directory / "issuer.key", "2048")
-        openssl("rsa", "-in", self.directory / "issuer.key", "-pubout", "-out", scratch / "issuer.pem")
+        (scratch / "issuer.pem").write_text(self.public_key)
         copied("haproxy/starling-spoe.conf", scratch / "starling-spoe.conf",
                {"args secret.principal=var(txn.starling_key) secret.principal=req.fhdr(x-api-key) principal=src": arguments})
         config = copied("haproxy/spoe.cfg", scratch / "haproxy.cfg", {
             "filter spoe": frontend + "filter spoe", "/etc/haproxy/": f"{scratch}/", "127.0.0.1:8082": f"{node_address}:8082",
             "127.0.0.1:8000": f"{listen}:{gateway_port}", "127.0.0.1:9000": f"{self.service_address}:{backend_port}"})
         return Process([program("haproxy"), "-db", "-f", config], scratch.with_suffix(".log"))
-
-    def token(self, alg="RS256", **claims):
-        parts = {"alg": alg, "typ": "JWT"}, {"aud": "shop", "exp": int(time.time()) + 3600, **claims}
-        signed = ".".join(base64url(json.dumps(part).encode()) for part in parts)
-        signature = b"" if alg == "none" else openssl("dgst", "-sha256", "-sign", self.directory / "issuer.key", data=signed.encode())
-        return f"{signed}.{base64url(signature)}"
-
-    def bad_token(self, flaw):
-        if flaw == "forged":
-            return self.token(sub="eve", plan="pro").rpartition(".")[0] + "." + self.token(sub="eve", plan="free").rpartition(".")[2]
-        return self.token(sub="eve", exp={"expired": int(time.time()) - 60, "endless": None}[flaw])
 
     @recipe
     def test_plans_from_a_jwt_claim(self):
@@ -433,13 +460,97 @@ class WithHaProxy(RecipeCase):
                     "GET /, token plan=free  200×3 429")
 
 
+class TeamBudget(Issuer):
+    """`where` has the domain of the gateway's file."""
+
+    where = MappingProxyType({})
+    more_rules = f'  - {{name: batch, match: {{claim.class: batch}}, limits: [{{requests: 1, per: {window}}}]}}\n'
+
+    def spent(self):
+        return sum(row["used"] for row in self.nodes[0].get("/v1/usage").json()["rows"])
+
+    def send(self, method, target, headers, contents, client):
+        """The gateways report a cost after their answer, so the next request waits for that."""
+        status = super().send(method, target, headers, contents, client)
+        if status == "200" and "X-Want-Tokens" in headers:
+            self.cost += int(headers["X-Want-Tokens"])
+            wait_equal("the tokens on the bill", self.spent, self.cost)
+        return status
+
+    @recipe
+    def test_a_team_in_a_jwt_gets_a_budget(self):
+        self.cost = 0
+        self.start(more_rules=self.more_rules, report_port="4292")
+        self.expect_printed()
+        self.take("console")
+        with Transcript(self, "docs/recipes.md", "A team in a JWT gets a budget", stand_ins={"node-1": self.nodes[0].name}) as guide:
+            guide.run(wait=True)
+        self.expect("POST /  401", "POST /, endless token  401", "POST /, token team=ads alg=none  401",
+                    "POST /, token team=ads sub=ann jti=refreshed  429",
+                    "POST /?claim.team=search, token team=ads, X-Team: search  429",
+                    f"POST /, token team=ads roles={'x' * 2000}  429",
+                    "POST /, token team=, costing 2500 tokens  200 429",
+                    "POST /, token team=search class=batch, costing 1 tokens  200 429")
+        team = "a&hits=0"
+        with self.client() as client:
+            self.assertEqual(client.request("POST", Authorization="Bearer " + self.token(team=team), X_Want_Tokens="7").status, 200)
+        wait_equal("the tokens of a team whose name looks like a query", lambda: self.nodes[0].total(**{"claim.team": team}, **self.where), 7)
+
+
+class TeamBudgetInHaProxy(TeamBudget, shipped.HaProxy, RecipeCase):
+    section, file = "HAProxy", "haproxy/calls.cfg"
+
+    def start_proxy(self, node_address, listen, scratch, variant):
+        (scratch / "issuer.pem").write_text(self.public_key)
+        replaced = re.search("replace the line `(.*?)`", self.text)[1]
+        self.edits = {replaced: printed("recipes", "Plans from a JWT claim", "haproxy") + self.take("haproxy")}
+        return super().start_proxy(node_address, listen, scratch, variant)
+
+
+@(test_kong.with_kong if real_kong else test_kong.with_nginx)
+class TeamBudgetInKong(TeamBudget, RecipeCase):
+    section = "Kong"
+
+    def gateway(self, node, number):
+        self.backend()
+        plugins = test_kong.yaml.safe_load(self.take("yaml"))["plugins"]
+        plugins[-1]["config"]["timeout"] = 10000
+        declared = {"services": [{"name": "models", "url": f"http://{self.service_address}:{backend_port}"}],
+                    "routes": [{"name": "all", "service": "models", "paths": ["/"]}], "consumers": [tokens.issuer], "plugins": plugins}
+        (RealKong if real_kong else StandInKong)(self, self.directory / "kong", self.gateway_address, f"{node.address}:8080", declared)
+
+    def token(self, alg="HS256", **claims):
+        signed, _, signature = tokens.bearer(with_expiry(claims)).removeprefix("Bearer ").rpartition(".")
+        return f"{signed}.{signature if alg == 'HS256' else ''}"
+
+    def expect(self, *rows):
+        """Only a real Kong looks at `exp`."""
+        super().expect(*(row for row in rows if real_kong or not re.search("(expired|endless) token", row)))
+
+
+class TeamBudgetInEnvoy(TeamBudget, shipped.Envoy, RecipeCase):
+    section, file, where = "Envoy", "envoy/token-budget.yaml", MappingProxyType({"domain": "ai"})
+    more_rules = TeamBudget.more_rules + "domain: ai\n"
+
+    def start_proxy(self, node_address, listen, scratch, variant):
+        modulus = bytes.fromhex(openssl("rsa", "-in", self.private_key, "-noout", "-modulus").decode().partition("=")[2])
+        (scratch / "jwks.json").write_text(json.dumps({"keys": [{"kty": "RSA", "alg": "RS256", "n": base64url(modulus), "e": "AQAB"}]}))
+        login, actions = self.take("yaml"), self.take("yaml")
+        first_actions = re.search(r"(?s)rate_limits:\n.*?- actions:\n", (gateways / self.file).read_text(encoding="utf-8"))[0]
+        self.edits = {"/etc/envoy": f"{gateways}/envoy",
+                      "http_filters:\n": "http_filters:\n" + textwrap.indent(login.replace("/etc/envoy", str(scratch)), " " * 18),
+                      first_actions: first_actions + textwrap.indent(actions, " " * 36)}
+        return super().start_proxy(node_address, listen, scratch, variant)
+
+
 class Page(unittest.TestCase):
     def test_every_recipe_is_run(self):
-        tests = [name for case in RecipeCase.__subclasses__() for name in unittest.defaultTestLoader.getTestCaseNames(case)]
-        self.assertCountEqual(read_recipes(), tests)
+        tests = [(name, case.section) for case in RecipeCase.__subclasses__() for name in unittest.defaultTestLoader.getTestCaseNames(case)]
+        printed_ones = [(name, section) for name, text in read_recipes().items() for section in re.findall("(?m)^### (.*)", text) or [None]]
+        self.assertCountEqual(printed_ones, tests)
 
     def test_every_window_is_the_one_whose_end_the_tests_watch(self):
-        self.assertEqual(set(re.findall(r"\bper: (\w+)\b(?!, burst)", "".join(read_recipes().values()))), {window})
+        self.assertEqual(set(re.findall(r"\bper: (\w+)\b(?!, burst)", "".join(read_recipes().values()))), {window, "month"})  # it ends with an hour
 
 
 if __name__ == "__main__":
