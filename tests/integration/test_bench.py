@@ -21,7 +21,7 @@ from unittest import mock
 
 from harness import binary, main, patience, shared  # noqa: F401
 from bench import book, cluster, core, crowd, figures, front_step, idle, latency, logins, memory, steps
-from bench import queues, slots, windows
+from bench import head_starts, queues, slots, windows
 from bench.nodes import Nodes
 from bench.processes import BenchError
 
@@ -172,11 +172,21 @@ class Steps(unittest.TestCase):
 
     def test_a_tenth_call_raises_the_peak_and_not_the_busy_share(self):
         changes = [(0.0, 1)] * 10 + [(3.0, -1)] * 10 + [(9.0, 1)]
-        self.assertEqual(slots.occupancy(changes, 2, 6), (10, 25))
+        self.assertEqual(slots.occupancy(changes, 9, 2, 6), (10, 25))
 
     def test_a_user_that_a_queue_denies_misses_the_goal_for_waits(self):
         for served, is_met in ((90, True), (89, False)):
             self.assertEqual([made["met"] for made in queues.summarize(queue_results(served))["figures"]], [True, is_met, True])
+
+    def test_a_head_start_is_judged_against_haproxy_and_one_bad_round_shows(self):
+        def missed(*rounds):
+            summary = queues.summarize({"head_start": head_start_results(*rounds)})
+            return [made["what"].removeprefix("head start: ") for made in summary["figures"] if not made["met"]]
+
+        self.assertEqual(missed({"waits_s": [0.75, 0.75, 3], "busy_pct": 95}), [])
+        self.assertEqual(missed({"waits_s": [0.76] * 3}), ["median wait of a user"])
+        self.assertEqual(missed({"waits_s": [0.5, 0.5, 3.1], "busy_pct": 94}), ["longest wait of a user", "slots busy"])
+        self.assertEqual(missed({}, {"waits_s": [0.5] * 2}, {"peak": 5}), ["users not served", "most calls at once"])
 
     def test_a_cluster_is_judged_against_the_rival_and_the_baseline(self):
         def rounds(cpu):
@@ -303,6 +313,12 @@ def queue_results(served):
     return {"seconds": 90, "cases": {"3 nodes": [{"two retries": found, "`queue`, module": found}]}}
 
 
+def head_start_results(*rounds):
+    """Each round says how ours differs from that of HAProxy."""
+    found = {"users": 3, "waits_s": [0.5] * 3, "busy_pct": 99, "peak": 4}
+    return {"seconds": 120, "rounds": {head_starts.ours: [found | each for each in rounds], head_starts.reference: [found] * len(rounds)}}
+
+
 def published_results():
     """Raw results for each run that docs/benchmarks.md shows, by the name under which a run keeps them."""
     shapes = {"50 x 1": 1000, "10 x 10": 2000}
@@ -326,7 +342,7 @@ def published_results():
         "looking": {"released": None, "cases": {"100,000 plain": {"ours": [waits]}},
                     "plans": {"plans": 100_000, "bans": 1000, "runs": {"ours": [plan_waits(7)]}}},
         "windows": [window_round(20)],
-        "queue": queue_results(90),
+        "queue": queue_results(90) | {"head_start": head_start_results({})},
     }
 
 
@@ -364,7 +380,7 @@ class Page(unittest.TestCase):
 
     def test_the_page_names_version_and_machine_of_each_step_and_no_commit(self):
         stated = self.conditions(self.old)
-        self.assertEqual(set(stated) - {"looking --only plans"}, {*steps.published, "cluster --rate 400"})
+        self.assertEqual(set(stated) - {"looking --only plans", "queue --only head-start"}, {*steps.published, "cluster --rate 400"})
         for text in stated.values():
             self.assertRegex(text, r"Starling \d+\.\d+\.\d+.* The machine was ")
         self.assertNotRegex(self.old, r"\b[0-9a-f]{10}\b")

@@ -97,6 +97,15 @@ def grid(head: list[str], rows: list[list[str]]) -> str:
     return first + "|---" * len(head) + "|\n" + "".join(others)
 
 
+def joined(summaries: list[dict[str, Any]]) -> dict[str, Any]:
+    """The summary of a step, from those of its parts."""
+    return {
+        "figures": [made for part in summaries for made in part["figures"]],
+        "tables": {name: lines for part in summaries for name, lines in part["tables"].items()},
+        "text": "\n".join(part["text"] for part in summaries),
+    }
+
+
 def missed(figures):
     for made in figures:
         if made["met"] is False:

@@ -19,7 +19,7 @@ from typing import Any
 
 from bench import plans
 from bench.book import version_of
-from bench.figures import between, figure, no_worse, quantile, spread, table
+from bench.figures import between, figure, joined, no_worse, quantile, spread, table
 from bench.nodes import Node, http_port, network
 from bench.probes import loop_ms, probe, send_checks, wait_s_max
 from bench.processes import BenchError
@@ -242,8 +242,4 @@ def summarize(raw: dict[str, Any]) -> dict[str, Any]:
     parts = [_summarize_counters(raw)] if "cases" in raw else []
     if "plans" in raw:
         parts.append(plans.summarize(raw["plans"], raw["released"]))
-    return {
-        "figures": [made for part in parts for made in part["figures"]],
-        "tables": {name: lines for part in parts for name, lines in part["tables"].items()},
-        "text": "\n".join(part["text"] for part in parts),
-    }
+    return joined(parts)

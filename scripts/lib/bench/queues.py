@@ -1,6 +1,7 @@
 """`scripts/bench queue`: how long single users wait for a slot beside a batch, with `queue` and with plain retries.
+head_starts.py adds users who go before the batch.
 
-It needs nginx-dev and nginx with Lua, and root for a network namespace of its own.
+It needs nginx-dev, nginx with Lua, HAProxy, and root for a network namespace of its own.
 """
 
 import argparse
@@ -13,15 +14,17 @@ import time
 from collections.abc import Callable
 from typing import Any, NamedTuple
 
-from bench import packet_loss
-from bench.figures import amount, figure, grid, quantile, table
+from bench import head_starts, packet_loss
+from bench.figures import amount, figure, grid, joined, quantile, table
 from bench.nodes import Node, Nodes, http_port
 from bench.processes import BenchError
 from bench.proxies import Proxies
-from bench.slots import Pool, call_s, service, slots_count
+from bench.slots import Load, Pool, call_s, service
 from cluster.network import Unavailable, own_loopback
 
 programs = packet_loss.programs
+slots_count = 9
+load = Load(slots_count, users_per_s=1, seed=1)
 workers_count = 27
 queue_s = 15
 warm_s = 4  # until the batch fills slots and queue
@@ -64,7 +67,7 @@ class Trial:
 
     def __init__(self, case: Case, nodes: Nodes, proxies: Proxies) -> None:
         self._case, self._nodes = case, nodes
-        self._pools = [Pool(f"pool-{index}", way.path, way.tries) for index, way in enumerate(case.ways.values())]
+        self._pools = [Pool(f"pool-{index}", way.path, way.tries, load) for index, way in enumerate(case.ways.values())]
         self._gateways = [proxies.start_nginx([node.address], with_lua=True) for node in nodes.all]
         self._late_gateway = proxies.start_nginx([nodes.spare_address], with_lua=True)
 
@@ -117,18 +120,25 @@ def _run_trial(build_dir: pathlib.Path, folder: pathlib.Path, case: Case, second
         return asyncio.run(Trial(case, nodes, proxies).run(seconds))
 
 
-def measure(options: argparse.Namespace, folder: pathlib.Path, progress: Callable[[str], None]) -> dict[str, Any]:
+def _measure_cases(
+    options: argparse.Namespace, folder: pathlib.Path, progress: Callable[[str], None]
+) -> dict[str, Any]:
     seconds, joins = (6, 1) if options.quick else (90, joins_count)
     measured: dict[str, list[Any]] = {title: [] for title in cases}
+    for title, case in cases.items():
+        trials_count = joins if case.has_slow_join else 1
+        for number in range(trials_count):
+            progress(f"queue: {title}, trial {number + 1} of {trials_count}")
+            measured[title].append(_run_trial(options.build_dir, folder, case, seconds / trials_count))
+    return {"seconds": seconds, "cases": measured}
+
+
+def measure(options: argparse.Namespace, folder: pathlib.Path, progress: Callable[[str], None]) -> dict[str, Any]:
     try:
-        for title, case in cases.items():
-            trials_count = joins if case.has_slow_join else 1
-            for number in range(trials_count):
-                progress(f"queue: {title}, trial {number + 1} of {trials_count}")
-                measured[title].append(_run_trial(options.build_dir, folder, case, seconds / trials_count))
+        raw = {"head_start": head_starts.measure(options.build_dir, options.quick, folder, progress)}
+        return raw if options.only else raw | _measure_cases(options, folder, progress)
     except Unavailable as problem:
         raise BenchError(f"{problem}; run it as root, or by sudo") from None
-    return {"seconds": seconds, "cases": measured}
 
 
 def _summarize_way(title: str, way: str, trials: list[dict[str, Any]]) -> tuple[list[str], list[Any]]:
@@ -152,7 +162,7 @@ def _summarize_way(title: str, way: str, trials: list[dict[str, Any]]) -> tuple[
     return row, figures
 
 
-def summarize(raw: dict[str, Any]) -> dict[str, Any]:
+def _summarize_cases(raw: dict[str, Any]) -> dict[str, Any]:
     figures, rows = [], []
     for title, trials in raw["cases"].items():
         for way in trials[0]:
@@ -175,3 +185,10 @@ others, for {raw["seconds"]} s. A call takes {call_s[0]} to {call_s[1]} s. A wai
 the service has the call; the table has those of the served users.
 """
     return {"figures": figures, "tables": {"queue": waits}, "text": f"{waits}\n{table(figures)}{text}"}
+
+
+def summarize(raw: dict[str, Any]) -> dict[str, Any]:
+    parts = [_summarize_cases(raw)] if "cases" in raw else []
+    if "head_start" in raw:
+        parts.append(head_starts.summarize(raw["head_start"]))
+    return joined(parts)
