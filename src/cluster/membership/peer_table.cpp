@@ -34,23 +34,17 @@ OriginId PeerTable::give_address_to(OriginId origin, Candidate& address, const E
   census_.invalidate_if(former != origin);
   if (former == OriginId{} || former == origin) return {};
 
-  // Two processes cannot share an address, so the former one has ended, unless it has moved.
-  Peer* replaced = find(former);
-  const bool has_ended = replaced != nullptr && replaced->heartbeat == at;
-
-  // Its other addresses may belong to the new one too, so they are tried again now.
+  // The other addresses of the former peer may belong to the new one too, so they are tried again now.
   for (auto& [endpoint, candidate] : addresses_.all()) {
-    if (candidate.origin != former) continue;
-
-    // An address of the other family may no longer work. The new node can then only name it as its own, which
-    // counts only where no other node was heard (`own_addresses.hpp`).
-    if (has_ended && endpoint.address.is_v4() != at.address.is_v4()) candidate.heard_sent_ns = 0;
-    if (candidate.was_heard()) continue;
+    if (candidate.origin != former || candidate.was_heard()) continue;
     candidate.next_heartbeat = now;
     candidate.unanswered_count = 0;
   }
 
-  if (!has_ended || !replaced->live()) return {};
+  // Two processes cannot share an address, so the former one has ended, unless it has moved.
+  Peer* replaced = find(former);
+  const bool was_still_there = replaced != nullptr && replaced->live() && replaced->heartbeat == at;
+  if (!was_still_there) return {};
   set_state(*replaced, PeerState::dead, now, effects);
   return former;
 }
