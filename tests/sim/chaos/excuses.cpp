@@ -172,9 +172,10 @@ bool Excuses::is_unaware_of(NodeIndex node, NodeIndex other) {
   for (const auto& [endpoint, candidate] : membership.addresses().all()) {
     if (simulation_.node_at(endpoint) != other) continue;
 
-    // A redirected heartbeat can hide a node (protocol/attacks.md, "An attacker on the path").
-    // Its address then seems to be this node's own, or that of a node which has left.
-    if (scene_ == Scene::sealed && (candidate.is_self || membership.is_vacant(candidate))) return true;
+    // A redirected or forged heartbeat can hide a node (protocol/attacks.md). Its address then seems to be this
+    // node's own, or that of a node which has left.
+    const bool has_attacker = scene_ == Scene::sealed || scene_ == Scene::forged;
+    if (has_attacker && (candidate.is_self || membership.is_vacant(candidate))) return true;
     is_listed = is_listed || candidate.in_dns;
   }
 

@@ -56,15 +56,20 @@ TEST_SUITE("engine.full_table") {
     Net::Side& origin = net.add();
     net.add();
 
-    // The table has room for a second in each round, but no answer arrives in that time.
-    net.copies = [&](const Net::Datagram& datagram, std::size_t to) {
-      return to == 0 && datagram.via == Port::sync && net.small().has_room() ? 0 : 1;
+    // A former peer would be remembered in any case, so the small node never meets this one.
+    net.copies = [](const Net::Datagram& datagram, std::size_t to) {
+      return to == 0 || datagram.from == 0 ? 0 : 1;
     };
     net.settle();
     net.ask(origin, "alice", 600);
     net.pass(seconds(1));
     origin.engine.reset();
+    net.pass(seconds(5));
 
+    // The table has room for a second in each round, but no answer arrives in that time.
+    net.copies = [&](const Net::Datagram& datagram, std::size_t to) {
+      return to == 0 && datagram.via == Port::sync && net.small().has_room() ? 0 : 1;
+    };
     for (int round = 0; round < 15; ++round) {
       net.ask_many(200);
       net.pass(seconds(4));

@@ -194,6 +194,41 @@ TEST_SUITE("limiter.queue") {
     CHECK_FALSE(budget.send({.renews = true}).awaits_renewals);
   }
 
+  TEST_CASE("peers must get the bar at once, because it falls faster than the periodic flush comes") {
+    QueueWorld world;
+    const std::uint64_t ticket = world.ask().ticket;
+    world.pass_ms(1000);
+    world.ask(ticket);
+
+    REQUIRE(world.last.charges.size() == 1);
+    const Charge& bar = world.last.charges.front();
+    CHECK(bar.limit == world.counters.value(bar.counter));
+  }
+
+  TEST_CASE("a request that lacks both its caller's slot and a shared one holds up only its caller's bar") {
+    QueueWorld world(", " + WrittenWorld::each("at_once: 1, lease: 10m, queue: 30s"), "at_once: 2");
+    REQUIRE(world.ask().allowed);
+    const std::uint64_t ticket = world.ask().ticket;
+    world.pass_ms(2000);
+    REQUIRE(world.ask(ticket).ticket == ticket);
+
+    world.free_slot();
+    CHECK(world.ask(new_ticket, bob).allowed);
+  }
+
+  TEST_CASE("an older request raises a bar that a clock a little ahead has set") {
+    QueueWorld world;
+    const std::uint64_t now_ms = ms_since_epoch(world.wall);
+    world.pass_ms(300);
+    world.ask(now_ms);
+    world.wall -= std::chrono::milliseconds(300);
+    world.ask(now_ms - 5000);
+
+    world.free_slot();
+    CHECK_FALSE(world.ask(now_ms - 3000).allowed);
+    CHECK(world.ask(now_ms - 5000).allowed);
+  }
+
   TEST_CASE("a bar from a clock that is far ahead keeps no slot idle") {
     for (const int lead_ms : {900, 1100}) {
       QueueWorld world;

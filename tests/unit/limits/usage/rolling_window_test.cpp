@@ -105,6 +105,20 @@ TEST_SUITE("usage.rolling_window") {
     CHECK(world.used() == 0);
   }
 
+  TEST_CASE("a count that an operator has set lasts until the next window ends, and the wait says so") {
+    RollingWorld world("limits: [{requests: 5, per: 1m}]");
+    world.advance(10'000);
+    const Account account = world.send({}).applied.front().account();
+    REQUIRE(world.limiter.usage().correct(std::span(&account, 1), 9, world.around, world.counters) ==
+            Uncounted::none);
+    CHECK(world.status(alice).reset_ms == 110'000);
+
+    world.advance(109'999);
+    CHECK(world.passing(1) == 0);
+    world.advance(1);
+    CHECK(world.passing(6) == 5);
+  }
+
   TEST_CASE("a hit that a node gives back after its own pause stays given back in the next window") {
     RollingWorld world("limits: [{requests: 5, per: 1m}], count_statuses: [401], lease: 5m");
     REQUIRE(world.passing(3) == 3);
