@@ -207,7 +207,7 @@ class HaProxyLua(Way, FallsBack, shipped.HaProxy, GatewayCase):
     row = "HAProxy with Lua"
 
     def run_cell(self, feature):
-        if feature in reported:
+        if feature in (*reported, "queue"):
             self.file = "haproxy/calls.cfg"
         super().run_cell(feature)
 
