@@ -3,8 +3,9 @@
 
 import ipaddress
 import subprocess
+from pathlib import Path
 
-from harness import NetworkCase, main, skip, wait_equal, wait_until, why_not
+from harness import NetworkCase, main, skip, wait_until, why_not
 from launch.process import find
 
 
@@ -29,24 +30,28 @@ class HeartbeatSocket(NetworkCase):
             self.skipTest("expected a kernel with cls_bpf, found none")
 
     def test_a_device_that_drops_the_packets_to_one_address_does_not_split_the_cluster(self):
-        first, second, third = self.cluster_by_name(config=self.one_rule(100))
+        rules = self.one_rule(100)
+        first, second, third = self.cluster_by_name(config=rules)
         third.terminate()
         self.drop_at_device(1, third.address)
 
-        wait_until("dropped heartbeats", lambda: heartbeat_errors(first, "send_failed") >= 3, 60)
-        self.assertEqual(heartbeat_errors(first, "send_queued"), 0)
-        wait_equal("the peers of the second node", second.alive_peers, [first.name])
-        first.hit(100, principal="alice")
-        self.wait_totals([second], 100, principal="alice")
+        wait_until("dropped heartbeats", lambda: heartbeat_errors(first, "send_queued") >= 1, 60)
+
+        # Only an answer from the first node makes a new one its peer.
+        second.kill()
+        second = self.node(2, neighborhood_host=self.neighborhood(2), bind="*", config=rules)
+        self.wait_together([first, second])
+        self.assertEqual(heartbeat_errors(first, "send_failed"), 0)
 
     def test_the_socket_has_room_for_heartbeats_to_machines_that_are_off(self):
         self.cluster_by_name()
         with self.subnet.inside(1):
             told = subprocess.run([find("ss"), "-uanm", "sport = :4291"], capture_output=True, text=True, check=True)
-        with open("/proc/sys/net/core/wmem_max", encoding="ascii") as allowed:
-            wanted = min(int(allowed.read()), 4 << 20)
-        # Linux shows twice the size that a program has asked for.
-        self.assertIn(f",tb{2 * wanted},", told.stdout)
+        with self.subnet.outside():
+            allowed, default = (int(Path(f"/proc/sys/net/core/wmem_{end}").read_text()) for end in ("max", "default"))
+        # Linux grants twice the size that a program has asked for. A default that the owner has raised stays.
+        expected = 2 * min(allowed, 4 << 20) if default < 2 * 212_992 else default
+        self.assertIn(f",tb{expected},", told.stdout)
 
 
 if __name__ == "__main__":

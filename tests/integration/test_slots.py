@@ -20,6 +20,9 @@ class Slots(ClusterCase):
         calls = node.get("/v1/counters?user=alice").json()["at_once"]
         return {holder["node"]: holder["running"] for each in calls for holder in each["held_by"]}
 
+    def codes(self, node):
+        return {item["code"] for item in node.advice()}
+
     def run_on(self, node, *words):
         return self.starling(*words, "--server", node.address)
 
@@ -99,18 +102,17 @@ class Slots(ClusterCase):
             self.assertIn(reason, done.stderr)
         self.assertNotIn("by hand", node.log())
 
-    def test_doctor_notes_a_gateway_that_cannot_wait_and_a_call_that_has_lapsed(self):
+    def test_doctor_fails_for_a_call_that_has_lapsed_and_does_not_blame_its_lease(self):
         (node,) = self.cluster(1, config=self.rules(pool))
-
-        def codes():
-            return {item["code"] for item in node.advice()}
-
         self.assertEqual(self.ask(node, promise).status, 200)
-        wait_until("the note on the call", lambda: "calls_lapsed" in codes(), 40)
-        self.assertFalse(codes() & {"calls_unended", "queue_without_effect"})
+        wait_until("the advice on the call", lambda: "calls_lapsed" in self.codes(node), 40)
+        self.assertFalse(self.codes(node) & {"calls_unended", "queue_without_effect"})
+        self.assertEqual(self.run_on(node, "doctor").returncode, 3)
 
+    def test_doctor_notes_a_gateway_that_cannot_wait(self):
+        (node,) = self.cluster(1, config=self.rules(pool))
         self.assertEqual(node.check(user="alice").status, 200)
-        wait_until("the note on the queue", lambda: "queue_without_effect" in codes())
+        wait_until("the note on the queue", lambda: "queue_without_effect" in self.codes(node))
         doctor = self.run_on(node, "doctor")
         self.assertIn("`queue` has had no effect on 1 check(s)", " ".join(doctor.stdout.split()))
         self.assertEqual(doctor.returncode, 0, doctor.stdout)

@@ -696,6 +696,19 @@ class Renewals(ModuleCase):
             [lease] = tap.renewed()
             self.assertIn(("report", lease), tap.messages())
 
+    def test_a_request_that_waits_behind_a_limit_without_values_takes_one_slot(self):
+        self.lines = """starling_limit api_key=$http_x_unsent; starling_limit principal=$http_x_api_key;
+                        location /chat { proxy_pass http://backend; }"""
+        node = self.with_rules("rules: [{name: gpu, match: {principal: '*'}, at_once: 1, lease: 10m, queue: 5m}]")
+        lease = node.check(principal="alice").headers["Starling-Lease"]
+        self.gateway(node)
+        client = self.begin("alice", "/chat")
+        wait_until("several repeats", lambda: node.metrics().sum("starling_queue_wait_seconds_total") >= 0.2)
+
+        request(node.address, HTTP_PORT, f"/v1/report?starling-lease={lease}", method="POST")
+        self.assertEqual(client.recv(12), b"HTTP/1.1 200")
+        self.assertEqual(node.metrics().sum("starling_queue_requests_total"), 1)
+
     def test_a_client_can_neither_promise_renewals_nor_see_the_promise(self):
         self.lines += "location /hasty { starling_wait off; proxy_pass http://backend; }"
         tap = Tap(self, self.with_rules(one_call), 9)

@@ -302,7 +302,7 @@ ROWS = [
               ("max(starling_plain_packets_accepted{})", "unencrypted packets accepted"),
               ("sum by (result) (increase(starling_key_reloads_total{}[rate]))", "reloads {{result}}"),
               ("min(starling_key_last_reload_successful{})", "last reload successful")),
-        graph("UDP errors", "Packets that the sockets could not send or receive. Those under send_queued were only sent late; all "
+        graph("UDP errors", "Packets that the sockets could not send or receive. Those under send_queued at sync were sent late; all "
               "others were lost. receive_dropped: the receive buffer was full.", "pps",
               ("sum by (socket, reason) (rate(starling_udp_errors_total{}[rate])) > 0", "{{socket}} {{reason}}"), empty="none"),
     ]),

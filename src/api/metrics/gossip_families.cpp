@@ -75,7 +75,7 @@ void add_gossip(const Snapshot& snapshot, FamilyList& out) {
   out.add({{"cause", "lazy"}}, engine.gossip.lazy_flushes);
   out.counter(
       "starling_udp_errors_total",
-      "Errors of the gossip sockets. send_queued: sent, but with a delay; all others: lost datagrams.");
+      "Errors of the gossip sockets. send_queued of the sync socket: sent late; all others: lost datagrams.");
   add_socket("sync", snapshot.node.sync_socket, out);
   add_socket("heartbeat", snapshot.node.heartbeat_socket, out);
   add_keys(snapshot.node, out);

@@ -30,29 +30,21 @@ bool OwnAddresses::on_indirect_answer(const wire::Heartbeat& heartbeat) {
 
 /// Lists only addresses of the other IP family. For the same family peers have echoes, which need no trust.
 void OwnAddresses::list_own_addresses(const Endpoint& to, wire::Heartbeat& out) const {
-  for (const Endpoint& endpoint : own_listed_) {
-    // Another node of this machine may listen there.
-    const Candidate* candidate = addresses_.find(endpoint);
-    if (candidate != nullptr && candidate->was_heard() && !candidate->is_self) continue;
-
+  for (const Endpoint& endpoint : own_listed_)
     if (endpoint.address.is_v4() != to.address.is_v4() && out.own.size() < wire::own_addresses_max)
       out.own.push_back(endpoint);
-  }
 }
 
 void OwnAddresses::on_own_addresses_of(const Endpoint& from, const wire::Heartbeat& heartbeat) {
-  // Even a second address of a node sends a heartbeat every 5 s.
-  constexpr Duration given_up_after = std::chrono::seconds(6);
-  const Instant now = addresses_.find(from)->heard_at;
-
+  const Instant sender_came_at = addresses_.find(from)->origin_since;
   for (const Endpoint& endpoint : heartbeat.own) {
     if (endpoint.address.is_v4() == from.address.is_v4()) continue;
     Candidate* candidate = addresses_.find(endpoint);
     if (candidate == nullptr || !candidate->in_dns || candidate->is_own()) continue;
 
-    // An address that has stopped working would otherwise stay with a run that has ended, as a missing
-    // member.
-    if (candidate->was_heard() && now - candidate->heard_at < given_up_after) continue;
+    // A broken address must not stay with a run that has ended, as a missing member. But a node that has sent
+    // from there during the sender's time is another node of that machine.
+    if (candidate->was_heard() && candidate->heard_at >= sender_came_at) continue;
     if (!means_this_machine_only(endpoint.address)) census_.set_origin(*candidate, heartbeat.sender);
   }
 }

@@ -75,19 +75,26 @@ bool VisitorProbes::waits_for_forged_records() {
   return false;
 }
 
-/// Forged heartbeats from an address that does not work any more make it a missing member
-/// (protocol/attacks.md).
+/// An address that does not work any more becomes a missing member if the heartbeat of another run is forged or
+/// replayed from there, after its own node has started (protocol/attacks.md).
 bool VisitorProbes::misses_broken_address() {
-  if (!simulation_.is_dual_stack() || visitors_.scene() != Scene::forged) return false;
+  if (!simulation_.is_dual_stack()) return false;
+  const auto is_taken = [this](const auto& item) {
+    const auto& [endpoint, candidate] = item;
+    const auto owner = simulation_.node_at(endpoint);
+    if (!owner || !candidate.was_heard()) return false;
+    const Engine& engine = simulation_.engine(*owner);
+    return candidate.origin != engine.origin() && candidate.heard_at >= engine.lifecycle().began_at();
+  };
   for (NodeIndex node = 0; node < simulation_.nodes_count(); ++node)
-    if (simulation_.engine(node).membership().known_count() > simulation_.nodes_count()) return true;
+    if (std::ranges::any_of(simulation_.engine(node).membership().addresses().all(), is_taken)) return true;
   return false;
 }
 
-/// A far peer turns confirming off (docs/accuracy.md, "The default"). A forger can invent one, or a missing
-/// member (protocol/attacks.md).
+/// A far peer turns confirming off (docs/accuracy.md, "The default"). So does a missing member. A forger
+/// can invent both (protocol/attacks.md).
 bool VisitorProbes::may_lack_proofs() {
-  return has_regions() || visitors_.scene() == Scene::forged;
+  return has_regions() || misses_broken_address() || visitors_.scene() == Scene::forged;
 }
 
 /// The exceptions of a confirmed limit are in docs/accuracy.md, "The default".
