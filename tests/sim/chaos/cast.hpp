@@ -11,6 +11,7 @@
 #include "chaos/chaos.hpp"
 #include "chaos/faults.hpp"
 #include "chaos/flood.hpp"
+#include "chaos/pool.hpp"
 #include "chaos/visitors.hpp"
 #include "sim/simulation.hpp"
 
@@ -34,6 +35,8 @@ struct Cast {
   std::optional<CallingClients> calling;
   std::optional<Flood> flood;
   std::optional<Visitors> visitors;
+  Random pool_random;  ///< for the pool and its gateways, so that they change no other draw
+  std::optional<Pool> pool;
   std::size_t principal_rules_count = 0;  ///< the first rules match `principals`
 
  private:
@@ -42,6 +45,7 @@ struct Cast {
   void draw_keys(Random& random);
   void invite_calling_clients();
   void threaten_flood();
+  void open_pool();
   void invite_visitors();
 };
 

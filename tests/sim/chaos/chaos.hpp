@@ -23,6 +23,9 @@
 /// Seeds from `strict_seed_min` on also have strict and confirmed rules, token buckets and bans
 /// (`visitors.hpp`). In 4 of 17 of these, each node has two addresses, and one address breaks
 /// (`broken_address.hpp`).
+///
+/// About half of the seeds from `gateways_seed_min` on also have gateways that let requests wait in a queue,
+/// and renew their calls (`pool_trial.hpp`).
 #pragma once
 
 #include <cstdint>
@@ -61,6 +64,14 @@ std::string_view name(Scene scene);
 /// has outsiders of its own.
 constexpr bool has_unlisted_nodes(std::uint64_t seed) {
   return scene_of(seed) < Scene::forged && seed % 4 == 1;
+}
+
+/// Lower seeds draw no gateways, so that known seeds keep their runs.
+inline constexpr std::uint64_t gateways_seed_min = 2'000'000'000;
+
+/// What is counted about calls lives longer than the windows that forgers may spoil.
+constexpr bool has_gateways(std::uint64_t seed) {
+  return seed >= gateways_seed_min && scene_of(seed) != Scene::forged && seed % 23 < 15;
 }
 
 struct ChaosReport {

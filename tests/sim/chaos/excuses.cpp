@@ -31,6 +31,12 @@ Duration hits_count_for(const Rule& rule) {
   return rule.has_bucket() ? 5 * seconds(limit.bucket().window_s()) : 2 * seconds(limit.window_s);
 }
 
+bool runs_elsewhere(Simulation& simulation, OriginId origin, NodeIndex than) {
+  for (NodeIndex node = 0; node < simulation.nodes_count(); ++node)
+    if (node != than && simulation.is_up(node) && simulation.engine(node).origin() == origin) return true;
+  return false;
+}
+
 }  // namespace
 
 Excuses::Excuses(Simulation& simulation, Scene scene, const std::vector<Rule>& rules, bool has_low_egress_limit)
@@ -54,11 +60,7 @@ bool Excuses::cover(NodeIndex node, std::size_t rule) {
   look();
   const Discord& discord = discords_[rule];
   if (simulation_.now() < std::max(discord.clocks_until, discord.limits_until)) return true;
-  if (is_foreign(node)) return true;
-
-  for (NodeIndex other = 0; other < simulation_.nodes_count(); ++other)
-    if (other != node && simulation_.is_up(other) && is_unaware_of(node, other)) return true;
-  return false;
+  return is_foreign(node) || is_unaware(node);
 }
 
 /// These causes are in protocol/README.md, "Confirmed limits", and in protocol/attacks.md.
@@ -162,6 +164,12 @@ bool Excuses::is_foreign(NodeIndex node) const {
   });
 }
 
+bool Excuses::is_unaware(NodeIndex node) {
+  for (NodeIndex other = 0; other < simulation_.nodes_count(); ++other)
+    if (other != node && simulation_.is_up(other) && is_unaware_of(node, other)) return true;
+  return false;
+}
+
 /// True if `other` is no live peer, and the node cannot tell that it is missing.
 bool Excuses::is_unaware_of(NodeIndex node, NodeIndex other) {
   const Membership& membership = simulation_.engine(node).membership();
@@ -172,10 +180,11 @@ bool Excuses::is_unaware_of(NodeIndex node, NodeIndex other) {
   for (const auto& [endpoint, candidate] : membership.addresses().all()) {
     if (simulation_.node_at(endpoint) != other) continue;
 
-    // A redirected or forged heartbeat can hide a node (protocol/attacks.md). Its address then seems to be this
-    // node's own, or that of a node which has left.
-    const bool has_attacker = scene_ == Scene::sealed || scene_ == Scene::forged;
-    if (has_attacker && (candidate.is_self || membership.is_vacant(candidate))) return true;
+    // A redirected or forged heartbeat can hide a node (protocol/attacks.md).
+    // Its address then seems to be this node's own, that of a third node, or that of one which has left.
+    const bool is_hidden = candidate.is_self || runs_elsewhere(simulation_, candidate.origin, other) ||
+                           membership.is_vacant(candidate);
+    if ((scene_ == Scene::sealed || scene_ == Scene::forged) && is_hidden) return true;
     is_listed = is_listed || candidate.in_dns;
   }
 

@@ -41,6 +41,10 @@ class Excuses {
   bool may_lack_level(NodeIndex node, std::size_t rule, const CounterId& hits) const;
   /// True if a forged packet may have changed the counts of a caller that first asked at that time.
   bool may_be_forged(Instant first_asked_at) const;
+  /// True if a pod of another installation runs in the node's place.
+  bool is_foreign(NodeIndex node) const;
+  /// True if a running node is no live peer of this one, which cannot tell that it is missing.
+  bool is_unaware(NodeIndex node);
 
  private:
   struct ForeignPod {
@@ -60,7 +64,6 @@ class Excuses {
   void look_at_egress();
   /// The lowest and the highest limit that a running node has for this rule.
   std::ranges::minmax_result<Hits> limits_of(const Rule& rule);
-  bool is_foreign(NodeIndex node) const;
   bool is_unaware_of(NodeIndex node, NodeIndex other);
 
   Simulation& simulation_;

@@ -405,4 +405,12 @@ std::vector<PlannedFault> draw_faults(Random& random, const Arena& arena) {
   return Drawing(random, arena).draw();
 }
 
+std::unique_ptr<Fault> crash_of(NodeIndex node) {
+  return std::make_unique<Crash>(node);
+}
+
+std::unique_ptr<Fault> leave_of(NodeIndex node) {
+  return std::make_unique<Leave>(node);
+}
+
 }  // namespace starling::sim

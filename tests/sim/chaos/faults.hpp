@@ -54,4 +54,8 @@ struct Arena {
 
 std::vector<PlannedFault> draw_faults(Random& random, const Arena& arena);
 
+/// Both stop the node, by SIGKILL or by SIGTERM, and start it again at their end.
+std::unique_ptr<Fault> crash_of(NodeIndex node);
+std::unique_ptr<Fault> leave_of(NodeIndex node);
+
 }  // namespace starling::sim

@@ -72,7 +72,8 @@ int run_program(int argc, char** argv) {
   CLI::Option* one =
       app.add_option("--seed", seed,
                      "Tell the story of this seed. Seeds from 1000000000 on also have strict "
-                     "and confirmed rules, token buckets, bans and rolling windows [default: 1]")
+                     "and confirmed rules, token buckets, bans and rolling windows. About half of those from "
+                     "2000000000 on also have gateways with queues and renewals [default: 1]")
           ->check(CLI::NonNegativeNumber);
   std::pair<std::uint64_t, std::uint64_t> seeds;
   const CLI::Option* range = app.add_option("--seeds", seeds, "Run these seeds, and print those that fail")
