@@ -705,7 +705,8 @@ class Renewals(ModuleCase):
         client = self.begin("alice", "/chat")
         wait_until("several repeats", lambda: node.metrics().sum("starling_queue_wait_seconds_total") >= 0.2)
 
-        request(node.address, HTTP_PORT, f"/v1/report?starling-lease={lease}", method="POST")
+        with node.session() as session:
+            session.request(f"/v1/report?starling-lease={lease}", "POST")
         self.assertEqual(client.recv(12), b"HTTP/1.1 200")
         self.assertEqual(node.metrics().sum("starling_queue_requests_total"), 1)
 

@@ -94,6 +94,12 @@ TEST_SUITE("sim.chaos") {
     CHECK(run_chaos({.seed = 1'000'330'359}).failure == "");
   }
 
+  TEST_CASE(
+      "a lower bar hides no higher one, and a claim leaves room for the slots of a node that has gone") {
+    for (const std::uint64_t seed : {2'000'100'570U, 2'000'200'084U, 2'000'100'544U, 2'000'200'019U})
+      CHECK(run_chaos({.seed = seed}).failure == "");
+  }
+
   TEST_CASE("a heartbeat that an outsider sends back hides only a node that has never been heard") {
     CHECK(run_chaos({.seed = 1'000'010'219}).failure == "");
   }

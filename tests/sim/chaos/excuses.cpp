@@ -39,8 +39,13 @@ bool runs_elsewhere(Simulation& simulation, OriginId origin, NodeIndex than) {
 
 }  // namespace
 
-Excuses::Excuses(Simulation& simulation, Scene scene, const std::vector<Rule>& rules, bool has_low_egress_limit)
-    : simulation_(simulation), scene_(scene), rules_(rules), has_low_egress_limit_(has_low_egress_limit), discords_(rules.size()) {
+Excuses::Excuses(Simulation& simulation, Scene scene, const std::vector<Rule>& rules,
+                 bool has_low_egress_limit)
+    : simulation_(simulation),
+      scene_(scene),
+      rules_(rules),
+      has_low_egress_limit_(has_low_egress_limit),
+      discords_(rules.size()) {
   watch();
 }
 
@@ -130,7 +135,8 @@ void Excuses::look() {
     const auto [lowest, highest] = limits_of(rule);
     if (clocks_differ) discord.clocks_until = now + claims_end_within;
     if (lowest < highest) discord.limits_until = now + limits_settle_within;
-    if (clocks_differ || lowest < rule.limits.front().requests) discord.bans_until = now + hits_count_for(rule);
+    if (clocks_differ || lowest < rule.limits.front().requests)
+      discord.bans_until = now + hits_count_for(rule);
   }
 }
 

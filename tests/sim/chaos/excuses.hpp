@@ -1,5 +1,5 @@
-/// Knows when and where a fault of the run suspends a promise: that a limit is exact (`exactness.hpp`), or that
-/// an honest caller is not banned.
+/// Knows when and where a fault of the run suspends a promise: that a limit is exact (`exactness.hpp`), or
+/// that an honest caller is not banned.
 ///
 /// An excuse covers only the hits that its cause can reach, and only while that cause lasts. Each rests on an
 /// input of the nodes, such as a clock or a DNS answer, and names the page that documents the exception.

@@ -19,7 +19,7 @@ constexpr Duration bar_lasts = milliseconds(400) + faults_poll;
 }  // namespace
 
 PoolExcuses::PoolExcuses(Simulation& simulation, const Pool& pool, Scene scene)
-    : simulation_(simulation), pool_(pool), scene_(scene), members_(simulation, scene, no_rules_) {
+    : simulation_(simulation), pool_(pool), scene_(scene), members_(simulation, scene, no_rules_, false) {
   watch();
 }
 

@@ -75,8 +75,8 @@ bool VisitorProbes::waits_for_forged_records() {
   return false;
 }
 
-/// An address that does not work any more becomes a missing member if the heartbeat of another run is forged or
-/// replayed from there, after its own node has started (protocol/attacks.md).
+/// An address that does not work any more becomes a missing member if the heartbeat of another run is forged
+/// or replayed from there, after its own node has started (protocol/attacks.md).
 bool VisitorProbes::misses_broken_address() {
   if (!simulation_.is_dual_stack()) return false;
   const auto is_taken = [this](const auto& item) {
