@@ -76,7 +76,7 @@ rival_cases = (zipf, new)  # it has only fixed windows, and asks Redis once what
 low_rate_cases, low_rate_sizes = (zipf, *reported_cases), ("10", "30", "3 shared")
 
 # What an exact default may cost beside `optimistic`: factors of the CPU time and of a bucket's packets, and the round trip to the home.
-cpu_price, flood_cpu_price, bucket_packets_price, round_trip_packets = 2, 2.5, 3.2, 2
+cpu_price, flood_cpu_price, bucket_packets_price, round_trip_packets = 2, 2.5, 3, 2
 # By the size, the case and the cost. Ratios are to the rival.
 goals: dict[tuple[str, str, str], dict[str, float]] = {
     ("3", zipf, "cpu"): {"ratio_at_most": 0.25}, ("10", zipf, "cpu"): {"ratio_at_most": 0.4}, ("30", zipf, "cpu"): {"ratio_at_most": 0.6},
