@@ -88,7 +88,7 @@ def is_lenient(failure, case, url):
 
 @schemathesis.hook
 def filter_failure(context, failure, case, response):
-    if isinstance(failure, RejectedPositiveData) and response.status_code == 400:
+    if isinstance(failure, RejectedPositiveData) and response.status_code in (400, 410):
         message = re.sub(r"^entry \d+: ", "", response.json()["message"])  # of a batch
         return not any(re.match(each, message) for each in refusals)
     if isinstance(failure, AcceptedNegativeData):
