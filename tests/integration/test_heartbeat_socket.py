@@ -24,8 +24,9 @@ class HeartbeatSocket(NetworkCase):
         """As an eBPF policy does. The classic BPF compares the destination, and returns TC_ACT_SHOT or TC_ACT_OK."""
         code = f"4,32 0 0 30,21 0 1 {int(ipaddress.ip_address(address))},6 0 0 2,6 0 0 0"
         self.run_at(number, "tc", "qdisc", "add", "dev", "eth0", "clsact")
+        add_filter = ["tc", "filter", "add", "dev", "eth0", "egress", "protocol", "ip"]
         try:
-            self.run_at(number, "tc", *"filter add dev eth0 egress protocol ip bpf da bytecode".split(), code)
+            self.run_at(number, *add_filter, "bpf", "da", "bytecode", code)
         except subprocess.CalledProcessError:
             self.skipTest("expected a kernel with cls_bpf, found none")
 

@@ -27,7 +27,8 @@ class Case(ClusterCase):
     def setUp(self):
         super().setUp()
         self.clock = FakeClock(self)
-        self.set_clock(2021, 3, 20, 12)
+        # The clock is set to within half a second, so on the hour a test could meet two windows.
+        self.set_clock(2021, 3, 20, 12, 30)
 
     def set_clock(self, *date):
         self.clock.set(datetime.datetime(*date, tzinfo=datetime.UTC).timestamp())
