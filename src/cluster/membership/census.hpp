@@ -49,6 +49,7 @@ class Census {
   Counts count() const;
   std::optional<Counts> cached() const { return is_stale_ ? std::nullopt : std::optional(counts_); }
   bool is_vacant(const Candidate& candidate) const;
+  bool belongs_to_live_peer(const Candidate& candidate) const;
 
   /// Call after a change of a peer or an address that can change the counts.
   void invalidate() { is_stale_ = true; }

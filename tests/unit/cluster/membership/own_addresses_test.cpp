@@ -207,6 +207,25 @@ TEST_SUITE("membership.own_addresses") {
     CHECK(f.membership.known_count() == 4);
   }
 
+  TEST_CASE("two live nodes of one machine keep their addresses, one of each family") {
+    ListedAddresses f;
+    const Endpoint v6{*Address::parse("fd00::2"), 4291};
+    const OriginId later{300};
+    f.list({at(1), at(2), v6});
+    f.hear_own(at(1));
+    f.meet(other, at(2));
+    f.now += milliseconds(100);
+    f.meet(later, v6);
+
+    const wire::Heartbeat ours = f.compose(v6);
+    wire::Heartbeat word = f.from(later, &ours);
+    word.own = {at(2)};
+    f.hear(v6, word);
+
+    CHECK(f.owner(at(2)) == other);
+    CHECK(f.owner(v6) == later);
+  }
+
   TEST_CASE("loopback and link-local addresses mean another machine there than here") {
     ListedAddresses f;
     const Endpoint v6{*Address::parse("fd00::2"), 4291};
