@@ -194,6 +194,8 @@ ROWS = [
         graph("Ends of calls", "Leases that came back, and those that never did (expired). Many that expire: a gateway does not report "
               "the ends of its calls, so callers are denied too early. lapsed: a gateway stopped renewing them.", "suffix: calls/s",
               ("sum by (result) (rate(starling_calls_total{}[rate]))", "{{result}}")),
+        graph("Renewals of calls", "A gateway that renews sends one every 2 s for each running call that has a slot.",
+              "reqps", (f"sum {NODE} (rate(starling_renewals_total{{}}[rate]))", NODE_LEGEND), stack=True, id=209),
         graph("Costs of calls", "Calls that ended with and without a cost; those without were free. Of the known costs, estimated: "
               "guessed by the gateway; unpriced: charged the highest prices, because the rules file lacks the model.", "suffix: calls/s",
               ("sum by (result) (rate(starling_costs_total{}[rate]))", "{{result}}"),
