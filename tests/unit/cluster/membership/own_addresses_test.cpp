@@ -212,7 +212,7 @@ TEST_SUITE("membership.own_addresses") {
     const Endpoint v6{*Address::parse("fd00::2"), 4291};
     const OriginId later{300};
     f.list({at(1), at(2), v6});
-    f.hear_own(at(1));
+    REQUIRE_FALSE(f.hear_own(at(1)));
     f.meet(other, at(2));
     f.now += milliseconds(100);
     f.meet(later, v6);
@@ -220,7 +220,7 @@ TEST_SUITE("membership.own_addresses") {
     const wire::Heartbeat ours = f.compose(v6);
     wire::Heartbeat word = f.from(later, &ours);
     word.own = {at(2)};
-    f.hear(v6, word);
+    REQUIRE(f.hear(v6, word));
 
     CHECK(f.owner(at(2)) == other);
     CHECK(f.owner(v6) == later);
