@@ -88,12 +88,7 @@ bool Excuses::may_still_give_up(NodeIndex node) {
 bool Excuses::may_ban_honest(std::size_t rule) {
   look();
   if (simulation_.now() >= forged_since_) return true;
-  if (!rules_[rule].count_statuses.empty()) return false;
-  const Instant now = simulation_.now();
-  const auto count_now = [now](const auto& hits) {
-    return hits.second.begin <= now && now < hits.second.end;
-  };
-  return now < discords_[rule].bans_until || std::ranges::any_of(discords_[rule].early_hits, count_now);
+  return rules_[rule].count_statuses.empty() && simulation_.now() < discords_[rule].bans_until;
 }
 
 /// A node whose clock jumps ahead by a window can forget counts (docs/accuracy.md, "Faults").
@@ -142,14 +137,6 @@ void Excuses::look() {
     if (lowest < highest) discord.limits_until = now + limits_settle_within;
     if (clocks_differ || lowest < rule.limits.front().requests)
       discord.bans_until = now + hits_count_for(rule);
-
-    for (NodeIndex node = 0; node < simulation_.nodes_count(); ++node) {
-      const Duration lead = simulation_.clock_skew(node);
-      if (lead <= skew_max_of(rule)) continue;
-      Period& period = discord.early_hits[node];
-      period.begin = std::min(period.begin, now + lead);
-      period.end = std::max(period.end, now + lead + hits_count_for(rule));
-    }
   }
 }
 

@@ -52,16 +52,11 @@ class Excuses {
     Instant begin;
     Instant end;
   };
-  struct Period {
-    Instant begin = never;
-    Instant end;
-  };
   /// Until when the nodes have disagreed about what a rule needs.
   struct Discord {
     Instant clocks_until;
     Instant limits_until;
     Instant bans_until;
-    std::map<NodeIndex, Period> early_hits;  // when the hits count that a node has dated ahead
   };
 
   void watch();
