@@ -122,7 +122,7 @@ class Interfaces(GuideCase):
             guide.run("user=alice")
             guide.run("user=mallory", varies=[r"Content-Length: (\d+)", r'retry in ([^"]+)'])
             guide.run("explain=1", varies=json_times)
-            for words in ("/v1/report", "/healthcheck", "starling-limit"):
+            for words in ("/v1/renew", "/v1/report", "/healthcheck", "starling-limit"):
                 guide.run(words)
             guide.run("/json", varies=[rf'"({duration})"'])
             node.kill()
