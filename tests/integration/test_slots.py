@@ -1,6 +1,8 @@
 #!/usr/bin/env python3
 """Slots of `at_once` at real nodes: renewals by HTTP, and what an operator sees and ends."""
 
+import functools
+
 from harness import HTTP_PORT, ClusterCase, main, request, wait_equal, wait_until
 from harness.transcript import Transcript
 
@@ -16,8 +18,8 @@ class Slots(ClusterCase):
     def post(self, node, target):
         return request(node.address, HTTP_PORT, target, method="POST")
 
-    def holders(self, node):
-        calls = node.get("/v1/counters?user=alice").json()["at_once"]
+    def holders(self, node, user="alice"):
+        calls = node.get(f"/v1/counters?user={user}").json()["at_once"]
         return {holder["node"]: holder["running"] for each in calls for holder in each["held_by"]}
 
     def codes(self, node):
@@ -44,6 +46,30 @@ class Slots(ClusterCase):
         self.assertEqual(self.post(second, f"/v1/report?{lease}").status, 200)
         self.assertEqual(self.post(second, f"/v1/renew?{lease}").status, 410)
         wait_equal("a free slot", lambda: self.holders(first), {})
+
+    def test_a_queue_gives_away_its_whole_share_while_it_awaits_the_slots_of_a_missing_node(self):
+        rule = "{name: gpu, match: {user: '*'}, at_once: 6, lease: 10m, queue: 5m, when_isolated: share}"
+        first, second, missing = self.cluster(3, config=self.rules(f"rules: [{rule}]"))
+
+        def take_slot(node, user):
+            target = f"/v1/check?user={user}&starling-wait=5m"
+            return request(node.address, HTTP_PORT, target, headers={"Starling-Queue": "new"}).status == 200
+
+        for user in ["alice"] * 2 + ["bob"] * 6:
+            wait_until(f"a slot for {user}", functools.partial(take_slot, missing, user))
+        for node in (first, second):
+            wait_equal("the slots of alice", functools.partial(self.holders, node), {missing.name: 2})
+            wait_equal("the slots of bob", functools.partial(self.holders, node, "bob"), {missing.name: 6})
+
+        missing.pause()  # a killed node's port is closed, so it would take no share
+        for node in (first, second):
+            wait_until("the missing node to be dead", lambda node=node: node.states()[missing.name] == "dead")
+
+        # The share is four slots, and the two that it leaves are the awaited ones.
+        for _ in range(4):
+            wait_until("a slot of the share", lambda: take_slot(first, "alice"), 40)
+        self.assertFalse(take_slot(first, "bob"), "expected alice's slots while those of bob are still awaited")
+        self.assertFalse(take_slot(first, "alice"))
 
     def test_a_client_cannot_promise_renewals_through_a_gateway_that_passes_on_its_headers(self):
         (node,) = self.cluster(1, config=self.rules(pool))

@@ -710,6 +710,19 @@ class Renewals(ModuleCase):
         self.assertEqual(client.recv(12), b"HTTP/1.1 200")
         self.assertEqual(node.metrics().sum("starling_queue_requests_total"), 1)
 
+    def test_a_request_whose_waiting_limit_loses_its_values_meets_the_later_limits(self):
+        # nginx reads a volatile map anew each time. This one is empty from the first answer on.
+        self.maps = 'map $starling_limit_status $pool { volatile; "" gpu; default ""; }'
+        self.lines = """starling_limit pool=$pool; starling_limit principal=$http_x_api_key;
+                        location /chat { proxy_pass http://backend; }"""
+        node = self.with_rules("""rules: [{name: gpu, match: {pool: gpu}, at_once: 1, lease: 10m, queue: 5m},
+                                          {name: each, match: {principal: '*'}, limits: [{requests: 1, per: 366d}]}]""")
+        node.hit(1, pool="gpu")
+        self.gateway(node)
+
+        self.assertEqual(self.statuses(2, "/chat"), [200, 429])
+        self.assertEqual(node.metrics().sum("starling_queue_requests_total"), 2)
+
     def test_a_client_can_neither_promise_renewals_nor_see_the_promise(self):
         self.lines += "location /hasty { starling_wait off; proxy_pass http://backend; }"
         tap = Tap(self, self.with_rules(one_call), 9)
