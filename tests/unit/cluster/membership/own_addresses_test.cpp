@@ -226,6 +226,28 @@ TEST_SUITE("membership.own_addresses") {
     CHECK(f.owner(v6) == later);
   }
 
+  TEST_CASE("a node that is cut off stays missing beside an older one of its machine") {
+    ListedAddresses f;
+    const Endpoint v6{*Address::parse("fd00::2"), 4291};
+    const OriginId older{300};
+    f.list({at(1), at(2), v6});
+    REQUIRE_FALSE(f.hear_own(at(1)));
+    f.meet(older, v6);
+    f.now += milliseconds(100);
+    f.meet(other, at(2));
+    f.pass(seconds(4));
+    REQUIRE(f.state_of(other) == PeerState::dead);
+
+    f.meet(older, v6);
+    const wire::Heartbeat ours = f.compose(v6);
+    wire::Heartbeat word = f.from(older, &ours);
+    word.own = {at(2)};
+    REQUIRE(f.hear(v6, word));
+
+    CHECK(f.owner(at(2)) == other);
+    CHECK(f.membership.known_count() == 3);
+  }
+
   TEST_CASE("loopback and link-local addresses mean another machine there than here") {
     ListedAddresses f;
     const Endpoint v6{*Address::parse("fd00::2"), 4291};
