@@ -30,10 +30,14 @@ void Settling::on_probe(OriginId peer, Instant now) {
 }
 
 bool Settling::is_settled() {
-  const OriginTable& origins = gossip_.origins();
+  // The watermark also passes counts that this node has refused, for lack of space or by a wrong clock.
+  const auto stored_of = [this](OriginId id) {
+    const Origin* origin = gossip_.origins().find(id);
+    return origin == nullptr ? Version{} : origin->whole();
+  };
   std::erase_if(awaited_, [&](const Awaited& each) {
-    return each.answer && origins.held_of(each.peer) >= each.answer->own &&
-           origins.held_of(each.answer->counts_as) >= each.answer->continued;
+    return each.answer && stored_of(each.peer) >= each.answer->own &&
+           stored_of(each.answer->counts_as) >= each.answer->continued;
   });
   return awaited_.empty();
 }
