@@ -55,6 +55,39 @@ TEST_SUITE("sim.late_counts") {
     send_requests(2000, milliseconds(1));
     CHECK(banned > 0);
   }
+
+  TEST_CASE("hits that a fast clock has dated get no client banned when their time comes") {
+    for (const milliseconds lead : {milliseconds(1900), milliseconds(9100)}) {
+      CAPTURE(lead.count());
+      EdgeCluster cluster(written_options(
+          1, 3, "{name: a, match: {principal: '*'}, limits: [{requests: 10, per: 1s, burst: 2}], ban: 1h}"));
+      cluster.set_clock_skew(2, lead);
+      settle(cluster);
+      cluster.pass(seconds(20));
+
+      Hits denied = 0;
+      Hits banned = 0;
+      const auto send_requests = [&](int count, Duration pause) {
+        for (int i = 0; i < count; ++i) {
+          cluster.send(i % 3, {alice}, {}, [&](const CountedDecision& decision) {
+            denied += decision.allowed ? 0 : 1;
+            banned += decision.has_banned ? 1 : 0;
+          });
+          cluster.pass(pause);
+        }
+      };
+      send_requests(30, milliseconds(200));
+      cluster.set_clock_skew(2, {});
+      denied = 0;
+      send_requests(100, milliseconds(200));
+      CHECK(denied > 0);
+      CHECK(banned == 0);
+
+      // The doubt has ended, so a few requests too many are enough.
+      send_requests(9, milliseconds(5));
+      CHECK(banned > 0);
+    }
+  }
 }
 
 }  // namespace starling::sim

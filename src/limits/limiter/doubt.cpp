@@ -32,10 +32,23 @@ CounterId late_mark_of(const AppliedLimit& limit, WallTime wall) {
   return late_mark_in(Window::at(wall, static_cast<std::uint32_t>(divided_up(limit.span_ms(), 1000))));
 }
 
-bool has_late_hits(const AppliedLimit& limit, WallTime wall, const CounterTable& counters) {
-  if (!suffers_from_delay(limit)) return false;
-  const CounterId mark = late_mark_of(limit, wall);
+/// A mark casts doubt on its window and the next one.
+bool is_marked(const CounterId& mark, const CounterTable& counters) {
   return counters.find(mark) != no_counter_row || counters.find(mark.previous()) != no_counter_row;
+}
+
+bool has_late_hits(const AppliedLimit& limit, WallTime wall, const CounterTable& counters) {
+  return suffers_from_delay(limit) && is_marked(late_mark_of(limit, wall), counters);
+}
+
+/// A bucket takes the hits of a clock that is ahead for a debt.
+bool suffers_from_skew(const AppliedLimit& limit, std::uint32_t skew_ms) {
+  return limit.meter.is_bucket() && skew_ms > limit.span_ms() / 10;
+}
+
+/// Such hits keep their date when the clock is corrected, and so does their mark.
+bool has_early_hits(const AppliedLimit& limit, const CounterTable& counters) {
+  return limit.meter.is_bucket() && is_marked(late_mark_in(limit.counter.window), counters);
 }
 
 /// True if hits of that moment can be in the count. A bucket carries its level into the next window.
@@ -68,11 +81,26 @@ void Doubt::on_request(const AppliedLimits& applied, std::uint64_t changes_count
       first_hits_.resize(slots_count);
       first_hits_[limit.counter.key.value % slots_count] = {.key = limit.counter.key, .at = cluster.now};
     }
-    if (!is_late_for(limit, cluster)) continue;
-    // Peers must get the mark before the hits. Without a hit of its own it would not be urgent.
-    if (const CounterId mark = late_mark_of(limit, cluster.wall); counters.find(mark) == no_counter_row)
-      charges_.raise(mark, 1, 0, cluster.wall, counters);
+    if (is_late_for(limit, cluster)) raise(late_mark_of(limit, cluster.wall), cluster.wall, counters);
+    if (!suffers_from_skew(limit, cluster.clock_lead_ms)) continue;
+    if (const CounterId mark = late_mark_in(limit.counter.window); raise(mark, cluster.wall, counters))
+      early_marks_.push_back(mark);
   }
+}
+
+/// Peers must get the mark before the hits. Without a hit of its own it would not be urgent.
+bool Doubt::raise(const CounterId& mark, WallTime wall, CounterTable& counters) {
+  return counters.find(mark) == no_counter_row && charges_.raise(mark, 1, 0, wall, counters);
+}
+
+std::span<const Charge> Doubt::repeat_early_marks(WallTime wall, CounterTable& counters) {
+  charges_.clear();
+  std::erase_if(early_marks_, [&](const CounterId& mark) {
+    if (counters.find(mark) == no_counter_row) return true;
+    const bool is_next = mark.previous().window == Window::at(wall, mark.window.length_s);
+    return is_next && charges_.raise(mark, 1, 0, wall, counters);
+  });
+  return charges_.all();
 }
 
 bool Doubt::spares(const AppliedLimit& limit, const ClusterState& cluster, const CounterTable& counters) {
@@ -93,13 +121,12 @@ Hits Doubt::honest_denials_max(const AppliedLimit& limit, const ClusterState& cl
   const bool is_estimate = limit.has_slid_failures ||
                            (limit.meter.slides() && balance.current + limit.needed() <= limit.status.limit);
   if (peer_rules_ == PeerRules::newer) return flood_factor * one_window;
-  // A bucket takes the hits of a clock that is ahead for a debt.
-  if (limit.meter.is_bucket() && cluster.clock_gap_ms > limit.span_ms() / 10)
-    return flood_factor * one_window;
+  if (suffers_from_skew(limit, cluster.clock_gap_ms)) return flood_factor * one_window;
   if (limit.has_slid_failures && (limit.meter.is_bucket() || balance.previous >= limit.status.limit))
     return 2 * one_window;
   if (is_estimate) return flood_factor * one_window;
-  if (is_disturbed(limit, cluster) || has_late_hits(limit, cluster.wall, counters)) return one_window;
+  if (is_disturbed(limit, cluster)) return one_window;
+  if (has_late_hits(limit, cluster.wall, counters) || has_early_hits(limit, counters)) return one_window;
   // Overrides may change every second, each for one caller. So only a count above the limit shows a drop.
   const bool has_dropped =
       balance.counted() > limit.status.limit && reaches_back_to(changed_at_, limit, cluster);

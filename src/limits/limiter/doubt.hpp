@@ -3,7 +3,7 @@
 /// A limit can be used up through no fault of its caller:
 ///
 /// - The caller was told another limit, by a peer or before a change.
-/// - Hits were counted late or twice, after a pause or a partition.
+/// - Hits were counted late or twice, after a pause or a partition, or a clock has dated them ahead.
 /// - A sliding window has assumed that the previous window's hits were spread evenly.
 ///
 /// In doubt, the node still denies. But it bans only a caller that it has denied more often in one window
@@ -11,12 +11,13 @@
 ///
 /// A *disturbance* is a start, a peer's return, or a change of rules at any node (`engine/disturbances.hpp`).
 /// It casts doubt on all counts that began before it. Peers cannot see a short pause, so the paused node
-/// marks the window for them.
+/// marks the window for them. So does a node whose clock is ahead, because its hits outlast that fault.
 #pragma once
 
 #include <algorithm>
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <vector>
 
 #include "usage/applied_limits.hpp"
@@ -55,6 +56,9 @@ class Doubt {
                   CounterTable& counters);
   /// Counts a denial by a spent limit. Returns true while the caller may be honest.
   bool spares(const AppliedLimit& limit, const ClusterState& cluster, const CounterTable& counters);
+  /// Peers refuse a mark that is far ahead, but later claims bring them its hits. So after a correction of
+  /// the clock, this raises each mark again just before its window. Call it a few times a second.
+  std::span<const Charge> repeat_early_marks(WallTime wall, CounterTable& counters);
 
  private:
   /// Callers with the same slot displace each other, and are only banned later.
@@ -69,6 +73,8 @@ class Doubt {
     Hits count = 0;
   };
 
+  /// False if the mark exists already.
+  bool raise(const CounterId& mark, WallTime wall, CounterTable& counters);
   /// In one window at this node; 0 if count and limit are certain.
   Hits honest_denials_max(const AppliedLimit& limit, const ClusterState& cluster,
                           const CounterTable& counters) const;
@@ -81,6 +87,7 @@ class Doubt {
   std::optional<Instant> changed_at_;
   std::vector<FirstHit> first_hits_;  // when this node has last found a caller's count at 0
   std::vector<Denials> denials_;
+  std::vector<CounterId> early_marks_;
 };
 
 }  // namespace starling
