@@ -177,6 +177,26 @@ TEST_SUITE("sim.chaos") {
     CHECK(run_chaos({.seed = 1'000'300'605}).failure == "");
   }
 
+  TEST_CASE("a peer that has moved to its second address is soon known to be near") {
+    CHECK(run_chaos({.seed = 1'000'602'421}).failure == "");
+  }
+
+  TEST_CASE("a claim brings the hits of a clock that was far ahead, and their mark is there before them") {
+    CHECK(run_chaos({.seed = 1'000'500'880}).failure == "");
+  }
+
+  TEST_CASE("a floor whose writer has lacked more hits than the burst can get a caller banned") {
+    CHECK(run_chaos({.seed = 1'000'602'056}).failure == "");
+  }
+
+  TEST_CASE("a home proves nothing while it lacks counts that it has refused") {
+    CHECK(run_chaos({.seed = 1'000'701'037}).failure == "");
+  }
+
+  TEST_CASE("a node that has started with a slow clock can exceed a limit by its free part") {
+    CHECK(run_chaos({.seed = 1'000'700'656}).failure == "");
+  }
+
   TEST_CASE("a run is repeated bit for bit by its seed") {
     for (std::uint64_t seed = 41; seed < 41 + scenes_count; ++seed) {
       const ChaosReport once = run_chaos({.seed = seed});

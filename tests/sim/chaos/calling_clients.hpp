@@ -49,6 +49,7 @@ class CallingClients {
     Window window;                   // in which it has taken its slot
     std::vector<CounterId> charged;  // with `estimate`, or nothing
     Hits estimate = 0;
+    bool is_early = false;                  // its lender's clock was ahead
     Hits given_back = 0;                    // the highest that was told
     bool is_calm = false;                   // begun after the faults
     bool is_returned = false;               // at any node
@@ -57,10 +58,18 @@ class CallingClients {
     std::map<CounterId, Hits> booked = {};  // what these were told together
   };
 
+  /// Of counters, by one node.
+  struct Refusals {
+    std::uint64_t count = 0;
+    Instant seen_at;  // when `count` has last grown
+  };
+
   void schedule(Simulation& simulation, Instant until, bool is_calm);
   void begin(Simulation& simulation, Instant until, bool is_calm);
   void end(Simulation& simulation, std::size_t call);
   void check_slots(Simulation& simulation, NodeIndex node, const std::string& client);
+  void look_at_refusals(Simulation& simulation);
+  bool has_early_call(const std::string& client, const Window& current) const;
   void check_amounts(Simulation& simulation);
   void fail(std::string why) {
     if (failure_.empty()) failure_ = std::move(why);
@@ -72,8 +81,7 @@ class CallingClients {
   std::map<std::string, CounterKey> slots_;  // by client
   std::map<CounterId, Hits> costs_;          // that nodes have counted, by what clients know
   std::string failure_;
-  /// Calls were counted in windows that begin later, because a clock was ahead.
-  bool clock_was_ahead_ = false;
+  std::map<OriginId, Refusals> refusals_;
 };
 
 }  // namespace starling::sim

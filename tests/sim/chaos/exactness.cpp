@@ -34,16 +34,19 @@ std::uint64_t Exactness::unproved_count(NodeIndex node, std::size_t rule) const 
          given_up[Unconfirmed::joining];
 }
 
+void Exactness::on_reset(std::size_t rule, const std::string& caller) {
+  if (const auto found = callers_.find({rule, caller}); found != callers_.end())
+    found->second.admitted.clear();
+}
+
 std::string Exactness::check(const Asked& asked, const CountedDecision& decision) {
   const Rule& rule = rules_[asked.rule];
   const LimitStatus& status = decision.limits.front();
   if (!is_exact(rule)) return {};
 
-  // The end of a ban resets the count (docs/bans.md).
   Caller& caller =
       callers_.try_emplace({asked.rule, asked.caller}, Caller{.first_asked_at = asked.at}).first->second;
-  caller.was_banned = caller.was_banned || status.begins_ban > 0;
-  if (!decision.allowed || caller.was_banned) return {};
+  if (!decision.allowed) return {};
 
   // One tick decides several requests, so the node's count tells only that this one may be among them.
   const bool has_given_up = unproved_count(asked.node, asked.rule) > asked.unproved_before;
@@ -51,15 +54,21 @@ std::string Exactness::check(const Asked& asked, const CountedDecision& decision
     return fmt::format("calm: node {} lets a request pass without a proof; so far{}", asked.node,
                        reasons_of(asked.node));
 
+  const OriginId origin = simulation_.engine(asked.node).origin();
+  const CounterId& counter = decision.counters.front();
+  const Hits own_count = count_known(asked.node, counter, origin);
+
   // A full table lets new callers pass (docs/sizing.md).
   const bool is_excused = !status.counted || excuses_.cover(asked.node, asked.rule) ||
-                          excuses_.may_lack_level(asked.node, asked.rule, decision.counters.front()) ||
+                          excuses_.may_lack_level(asked.node, asked.rule, counter) ||
+                          excuses_.may_have_false_free_part(asked.node, asked.rule, counter, own_count) ||
                           excuses_.may_be_forged(caller.first_asked_at);
   caller.admitted.push_back({.node = asked.node,
-                             .origin = simulation_.engine(asked.node).origin(),
+                             .origin = origin,
                              .at = simulation_.now(),
                              .wall = simulation_.wall(asked.node),
-                             .window = decision.counters.front().window,
+                             .counter = counter,
+                             .own_count = own_count,
                              .hits = status.hits,
                              .rate = status.rate,
                              .is_excused = is_excused,
@@ -93,12 +102,25 @@ std::string Exactness::check_limit(const Rule& rule, Hits limit, const Caller& c
   return {};
 }
 
-/// A node that ends can lose its unsent hits (docs/accuracy.md, "Faults").
 bool Exactness::still_counts(const Admitted& admitted) const {
-  if (!simulation_.is_up(admitted.node)) return false;
-  const Engine& engine = simulation_.engine(admitted.node);
-  return engine.origin() == admitted.origin && engine.state() != EngineState::left &&
-         !excuses_.may_be_forgotten(admitted.window, admitted.at);
+  if (excuses_.may_be_forgotten(admitted.counter.window, admitted.at)) return false;
+  const auto runs = [this](NodeIndex node) {
+    return simulation_.is_up(node) && simulation_.engine(node).state() != EngineState::left;
+  };
+  if (runs(admitted.node) && simulation_.engine(admitted.node).origin() == admitted.origin) return true;
+
+  // No claim can ask a node that has ended, so its hits count only if they have arrived (docs/accuracy.md,
+  // "Faults").
+  for (NodeIndex node = 0; node < simulation_.nodes_count(); ++node)
+    if (runs(node) && count_known(node, admitted.counter, admitted.origin) < admitted.own_count) return false;
+  return admitted.own_count > 0;
+}
+
+Hits Exactness::count_known(NodeIndex node, const CounterId& counter, OriginId origin) const {
+  std::vector<CounterView::Share> shares;
+  simulation_.engine(node).admin().look(counter, shares);
+  const auto found = std::ranges::find(shares, origin, &CounterView::Share::origin);
+  return found == shares.end() ? 0 : found->hits;
 }
 
 std::string Exactness::reasons_of(NodeIndex node) const {
@@ -112,18 +134,19 @@ std::string Exactness::reasons_of(NodeIndex node) const {
 
 Hits Exactness::used_of_window(const Rule& rule, const std::vector<Admitted>& all) {
   const Admitted& last = all.back();
-  const WallTime span_begin = last.wall - std::chrono::seconds(last.window.length_s);
+  const Window& window = last.counter.window;
+  const WallTime span_begin = last.wall - std::chrono::seconds(window.length_s);
   Hits current = 0;
   Hits previous = 0;
   for (const Admitted& each : all) {
-    if (each.window == last.window) current += each.hits;
+    if (each.counter.window == window) current += each.hits;
     const bool has_rolled_out = rule.rolls() && each.wall <= span_begin;
-    if (each.window.id.value + 1 == last.window.id.value && !has_rolled_out) previous += each.hits;
+    if (each.counter.window.id.value + 1 == window.id.value && !has_rolled_out) previous += each.hits;
   }
 
   if (rule.algorithm == Algorithm::fixed_window) return current;
   if (rule.rolls()) return current + previous;
-  return current + previous * last.window.remaining_ms(last.wall) / last.window.length_ms();
+  return current + previous * window.remaining_ms(last.wall) / window.length_ms();
 }
 
 Hits Exactness::used_of_bucket(const Rule& rule, const std::vector<Admitted>& all) {

@@ -38,6 +38,8 @@ class Exactness {
 
   /// How many requests the node has let pass without a proof, for a reason that can apply to this rule.
   std::uint64_t unproved_count(NodeIndex node, std::size_t rule) const;
+  /// Call when a ban is lifted, which resets the caller's counts (docs/bans.md).
+  void on_reset(std::size_t rule, const std::string& caller);
   /// Call for each decision. Returns what is wrong with it; empty if nothing is.
   std::string check(const Asked& asked, const CountedDecision& decision);
 
@@ -47,7 +49,8 @@ class Exactness {
     OriginId origin;
     Instant at;
     WallTime wall;
-    Window window;
+    CounterId counter;
+    Hits own_count = 0;  ///< of its node in that counter, with this hit
     Hits hits = 0;
     Hits rate = 0;  ///< of a bucket
     bool is_excused = false;
@@ -55,12 +58,12 @@ class Exactness {
   };
   struct Caller {
     Instant first_asked_at;
-    bool was_banned = false;
     std::vector<Admitted> admitted;
   };
 
   std::string check_limit(const Rule& rule, Hits limit, const Caller& caller) const;
   bool still_counts(const Admitted& admitted) const;
+  Hits count_known(NodeIndex node, const CounterId& counter, OriginId origin) const;
   std::string reasons_of(NodeIndex node) const;
 
   /// The hits that count at the time of the last one.

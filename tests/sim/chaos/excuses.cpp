@@ -17,6 +17,9 @@ constexpr Duration claims_end_within = strict_wait_default;
 /// Nodes notice false versions and false peers only after some heartbeats.
 constexpr Duration forgeries_fade_within = seconds(4);
 
+/// A request waits 50 ms in vain, and the next ones do not try for 500 ms.
+constexpr Duration wait_and_backoff = milliseconds(550);
+
 /// Clocks must agree within a tenth of a window (docs/accuracy.md, "Faults"). In all but fixed windows, any
 /// skew can add hits (protocol/README.md, "Confirmed limits" and "Token buckets").
 Duration skew_max_of(const Rule& rule) {
@@ -24,11 +27,19 @@ Duration skew_max_of(const Rule& rule) {
   return Duration(seconds(rule.limits.front().window_s)) / 10;
 }
 
+std::uint32_t window_s_of(const Rule& rule) {
+  const Limit& limit = rule.limits.front();
+  return rule.has_bucket() ? limit.bucket().window_s() : limit.window_s;
+}
+
+WallTime begin_of(const Window& window) {
+  return WallTime(milliseconds(window.end_ms() - window.length_ms()));
+}
+
 /// A hit counts in its window and the next, and a bucket carries a debt for four more (protocol/README.md,
 /// "Token buckets").
 Duration hits_count_for(const Rule& rule) {
-  const Limit& limit = rule.limits.front();
-  return rule.has_bucket() ? 5 * seconds(limit.bucket().window_s()) : 2 * seconds(limit.window_s);
+  return (rule.has_bucket() ? 5 : 2) * seconds(window_s_of(rule));
 }
 
 bool runs_elsewhere(Simulation& simulation, OriginId origin, NodeIndex than) {
@@ -54,11 +65,7 @@ void Excuses::on_planned(const PlannedFault& plan) {
   if (const auto node = plan.fault->foreign_node())
     foreign_pods_.push_back({.node = *node, .begin = begin, .end = simulation_.now() + plan.end});
   if (scene_ == Scene::forged && plan.fault->falsifies_packets())
-    forged_since_ = std::min(forged_since_, begin);
-}
-
-void Excuses::on_peace() {
-  forged_until_ = simulation_.now() + forgeries_fade_within;
+    forgeries_.push_back({.begin = begin, .end = simulation_.now() + plan.end + forgeries_fade_within});
 }
 
 bool Excuses::cover(NodeIndex node, std::size_t rule) {
@@ -70,25 +77,59 @@ bool Excuses::cover(NodeIndex node, std::size_t rule) {
 
 /// These causes are in protocol/README.md, "Confirmed limits", and in protocol/attacks.md.
 bool Excuses::may_still_give_up(NodeIndex node) {
-  constexpr auto wait_and_backoff = milliseconds(550);
-
   // A volley has used up a low egress limit.
   look_at_egress();
   if (simulation_.now() <= egress_limited_at_ + wait_and_backoff) return true;
 
+  // A node without room for a count cannot take it from an answer.
+  if (simulation_.now() <= last_refusal() + wait_and_backoff) return true;
+
+  if (scene_ == Scene::forged && has_false_view_of_members(node)) return true;
+
   // An attacker has redirected a heartbeat, so the node takes its own address for a missing member.
   if (scene_ == Scene::sealed && !simulation_.engine(node).membership().lists_self()) return true;
 
-  // A clock that was ahead has left hits in a window that the askers do not read yet.
-  return simulation_.wall(node) < simulation_.wall_highest();
+  // Answers have the hits of the next window too, which the askers do not read yet.
+  look_for_early_windows();
+  return has_early_hits_in_next_window();
 }
 
-/// A forger can invent hits (protocol/attacks.md). A reload can lower the limit below the caller's rate. And
-/// clocks must agree (docs/accuracy.md, "Faults").
-bool Excuses::may_ban_honest(std::size_t rule) {
+/// A forger can invent peers, make real ones seem far or old, and leave members that never answer.
+bool Excuses::has_false_view_of_members(NodeIndex node) {
+  const Membership& membership = simulation_.engine(node).membership();
+  return membership.nodes_count() != simulation_.nodes_count() ||
+         membership.known_count() != simulation_.nodes_count() || membership.region() != 0;
+}
+
+bool Excuses::has_early_hits_in_next_window() const {
+  const WallTime wall = simulation_.true_wall();
+  return std::ranges::any_of(early_windows_, [&](const Window& window) {
+    return begin_of(window) - seconds(window.length_s) <= wall && wall <= begin_of(window) + wait_and_backoff;
+  });
+}
+
+bool Excuses::has_early_hits(std::size_t rule) {
+  look_for_early_windows();
+  const Window current = Window::at(simulation_.true_wall(), window_s_of(rules_[rule]));
+  return std::ranges::any_of(early_windows_, [&](const Window& window) {
+    return window.length_s == current.length_s && window.id.value > current.id.value;
+  });
+}
+
+Instant Excuses::last_refusal() {
+  look_at_tables();
+  return refused_at_;
+}
+
+bool Excuses::has_had_lower_limit(std::size_t rule) {
   look();
-  if (simulation_.now() >= forged_since_) return true;
-  return rules_[rule].count_statuses.empty() && simulation_.now() < discords_[rule].bans_until;
+  return simulation_.now() < discords_[rule].lower_limit_until;
+}
+
+/// A forger can date its counts three windows ahead.
+bool Excuses::may_count_forged_hits(std::size_t rule) const {
+  const Duration ahead_max = 3 * seconds(window_s_of(rules_[rule]));
+  return may_be_forged(simulation_.now() - hits_count_for(rules_[rule]) - ahead_max);
 }
 
 /// A node whose clock jumps ahead by a window can forget counts (docs/accuracy.md, "Faults").
@@ -102,19 +143,38 @@ bool Excuses::may_be_forgotten(const Window& window, Instant admitted_at) const 
 /// A floor is relative to all hits before it, also to those of a node that is gone, which no claim can ask
 /// (protocol/README.md, "Token buckets").
 bool Excuses::may_lack_level(NodeIndex node, std::size_t rule, const CounterId& hits) const {
+  const auto lacks_hits_of_gone_node = [&](const CounterId& id) {
+    if (!simulation_.has_refused(node, id)) return false;
+    return std::ranges::any_of(simulation_.ledger().find(id)->entry.by_origin, [&](const auto& share) {
+      return !runs_elsewhere(simulation_, share.origin, simulation_.nodes_count());
+    });
+  };
   return rules_[rule].has_bucket() &&
-         (simulation_.has_refused(node, hits) || simulation_.has_refused(node, hits.previous()));
+         (lacks_hits_of_gone_node(hits) || lacks_hits_of_gone_node(hits.previous()));
+}
+
+/// Only its peers' hits tell a new node that it has no free part (protocol/README.md, "Strict limits").
+bool Excuses::may_have_false_free_part(NodeIndex node, std::size_t rule, const CounterId& hits,
+                                       Hits own_count) const {
+  if (rules_[rule].has_bucket() || rules_[rule].algorithm != Algorithm::fixed_window) return false;
+  const Hits free_part =
+      rules_[rule].limits.front().requests / 2 / simulation_.engine(node).membership().nodes_most();
+  return own_count <= free_part && simulation_.has_refused(node, hits);
 }
 
 /// Whoever has the key can refund any count, and answer claims (protocol/attacks.md).
 bool Excuses::may_be_forged(Instant first_asked_at) const {
-  return simulation_.now() >= forged_since_ && first_asked_at < forged_until_;
+  return std::ranges::any_of(forgeries_, [&](const Forgery& forgery) {
+    return forgery.begin <= simulation_.now() && first_asked_at < forgery.end;
+  });
 }
 
 /// A fault may begin and end between two requests.
 void Excuses::watch() {
   look();
   look_at_egress();
+  look_at_tables();
+  look_for_early_windows();
   simulation_.at(simulation_.now() + look_interval, [this] { watch(); });
 }
 
@@ -135,8 +195,7 @@ void Excuses::look() {
     const auto [lowest, highest] = limits_of(rule);
     if (clocks_differ) discord.clocks_until = now + claims_end_within;
     if (lowest < highest) discord.limits_until = now + limits_settle_within;
-    if (clocks_differ || lowest < rule.limits.front().requests)
-      discord.bans_until = now + hits_count_for(rule);
+    if (lowest < rule.limits.front().requests) discord.lower_limit_until = now + hits_count_for(rule);
   }
 }
 
@@ -148,6 +207,25 @@ void Excuses::look_at_egress() {
     const Duration limited_for = engine.gossip().outbox().limited_for();
     if (std::exchange(egress_limited_for_[engine.origin()], limited_for) != limited_for)
       egress_limited_at_ = simulation_.now();
+  }
+}
+
+void Excuses::look_at_tables() {
+  if (scene_ != Scene::full) return;
+  for (NodeIndex node = 0; node < simulation_.nodes_count(); ++node) {
+    if (!simulation_.is_up(node)) continue;
+    const std::uint64_t count = simulation_.refused_count(node);
+    if (std::exchange(refused_counts_[simulation_.engine(node).origin()], count) != count)
+      refused_at_ = simulation_.now();
+  }
+}
+
+void Excuses::look_for_early_windows() {
+  const auto& counters = simulation_.ledger().counters();
+  for (; counters_seen_count_ < counters.size(); ++counters_seen_count_) {
+    const Window& window = counters[counters_seen_count_].id.window;
+    if (begin_of(window) > simulation_.true_wall() && !std::ranges::count(early_windows_, window))
+      early_windows_.push_back(window);
   }
 }
 

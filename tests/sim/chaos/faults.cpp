@@ -94,7 +94,6 @@ class Pause final : public Fault {
 class ClockOffset final : public Fault {
  public:
   ClockOffset(NodeIndex node, milliseconds offset) : node_(node), offset_(offset) {}
-  bool moves_clock() const override { return true; }
   std::string begin(Simulation& simulation) override {
     simulation.set_clock_skew(node_, simulation.clock_skew(node_) + offset_);
     return fmt::format("node {}: wall clock {:+d} ms", node_, offset_.count());

@@ -22,8 +22,6 @@ class Fault {
   /// Begins the fault; returns a description for the log of the run, or an empty text if it does nothing.
   virtual std::string begin(Simulation& simulation) = 0;
   virtual void end(Simulation&) {}
-  /// True if it sets a node's wall clock wrong.
-  virtual bool moves_clock() const { return false; }
   /// True if it forges or damages packets.
   virtual bool falsifies_packets() const { return false; }
   /// The node in whose place a pod of another installation runs.

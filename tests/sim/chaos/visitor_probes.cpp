@@ -16,6 +16,7 @@ using std::chrono::seconds;
 
 /// On a healthy network, all nodes know a count after this time.
 constexpr Duration known_within = milliseconds(1500);
+constexpr Duration meeting_poll = milliseconds(200);
 /// Packets are held back until all views agree. Nodes that took each other for dead then have to meet again.
 constexpr Duration meet_again_within = seconds(5);
 
@@ -25,13 +26,14 @@ void VisitorProbes::expect_calm() {
   if (may_lack_proofs()) return;
 
   // An address that has never answered gets heartbeats ever more rarely (protocol/membership.md,
-  // "Discovery").
-  for (NodeIndex node = 0; node < simulation_.nodes_count(); ++node)
-    if (simulation_.engine(node).membership().nodes_count() < simulation_.nodes_count()) return;
-
-  // A joining node confirms nothing (docs/accuracy.md, "The default"). `run` demands proofs in any case.
-  for (NodeIndex node = 0; node < simulation_.nodes_count(); ++node)
-    if (simulation_.engine(node).state() == EngineState::joining) return;
+  // "Discovery"). And a joining node confirms nothing (docs/accuracy.md, "The default").
+  for (NodeIndex node = 0; node < simulation_.nodes_count(); ++node) {
+    const Engine& engine = simulation_.engine(node);
+    if (engine.membership().nodes_count() < simulation_.nodes_count() ||
+        engine.state() == EngineState::joining)
+      return simulation_.at(simulation_.now() + meeting_poll,
+                            [probes = *this]() mutable { probes.expect_calm(); });
+  }
   simulation_.at(simulation_.now() + known_within, [&visitors = visitors_] { visitors.demand_proofs(); });
 }
 
@@ -39,17 +41,21 @@ void VisitorProbes::run() {
   idle(meet_again_within);
   visitors_.check_rest(simulation_);
 
-  // A full table cannot count a new caller (docs/sizing.md).
-  if (visitors_.scene() == Scene::full) return;
   if (waits_for_forged_records()) return;
   if (!may_lack_proofs()) visitors_.demand_proofs();
   for (std::size_t index = 0; index < visitors_.rules().size() && visitors_.failure().empty(); ++index)
     probe_rule(index);
 }
 
+/// A full table cannot count a new caller (docs/sizing.md).
+void VisitorProbes::fail(const Visitor& visitor, std::string_view what) {
+  if (visitors_.excuses().last_refusal() < began_at_) visitors_.fail(simulation_, visitor.rule, what);
+}
+
 void VisitorProbes::probe_rule(std::size_t index) {
   const Rule& rule = visitors_.rules()[index];
   const Limit& limit = rule.limits.front();
+  began_at_ = simulation_.now();
   if (rule.when_isolated == WhenIsolated::deny && misses_broken_address()) return;
   probe_limit({.rule = index, .name = "new", .status = 0});
 
@@ -61,7 +67,7 @@ void VisitorProbes::probe_rule(std::size_t index) {
   // An old caller has its whole limit again after two windows. That takes too long for a long window or a
   // ban.
   const seconds window(limit.burst > 0 ? limit.bucket().window_s() : limit.window_s);
-  if (visitors_.may_have_early_hits() || !rule.ban_s.empty() || window > seconds(10)) return;
+  if (visitors_.excuses().has_early_hits(index) || !rule.ban_s.empty() || window > seconds(10)) return;
   idle(2 * window);
   probe_limit({.rule = index, .name = "0", .status = 0});
 }
@@ -91,10 +97,14 @@ bool VisitorProbes::misses_broken_address() {
   return false;
 }
 
-/// A far peer turns confirming off (docs/accuracy.md, "The default"). So does a missing member. A forger
-/// can invent both (protocol/attacks.md).
+bool VisitorProbes::has_regions() {
+  const std::size_t nodes_each = simulation_.network().regions().nodes_each;
+  return nodes_each != 0 && nodes_each < simulation_.nodes_count();
+}
+
+/// A far peer turns confirming off (docs/accuracy.md, "The default"). So does a missing member.
 bool VisitorProbes::may_lack_proofs() {
-  return has_regions() || misses_broken_address() || visitors_.scene() == Scene::forged;
+  return has_regions() || misses_broken_address();
 }
 
 /// The exceptions of a confirmed limit are in docs/accuracy.md, "The default".
@@ -133,9 +143,8 @@ void VisitorProbes::probe_window(const Visitor& visitor) {
   }
 
   if (passed != limit.requests)
-    visitors_.fail(simulation_, visitor.rule,
-                   fmt::format("window: caller {} gets {} hits; {} are unproved", visitor.name, passed,
-                               tally_.unproved));
+    fail(visitor, fmt::format("window: caller {} gets {} hits; {} are unproved", visitor.name, passed,
+                              tally_.unproved));
 }
 
 /// Sends three volleys: one for the burst, and two for what the bucket has gained meanwhile.
@@ -164,10 +173,9 @@ void VisitorProbes::probe_bucket(const Visitor& visitor) {
     // Between regions, requests can be denied as `unproved`, as in `probe_window`.
     const Hits excused = has_regions() ? tally_.unproved : 0;
     if (excess > excess_max || tally_.passed() + excused < due)
-      return visitors_.fail(
-          simulation_, visitor.rule,
-          fmt::format("bucket: in volley {}, caller {} gets {} hits, and {} are due; {} are unproved", round,
-                      visitor.name, tally_.passed(), due, tally_.unproved));
+      return fail(visitor,
+                  fmt::format("bucket: in volley {}, caller {} gets {} hits, and {} are due; {} are unproved",
+                              round, visitor.name, tally_.passed(), due, tally_.unproved));
     idle(known_within + milliseconds(visitors_.random().below(1500)));
   }
 }
@@ -191,9 +199,8 @@ void VisitorProbes::probe_ban(const Visitor& visitor) {
   // (protocol/attacks.md).
   if (visitors_.scene() == Scene::forged && visitors_.ignored_reports_count() > ignored_before) return;
   if (!tally_.banned_at || passed < size_of(rule))
-    return visitors_.fail(simulation_, visitor.rule,
-                          fmt::format("ban: a flood at node {} gets {} hits, and is {}banned", home, passed,
-                                      tally_.banned_at ? "" : "not "));
+    return fail(visitor, fmt::format("ban: a flood at node {} gets {} hits, and is {}banned", home, passed,
+                                     tally_.banned_at ? "" : "not "));
 
   // A ban ends with a whole second.
   probe_end_of_ban(visitor, std::chrono::floor<seconds>(*tally_.banned_at) + seconds(rule.ban_s.front()));
@@ -204,9 +211,8 @@ void VisitorProbes::probe_end_of_ban(const Visitor& visitor, WallTime ends_at) {
     idle(at - simulation_.wall(0));
     for (NodeIndex node = 0; node < simulation_.nodes_count(); ++node) {
       if (is_banned(node, visitor) != (at < ends_at))
-        visitors_.fail(simulation_, visitor.rule,
-                       fmt::format("ban: node {} is wrong {} ms before its end", node,
-                                   (ends_at - at) / milliseconds(1)));
+        fail(visitor, fmt::format("ban: node {} is wrong {} ms before its end", node,
+                                  (ends_at - at) / milliseconds(1)));
 
       // Further requests must not prolong the ban.
       if (at < ends_at - seconds(1)) visitors_.ask(simulation_, node, visitor, 1, {});

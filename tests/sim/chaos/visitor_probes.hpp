@@ -6,6 +6,7 @@
 #pragma once
 
 #include <optional>
+#include <string_view>
 #include <vector>
 
 #include "chaos/visitors.hpp"
@@ -17,8 +18,8 @@ class VisitorProbes {
   /// Both must outlive this.
   VisitorProbes(Simulation& simulation, Visitors& visitors) : simulation_(simulation), visitors_(visitors) {}
 
-  /// Call after the faults, while the load goes on. If all nodes have met, no request may pass without a
-  /// proof once they have exchanged their counts. Otherwise that holds from `run` on.
+  /// Call after the faults, while the load goes on. No request may pass without a proof once all nodes
+  /// have met and exchanged their counts, and at the latest from `run` on.
   void expect_calm();
   /// Call when all views agree. A failure goes to `Visitors::fail`.
   void run();
@@ -36,6 +37,7 @@ class VisitorProbes {
   void probe_rule(std::size_t index);
   bool waits_for_forged_records();
   bool misses_broken_address();
+  bool has_regions();
   bool may_lack_proofs();
   bool is_exact(const Rule& rule);
   void probe_limit(const Visitor& visitor);
@@ -50,12 +52,13 @@ class VisitorProbes {
   Hits surplus_of(const Rule& rule) const;
   bool is_banned(NodeIndex node, const Visitor& visitor);
   void idle(Duration time) { simulation_.run_until(simulation_.now() + time); }
-  bool has_regions() { return simulation_.network().regions().nodes_each != 0; }
+  void fail(const Visitor& visitor, std::string_view what);
   const Rule& rule_of(const Visitor& visitor) const { return visitors_.rules()[visitor.rule]; }
 
   Simulation& simulation_;
   Visitors& visitors_;
   Tally tally_;
+  Instant began_at_;  // with the current rule
 };
 
 }  // namespace starling::sim

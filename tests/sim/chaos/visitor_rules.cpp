@@ -74,6 +74,12 @@ Hits size_of(const Rule& rule) {
   return limit.burst > 0 ? limit.burst : limit.requests;
 }
 
+Duration honest_interval_of(const Rule& rule) {
+  if (!rule.count_statuses.empty()) return std::chrono::milliseconds(300);
+  const Limit& limit = rule.limits.front();
+  return 2 * Duration(std::chrono::seconds(limit.window_s)) / static_cast<int>(limit.requests);
+}
+
 std::string text_of(const Rule& rule) {
   const Limit& limit = rule.limits.front();
   return fmt::format("{}: {} per {} s, burst {}, delay {} ms, {}, {}, when isolated {}, ban {} s, {}",

@@ -25,6 +25,9 @@ void drop_confirmation(Rule& rule);
 /// The hits that a rested caller may send at once.
 Hits size_of(const Rule& rule);
 /// For the story of a run.
+/// The honest caller asks at half of the limit's rate. Where only failures count, it has none, and asks more
+/// often.
+Duration honest_interval_of(const Rule& rule);
 std::string text_of(const Rule& rule);
 
 }  // namespace starling::sim
