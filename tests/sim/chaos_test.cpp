@@ -197,6 +197,14 @@ TEST_SUITE("sim.chaos") {
     CHECK(run_chaos({.seed = 1'000'700'656}).failure == "");
   }
 
+  TEST_CASE("a repeated packet may be the first sign of a count that a fast clock has dropped") {
+    CHECK(run_chaos({.seed = 1'000'702'431}).failure == "");
+  }
+
+  TEST_CASE("an unproven address gets no holdings, also if it is said to be a peer's") {
+    CHECK(run_chaos({.seed = 1'000'702'823}).failure == "");
+  }
+
   TEST_CASE("a run is repeated bit for bit by its seed") {
     for (std::uint64_t seed = 41; seed < 41 + scenes_count; ++seed) {
       const ChaosReport once = run_chaos({.seed = seed});
