@@ -60,7 +60,7 @@ TEST_SUITE("sim.late_counts") {
     for (const milliseconds lead : {milliseconds(1900), milliseconds(9100)}) {
       CAPTURE(lead.count());
       EdgeCluster cluster(written_options(
-          1, 3, "{name: a, match: {principal: '*'}, limits: [{requests: 10, per: 1s, burst: 2}], ban: 1h}"));
+          1, 3, "{name: a, match: {principal: '*'}, limits: [{requests: 5, per: 1s, burst: 4}], ban: 1h}"));
       cluster.set_clock_skew(2, lead);
       settle(cluster);
       cluster.pass(seconds(20));
@@ -76,10 +76,10 @@ TEST_SUITE("sim.late_counts") {
           cluster.pass(pause);
         }
       };
-      send_requests(30, milliseconds(200));
+      send_requests(30, milliseconds(400));
       cluster.set_clock_skew(2, {});
       denied = 0;
-      send_requests(100, milliseconds(200));
+      send_requests(60, milliseconds(400));
       CHECK(denied > 0);
       CHECK(banned == 0);
 

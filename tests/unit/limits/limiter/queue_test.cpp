@@ -242,6 +242,24 @@ TEST_SUITE("limiter.queue") {
     }
   }
 
+  TEST_CASE("a ban ends the wait of a request, although other limits decide only at its turn") {
+    QueueWorld world(
+        ", {name: door, match: {principal: '*'}, limits: [{requests: 1, per: 1h}], count_statuses: [401], "
+        "ban: 1h}");
+    const std::uint64_t ticket = world.ask().ticket;
+    world.pass_ms(2000);
+    REQUIRE(world.ask(ticket).ticket == ticket);
+
+    // Further requests of the caller come through a gateway that cannot wait, and one of them fails.
+    world.free_slot();
+    world.send({.lease = world.ask(0).lease, .status = 401});
+    REQUIRE(world.ask(0, {{.key = "principal", .value = "carol"}}).allowed);
+    REQUIRE_FALSE(world.ask(0).allowed);
+    REQUIRE(world.last.has_banned);
+
+    CHECK(world.ask(ticket).ticket == 0);
+  }
+
   TEST_CASE("a joining node hands out no slot") {
     QueueWorld world;
     world.free_slot();
