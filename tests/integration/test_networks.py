@@ -298,7 +298,7 @@ class WiderNetworks(Case):
             self.assertIn(f"client_ip={name}", self.top("site"))
             said = self.do(f"counters show client_ip={name}")
             self.assertIn("10 of 100", said)
-            self.assertNotIn("denies this caller", said)
+            self.assertNotIn("denied", said)
 
     def test_a_wider_block_is_shown_but_not_one_of_the_first_addresses(self):
         self.start_with(by_network={"ipv4": 24})

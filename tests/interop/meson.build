@@ -99,7 +99,7 @@ endforeach
 test('sites plain', debian_python, args: [files('test_sites.py'), '-k', '*Nginx*_on_plain*', '-k', '*HaProxy*_on_plain*'],
   env: integration_env, depends: starling_exe, suite: 'interop', timeout: 240)
 
-foreach theme : ['page', 'incidents', 'xds', 'envoy_gateway', 'recipes', 'scanners']
+foreach theme : ['page', 'page_lookup', 'incidents', 'xds', 'envoy_gateway', 'recipes', 'scanners']
   test(theme.replace('_', ' '),
     debian_python,
     args: files('test_@0@.py'.format(theme)),

@@ -88,11 +88,11 @@ class Page(PageCase):
         node.check(principal="a&b==", hits=85)
         page = self.look(node)
         for typed, where, words in (("alice", "#lookup-note", "KEY=VALUE"), ("user=a", "#lookup-note", "No rule matches"),
-                                    ("plan=pro,principal=a&b==", "#lookup", "passes")):
+                                    ("plan=pro,principal=a&b==", "#lookup-verdict", "passes")):
             page.find("#lookup-caller").clear()
             page.find("#lookup-caller").send_keys(typed + "\n")
             page.wait_text(where, words)
-        self.assertEqual(page.texts("#lookup td")[1::2], ["85", "15", "passes"])
+        self.assertEqual(page.texts("#lookup td")[1::2], ["85", "15", ""])
 
     def test_traffic_is_seen_without_a_reload(self):
         first, second = self.cluster(2, config=self.one_rule(100))
@@ -283,6 +283,7 @@ rules:
         page = self.look(node)
         page.click("#pause")
         page.wait_text("#pulse", "paused")
+        self.assertEqual(page.text("#pause"), "Resume")
         page.wait_text("#suggest", "No window")
         page.wait("the denials", lambda: page.run("return performance.getEntriesByName(`${location.origin}/metrics`).length"))
         page.wait("no question on its way", lambda: page.run("return performance.getEntriesByType('resource').every((each) => each.responseEnd > 0)"))
@@ -477,7 +478,7 @@ rules:
               .filter((each) => !(each.innerText || each.getAttribute("aria-label") || each.getAttribute("aria-labelledby") || each.labels?.length))
               .map((each) => each.outerHTML)""")
         self.assertEqual(nameless, [])
-        self.assertEqual(page.run("return [...document.querySelectorAll('[aria-live]')].map((each) => each.id)"), ["", "lookup-note"])
+        self.assertEqual(page.run("return [...document.querySelectorAll('[aria-live]')].map((each) => each.id)"), ["", "lookup-verdict", "lookup-note"])
 
     def test_without_scripts_there_is_a_word(self):
         node = self.node(1, config=self.one_rule(10)).wait_ready()

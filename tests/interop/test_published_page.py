@@ -22,14 +22,15 @@ changes = (("PUT", "/v1/overrides", {"kind": "learning", "learning": True}), ("D
            ("PUT", "/v1/counters", {**caller, "used": 0}), ("DELETE", "/v1/bans", caller))
 
 
-class PublishedPage(ClusterCase):
-    def publish(self, location, **settings):
+class PublishingCase(ClusterCase):
+    def publish(self, location, rules=None, **settings):
         def here(text):
             return re.sub("/etc/(nginx|starling)", str(self.directory), text).replace("127.0.0.1", self.behind.address)
 
         token_file = self.rules(token + "\n", "admin-token")
         os.chmod(token_file, 0o600)
-        self.behind = self.node(1, config=self.one_rule(10), admin_token_file=token_file, **settings).wait_ready()
+        config = self.rules(rules) if rules else self.one_rule(10)
+        self.behind = self.node(1, config=config, admin_token_file=token_file, **settings).wait_ready()
         self.behind.hit(3, principal="alice")
         subprocess.run(["sh", "-ec", here(printed("securing", heading, "sh")).replace("sudo ", "")], check=True)
         self.rules("reader:{PLAIN}secret\n", "starling.htpasswd")
@@ -46,6 +47,8 @@ class PublishedPage(ClusterCase):
             connection.request(method, target, body and json.dumps(body), {"Content-Type": "application/json", **headers})
             return connection.getresponse().status
 
+
+class PublishedPage(PublishingCase):
     def assert_nothing_changes(self, refusals, **headers):
         for change in changes:
             self.assertIn(self.send(*change, **headers), refusals, change)
@@ -60,10 +63,10 @@ class PublishedPage(ClusterCase):
         self.publish(printed("securing", heading, "nginx"))
         self.assertEqual((self.directory / "starling-token.conf").stat().st_mode & 0o777, 0o600)
         page = "".join(path.read_text(encoding="utf-8") for kind in ("js", "html") for path in tree.glob(f"src/api/admin/page/*.{kind}"))
-        paths = set(re.findall(r'(?:readJson\(|href=)["`](/v1/\w+)', page))
+        paths = set(re.findall(r'["`](/v1/\w+|/metrics)', page))
         self.assertIn("/v1/page", paths)
         for path in paths:
-            self.assertEqual(self.send("GET", path + "?rule=each", Authorization=login), 200, path)
+            self.assertEqual(self.send("GET", path + ("" if path == "/v1/bans" else "?rule=each"), Authorization=login), 200, path)
             self.assertEqual(self.send("GET", path), 401, path)
         self.assertEqual(self.send("GET", "/v1/usage", Authorization=login), 404)
         self.assert_nothing_changes((404, 405), Authorization=login)

@@ -11,6 +11,8 @@
 
 #include "admin/override_document.hpp"
 #include "base/amount_text.hpp"
+#include "callers/principal_text.hpp"
+#include "http/query.hpp"
 #include "rules/duration_text.hpp"
 #include "rules/matching.hpp"
 
@@ -80,6 +82,7 @@ Json limit_view_document(const LimitView& limit) {
                    {"remaining", limit.remaining ? Json(*limit.remaining) : Json(nullptr)},
                    {"reset_ms", limit.resets_at ? Json(limit.reset_ms) : Json(nullptr)},
                    {"resets_at", limit.resets_at ? Json(time_text(*limit.resets_at)) : Json(nullptr)}};
+  if (limit.is_ignored) document["ignored"] = true;
   if (limit.only_bills) document["only_bills"] = true;
   if (limit.burst > 0) document["burst"] = limit.burst;
   if (limit.vendor_used > 0) document["vendor_used"] = limit.vendor_used;
@@ -170,7 +173,7 @@ void mark_unknown_limits(const RuleSet& set, const Descriptor& given, const Admi
 }
 
 void add_counts_of_rule(const Rule& rule, std::span<const Entry> given, const NodeStatus& status,
-                        AdminService& service, Json& item) {
+                        AdminService& service, NextRequest& next, Json& item) {
   const auto lacks = [&](std::string_view key) { return find_entry({.entries = given}, key) == nullptr; };
   bool lacks_caller = false;
   for_each_caller_key(rule, [&](std::string_view key) { lacks_caller = lacks_caller || lacks(key); });
@@ -190,7 +193,8 @@ void add_counts_of_rule(const Rule& rule, std::span<const Entry> given, const No
   if (!resolved) return;
   const Descriptor descriptor{.entries = *resolved};
   const Request about{.domain = rule.domain, .descriptors = std::span(&descriptor, 1), .hits = 0};
-  for (const LimitView& limit : service.limits(about))
+  const std::vector<LimitView> limits = service.limits(about);
+  for (const LimitView& limit : limits)
     if (limit.rule == rule.name) item["limits"].push_back(caller_limit_document(limit, about, service));
   if (!item.contains("limits")) return;
   std::vector<CounterView> views = service.counters(about);
@@ -199,6 +203,21 @@ void add_counts_of_rule(const Rule& rule, std::span<const Entry> given, const No
   for (const char* list : {"counters", "at_once"}) item[list] = std::move(counted[list]);
   if (has_unknown_limit(rule, {.entries = resolved->first(certain_count)}, service))
     mark_limits_of(rule, item);
+  else
+    next.ask_for_rule(rule, about, limits);
+}
+
+Json lookup_query(const TopRow& row, const RuleSet& rules) {
+  const auto rule = std::ranges::find(rules.rules, row.rule, &Rule::name);
+  if (!row.named || rule == rules.rules.end() || is_cut_principal(row.principal)) return nullptr;
+
+  std::vector<Entry> entries = read_principal(&*rule, row.principal);
+  add_fixed_keys(*rule, entries);
+  if (!rule->domain.empty()) entries.push_back({.key = "domain", .value = rule->domain});
+
+  std::string query;
+  for (const Entry& entry : entries) http::append_query_parameter(query, entry.key, entry.value);
+  return query.empty() ? query : query.substr(1);
 }
 
 Json replaced_counts_document(std::span<const CounterView> before, std::string_view rule, Hits used,

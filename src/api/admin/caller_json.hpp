@@ -9,6 +9,7 @@
 
 #include "admin/admin_json.hpp"
 #include "admin/admin_service.hpp"
+#include "admin/next_request.hpp"
 #include "engine/view.hpp"
 #include "rules/rules.hpp"
 
@@ -32,7 +33,11 @@ void mark_unknown_limits(const RuleSet& set, const Descriptor& given, const Admi
 /// Adds `counters`, `at_once` and `limits` to the item of `missing_keys` for this rule, if `given` names its
 /// caller in full, and only lacks keys that select requests, such as a path. Calls `AdminService::resolve`.
 void add_counts_of_rule(const Rule& rule, std::span<const Entry> given, const NodeStatus& status,
-                        AdminService& service, Json& item);
+                        AdminService& service, NextRequest& next, Json& item);
+
+/// The query with which `/v1/counters` finds the caller of this row. Null if its name is unknown or cut, or
+/// if this node lacks its rule.
+Json lookup_query(const TopRow& row, const RuleSet& rules);
 
 /// The members `replaced` and, if a bill has become lower, `warning`. `before`: the caller's counters before
 /// those of `rule` were set to `used`. `window_s`: the only limit that was set.

@@ -8,6 +8,7 @@
 #include <starling/version.hpp>
 
 #include "admin/admin_json.hpp"
+#include "admin/caller_json.hpp"
 #include "admin/counters_api.hpp"
 #include "admin/nodes_json.hpp"
 #include "admin/top_json.hpp"
@@ -113,6 +114,7 @@ Json page_document(const PageView& view, std::string_view page) {
                    {"rule_effects", effects_document(status)},
                    {"cluster_size", counts.nodes_count},
                    {"cluster_known", counts.known_count},
+                   {"cluster_stopped", status.refused.empty() ? counts.stopped_count : 0},
                    {"isolated", counts.isolated},
                    {"rules_count", status.rules->rules.size()}};
   document["decisions"] = {{"allowed", counts.allowed},     {"denied", counts.denied},
@@ -138,6 +140,8 @@ Json page_document(const PageView& view, std::string_view page) {
   if (peers_count > page_peers_max) document["more_peers"] = peers_count - page_peers_max;
   document["nodes"] = std::move(nodes_document(status)["nodes"]);
   document["top"] = top_document(status, view.query, cut_shares(view.top));
+  for (std::size_t i = 0; i < view.top.rows.size(); ++i)
+    document["top"]["rows"][i]["query"] = lookup_query(view.top.rows[i], *status.rules);
   document["hottest"] = hottest_of(view.hottest);
   if (view.hottest.lags) document["hottest_lags"] = true;
   Json corrections = corrections_document(view.corrections, *status.rules);

@@ -14,6 +14,8 @@
 
 namespace starling::admin {
 
+/// The value of the parameter `watch`.
+std::expected<bool, std::string> parse_watch(std::string_view value);
 /// `raw` is the text after the '?'. Errors are for the client: what was expected and what was found.
 std::expected<TopQuery, std::string> parse_top_query(std::string_view raw, http::QueryScratch& scratch);
 

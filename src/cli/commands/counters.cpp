@@ -88,7 +88,7 @@ void add_counters(CLI::App& app, int& exit_code) {
 
   const auto showing = std::make_shared<CountersCall>();
   CLI::App* show_command =
-      parent->add_subcommand("show", "Show what a caller has used, and why it is denied");
+      parent->add_subcommand("show", "Show what a caller's next request gets, and what it has used");
   add_asking(*show_command, showing->asking, AsksFor::watching);
   add_caller(show_command, showing);
   show_command->callback([showing, &exit_code] {

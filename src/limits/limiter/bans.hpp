@@ -39,6 +39,8 @@ class Bans {
   bool deny(AppliedLimit& limit, WallTime wall, const CounterTable& counters) const;
   /// Call when a request is denied for good. Returns true if a ban has begun.
   bool begin(AppliedLimits& applied, const ClusterState& around, CounterTable& counters);
+  /// Lets the limits deny as `begin` would, but begins no ban.
+  void foresee(AppliedLimits& applied, const ClusterState& around, const CounterTable& counters) const;
   /// False if it could not be stored.
   bool lift(const CounterId& id, WallTime wall, CounterTable& counters);
 

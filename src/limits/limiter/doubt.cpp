@@ -71,10 +71,14 @@ Hits requests_per_window(const AppliedLimit& limit) {
 
 }  // namespace
 
+void Doubt::on_changes(std::uint64_t changes_count, Instant now) {
+  if (std::exchange(changes_count_, changes_count).value_or(changes_count) != changes_count)
+    changed_at_ = now;
+}
+
 void Doubt::on_request(const AppliedLimits& applied, std::uint64_t changes_count, const ClusterState& cluster,
                        CounterTable& counters) {
-  if (std::exchange(changes_count_, changes_count).value_or(changes_count) != changes_count)
-    changed_at_ = cluster.now;
+  on_changes(changes_count, cluster.now);
   for (const AppliedLimit& limit : applied.all) {
     if (!can_ban(limit)) continue;
     if (limit.judged.balance.current == 0 && reaches_back_to(disturbed_until_, limit, cluster)) {
@@ -104,14 +108,25 @@ std::span<const Charge> Doubt::repeat_early_marks(WallTime wall, CounterTable& c
 }
 
 bool Doubt::spares(const AppliedLimit& limit, const ClusterState& cluster, const CounterTable& counters) {
-  if (is_late_for(limit, cluster)) return true;  // any number of requests can have piled up
-  const Hits honest_max = honest_denials_max(limit, cluster, counters);
-  if (honest_max == 0) return false;
+  if (!would_spare(limit, cluster, counters)) return false;
+  if (is_late_for(limit, cluster)) return true;
+
   denials_.resize(slots_count);
-  Denials& denials = denials_[limit.counter.key.value % slots_count];
-  if (denials.counter != limit.counter || denials.limit != limit.status.limit)
-    denials = {.counter = limit.counter, .limit = limit.status.limit};
-  return ++denials.count <= honest_max;
+  denials_[limit.counter.key.value % slots_count] = {
+      .counter = limit.counter, .limit = limit.status.limit, .count = denials_count(limit) + 1};
+  return true;
+}
+
+bool Doubt::would_spare(const AppliedLimit& limit, const ClusterState& cluster,
+                        const CounterTable& counters) const {
+  // Any number of late requests can have piled up.
+  return is_late_for(limit, cluster) || denials_count(limit) < honest_denials_max(limit, cluster, counters);
+}
+
+Hits Doubt::denials_count(const AppliedLimit& limit) const {
+  if (denials_.empty()) return 0;
+  const Denials& denials = denials_[limit.counter.key.value % slots_count];
+  return denials.counter == limit.counter && denials.limit == limit.status.limit ? denials.count : 0;
 }
 
 Hits Doubt::honest_denials_max(const AppliedLimit& limit, const ClusterState& cluster,

@@ -51,11 +51,16 @@ class Doubt {
   void on_disturbance(Instant until) { disturbed_until_ = std::max(until, disturbed_until_.value_or(until)); }
   void set_peer_rules(PeerRules peer_rules) { peer_rules_ = peer_rules; }
 
-  /// Call before a judged request is counted. `changes_count` grows when rules or overrides change.
+  /// `changes_count` grows when rules or overrides change.
+  void on_changes(std::uint64_t changes_count, Instant now);
+  /// Call before a judged request is counted.
   void on_request(const AppliedLimits& applied, std::uint64_t changes_count, const ClusterState& cluster,
                   CounterTable& counters);
   /// Counts a denial by a spent limit. Returns true while the caller may be honest.
   bool spares(const AppliedLimit& limit, const ClusterState& cluster, const CounterTable& counters);
+  /// The same without counting the denial.
+  bool would_spare(const AppliedLimit& limit, const ClusterState& cluster,
+                   const CounterTable& counters) const;
   /// Peers refuse a mark that is far ahead, but later claims bring them its hits. So after a correction of
   /// the clock, this raises each mark again just before its window. Call it a few times a second.
   std::span<const Charge> repeat_early_marks(WallTime wall, CounterTable& counters);
@@ -75,6 +80,8 @@ class Doubt {
 
   /// False if the mark exists already.
   bool raise(const CounterId& mark, WallTime wall, CounterTable& counters);
+  /// Those that this node has spared in the limit's window.
+  Hits denials_count(const AppliedLimit& limit) const;
   /// In one window at this node; 0 if count and limit are certain.
   Hits honest_denials_max(const AppliedLimit& limit, const ClusterState& cluster,
                           const CounterTable& counters) const;

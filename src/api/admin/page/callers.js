@@ -77,13 +77,13 @@ class CallersTable {
   }
 
   makeRow() {
-    const row = el("tr", {}, el("td", { class: "caller" }, named("")), el("td", {}, named("")), el("td", { class: "number" }), el("td", { class: "number" }), el("td", {}, meter()), el("td", { class: "number" }), el("td", { class: "quiet parts" }));
+    const row = el("tr", {}, el("td", { class: "caller" }, callerButton()), el("td", {}, named("")), el("td", { class: "number" }), el("td", { class: "number" }), el("td", {}, meter()), el("td", { class: "number" }), el("td", { class: "quiet parts" }));
     return withTitles(row, byId("callers"));
   }
 
   updateRow(node, row) {
     const [caller, rule, used, limit, usage, denied, shares] = node.cells;
-    setName(caller.firstElementChild, callerText(row), 80);
+    caller.firstElementChild.put(row);
     setName(rule.firstElementChild, row.rule === null ? "unknown" : row.rule === "" ? "limit from the request" : row.rule, 40);
     setText(used, usedAmount(row.used, row.unit));
     const shrunk = row.shrunk_to < row.limit ? ` (now ${usedAmount(row.shrunk_to, row.unit)})` : "";

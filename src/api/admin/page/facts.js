@@ -15,7 +15,7 @@ function putVitals(page, traffic) {
 }
 
 function frontEndText(frontEnd) {
-  const words = [frontEnd.listeners.join(", ") || "not listening", `${whole(frontEnd.requests)} requests`, `${whole(frontEnd.open)} open`];
+  const words = [frontEnd.listeners.join(", ") || "not listening", counted(frontEnd.requests, "request"), `${whole(frontEnd.open)} open`];
   if (frontEnd.refused > 0) words.push(`${whole(frontEnd.refused)} refused`);
   if (frontEnd.errors > 0) words.push(counted(frontEnd.errors, "error"));
   return words.join(", ");

@@ -18,7 +18,8 @@ const map = new NeighborhoodMap(pick);
 const peersTable = new PeersTable(pick);
 const chart = new RateChart();
 const callers = new CallersTable(() => poller.askNow());
-byId("lookup-form").addEventListener("submit", lookUpCaller);
+byId("lookup-form").addEventListener("submit", lookUpTyped);
+const barred = new BarredTable();
 const suggestions = new Suggestions(readSuggestion);
 const rules = new RulesTable((name) => readJson(`/v1/rules?${new URLSearchParams({ rule: name })}`), (name) => callers.pickRule(name));
 
@@ -37,12 +38,15 @@ function verdictOf(page) {
   if (page.isolated) return ["bad", "✕", `Isolated: this node reaches none of the ${whole(page.cluster_known - 1)} others`];
   const toDo = page.advice.filter(({ kind }) => kind === "to_do").length;
   const learning = learningText(page);
-  const ready = `Ready, ${nodes}${learning}`;
+  // The headline tells of stopped nodes, and "2 of 2 nodes" would seem to deny that.
+  const hasOnlyStopped = page.cluster_stopped > 0 && page.cluster_size === page.cluster_known;
+  const ready = `Ready${hasOnlyStopped ? "" : `, ${nodes}`}${learning}`;
   if (page.level === "harm") return ["bad", "✕", "Callers are being harmed"];
   if (page.level === "to_do") return ["warn", "▲", `${ready}; ${toDo === 1 ? "one problem needs" : `${toDo} problems need`} attention`];
   if (learning !== "") return ["learning", "◆", ready];
   if (page.level === "unfinished") return ["learning", "◆", `${ready}; the setup is not finished`];
-  if (page.headline) return [page.advice.some(({ code }) => code === "lost_service") ? "warn" : "good", "●", ready];
+  if (page.advice.some(({ code }) => code === "lost_service")) return ["warn", "●", ready];
+  if (page.headline) return [page.cluster_stopped > 0 ? "plain" : "good", "●", ready];
   return ["good", "●", `All well: ready, ${nodes}`];
 }
 
@@ -89,10 +93,12 @@ function showAll({ page, newStatus }) {
     putSettings(status.settings);
   }
   show(page);
-  if (newStatus === null && performance.now() < slowPollAt) return;
+  const hasOtherBans = barred.putCounts(page);
+  if (newStatus === null && !hasOtherBans && performance.now() < slowPollAt) return;
   slowPollAt = performance.now() + slowPollMs;
   readSuggestion();
   readDenials();
+  barred.read();
 }
 
 function portOf(listener) {
@@ -119,6 +125,7 @@ function show(page) {
   chart.put(withHistory(series, page));
   putVitals(page, rate);
   rules.effects = new Map(page.rule_effects.map((effect) => [effect.rule, effect]));
+  rules.hasUnnamed = page.top.unnamed > 0;
   rules.putHottest(page.hottest, page.others_at_most ?? 0, page.hottest_lags);
   callers.put(page.top);
   putFacts(page, status);
@@ -152,7 +159,7 @@ const poller = new Poller(read, showAll, showPulse);
 setUpTheme();
 byId("pause").addEventListener("click", () => {
   poller.setPaused(!poller.paused);
-  setAttribute(byId("pause"), "aria-pressed", String(poller.paused));
+  setText(byId("pause"), poller.paused ? "Resume" : "Pause");
 });
 byId("reload").addEventListener("click", () => location.reload());
 setInterval(() => {

@@ -37,9 +37,10 @@ class RulesTable {
     this.onPick = onPick; // shows the callers of a rule
     this.rules = null;
     this.hottest = new Map();
-    this.denials = null;
+    this.denials = new Map();
     this.effects = new Map(); // by rule: its current denials and bans
     this.othersAtMost = 0;
+    this.hasUnnamed = false; // some counts have no name, and so no rule
     this.open = null; // name of the rule whose details are shown
     this.details = null;
     byId("rules-filter").addEventListener("input", () => this.draw());
@@ -77,7 +78,8 @@ class RulesTable {
 
   /** Text for a rule that the list of hottest callers does not contain. */
   words() {
-    return this.othersAtMost > 0 ? `at most ${percent(this.othersAtMost)}` : "no caller now";
+    if (this.othersAtMost > 0) return `at most ${percent(this.othersAtMost)}`;
+    return this.hasUnnamed ? "no caller with a known name" : "no caller now";
   }
 
   draw() {
@@ -117,7 +119,8 @@ class RulesTable {
     const row = this.hottest.get(rule.name);
     bar.firstElementChild.put(this.usage(rule), row === undefined ? this.words() : row.principal === "" ? "all callers together" : row.principal);
     setText(denied.firstElementChild, effectText(this.effects.get(rule.name)));
-    putParts(denied.lastElementChild, this.denials?.get(rule.name)?.map(([reason, count]) => `${whole(count)} (${reason.replace("_", " ")})`) ?? ["–"]);
+    const reasons = this.denials?.get(rule.name)?.map(([reason, count]) => `${whole(count)} (${reason.replace("_", " ")})`);
+    putParts(denied.lastElementChild, reasons ?? [this.denials === null ? "not known" : "–"]);
     const tags = [];
     if (this.usage(rule) >= 1 && !rule.learning) tags.push(["over", "at its limit"]);
     if (rule.learning) tags.push(["learning", "learning"]);

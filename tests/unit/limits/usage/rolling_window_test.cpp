@@ -91,6 +91,31 @@ TEST_SUITE("usage.rolling_window") {
     CHECK(world.used() == 2);
   }
 
+  TEST_CASE("a refund that has expired with its hit does not shorten the wait") {
+    RollingWorld world("limits: [{requests: 2, per: 1m}], count_statuses: [401]");
+    const auto call = [&](std::uint16_t status) {
+      const std::string lease(world.send({}).lease);
+      world.send({.lease = lease, .status = status});
+    };
+    call(200);
+    world.advance(30'000);
+    call(401);
+    call(401);
+    CHECK(world.status(alice).reset_ms == 61'000);
+  }
+
+  TEST_CASE("while there is room, the reset is when the oldest hit stops counting") {
+    RollingWorld world("limits: [{requests: 5, per: 30s}]");
+    CHECK(world.status(alice).reset_ms == 30'500);
+    world.advance(15'000);
+    CHECK(world.status(alice).reset_ms == 15'500);
+    CHECK(world.status(alice, 0).reset_ms == 15'500);
+
+    // The first hit has left, and the second is in the previous window.
+    world.advance(20'000);
+    CHECK(world.status(alice).reset_ms == 10'500);
+  }
+
   TEST_CASE("a cost that is reported with a lease counts for one window from its report") {
     RollingWorld world("limits: [{tokens: 1000, per: 1m}], lease: 5m");
     const std::string lease(world.send({}).lease);
