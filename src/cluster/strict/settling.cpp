@@ -30,10 +30,11 @@ void Settling::on_probe(OriginId peer, Instant now) {
 }
 
 bool Settling::is_settled() {
-  // The watermark also passes counts that this node has refused, for lack of space or by a wrong clock.
+  // The watermark also passes the counts that a full table has refused, until it fetches them again.
   const auto stored_of = [this](OriginId id) {
     const Origin* origin = gossip_.origins().find(id);
-    return origin == nullptr ? Version{} : origin->whole();
+    if (origin == nullptr) return Version{};
+    return origin->refetch.is_wanted() ? origin->whole() : origin->watermark;
   };
   std::erase_if(awaited_, [&](const Awaited& each) {
     return each.answer && stored_of(each.peer) >= each.answer->own &&
