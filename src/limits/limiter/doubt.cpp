@@ -48,7 +48,7 @@ bool suffers_from_skew(const AppliedLimit& limit, std::uint32_t skew_ms) {
 
 /// Such hits keep their date when the clock is corrected, and so does their mark.
 bool has_early_hits(const AppliedLimit& limit, const CounterTable& counters) {
-  return limit.meter.is_bucket() && is_marked(late_mark_in(limit.counter.window), counters);
+  return limit.meter.is_bucket() && is_marked(early_mark_in(limit.counter.window), counters);
 }
 
 /// True if hits of that moment can be in the count. A bucket carries its level into the next window.
@@ -87,7 +87,7 @@ void Doubt::on_request(const AppliedLimits& applied, std::uint64_t changes_count
     }
     if (is_late_for(limit, cluster)) raise(late_mark_of(limit, cluster.wall), cluster.wall, counters);
     if (!suffers_from_skew(limit, cluster.clock_lead_ms)) continue;
-    if (const CounterId mark = late_mark_in(limit.counter.window); raise(mark, cluster.wall, counters))
+    if (const CounterId mark = early_mark_in(limit.counter.window); raise(mark, cluster.wall, counters))
       early_marks_.push_back(mark);
   }
 }
