@@ -205,6 +205,14 @@ TEST_SUITE("sim.chaos") {
     CHECK(run_chaos({.seed = 1'000'702'823}).failure == "");
   }
 
+  TEST_CASE("a full table forgets under a fast clock what it has refused") {
+    CHECK(run_chaos({.seed = 1'000'801'042}).failure == "");
+  }
+
+  TEST_CASE("two nodes that wake at once can give a bucket a free hit") {
+    CHECK(run_chaos({.seed = 1'000'802'273}).failure == "");
+  }
+
   TEST_CASE("a run is repeated bit for bit by its seed") {
     for (std::uint64_t seed = 41; seed < 41 + scenes_count; ++seed) {
       const ChaosReport once = run_chaos({.seed = seed});

@@ -1,7 +1,6 @@
 #include "chaos/ban_excuses.hpp"
 
 #include <algorithm>
-#include <utility>
 
 #include "chaos/visitor_rules.hpp"
 
@@ -25,11 +24,21 @@ bool BanExcuses::cover(NodeIndex node, std::size_t rule, const CounterId& counte
          simulation_.now() < callers_[rule].overcharged_until[node];
 }
 
+/// An estimate follows a step of over a second with the next heartbeat, and a smaller one only by and by. So
+/// only for the smaller ones does the node's own estimate decide.
 bool BanExcuses::sees_slower_clock(NodeIndex node, const Rule& rule) {
-  return std::ranges::any_of(simulation_.engine(node).membership().peers(), [&](const auto& item) {
-    const Peer& peer = item.second;
-    return peer.live() && std::cmp_greater(-peer.clock_skew.ms() - 1, rule.limits.front().span_ms() / 10);
-  });
+  const std::chrono::milliseconds skew_max(rule.limits.front().span_ms() / 10);
+  for (NodeIndex other = 0; other < simulation_.nodes_count(); ++other) {
+    if (!simulation_.is_up(other)) continue;
+    const Peer* peer = simulation_.engine(node).membership().find(simulation_.engine(other).origin());
+    if (peer == nullptr || !peer->live()) continue;
+    if (-peer->clock_skew.ms() - 1 > skew_max.count()) return true;
+
+    const Duration lead = simulation_.clock_skew(node) - simulation_.clock_skew(other);
+    const bool has_heard_since = peer->last_word > excuses_.last_clock_change() + std::chrono::seconds(1);
+    if (has_heard_since && lead > skew_max + std::chrono::seconds(1) + peer->rtt_bound()) return true;
+  }
+  return false;
 }
 
 /// A floor is too high by the hits that its writer lacks. A third node that has these hits, and that hears
@@ -59,8 +68,10 @@ Hits BanExcuses::hits_known(NodeIndex node, const CounterId& counter) {
 /// dated, or that its node has marked (protocol/counters.md, "Doubt").
 bool BanExcuses::has_misdated_hit(NodeIndex node, std::size_t rule, const Window& window) const {
   const Duration skew_max = std::chrono::milliseconds(rules_[rule].limits.front().span_ms() / 10);
+  const bool reads_previous = rules_[rule].has_bucket() || rules_[rule].algorithm != Algorithm::fixed_window;
   return std::ranges::any_of(callers_[rule].hits, [&](const Hit& hit) {
-    if (hit.window != window && hit.window.id.value + 1 != window.id.value) return false;
+    const bool slides_in = reads_previous && hit.window.id.value + 1 == window.id.value;
+    if (hit.window != window && !slides_in) return false;
     const Duration lead = hit.skew - simulation_.clock_skew(node);
     return rules_[rule].has_bucket() ? lead > skew_max && !hit.is_marked : std::chrono::abs(lead) > skew_max;
   });

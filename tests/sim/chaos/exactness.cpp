@@ -59,10 +59,12 @@ std::string Exactness::check(const Asked& asked, const CountedDecision& decision
   const Hits own_count = count_known(asked.node, counter, origin);
 
   // A full table lets new callers pass (docs/sizing.md).
-  const bool is_excused = !status.counted || excuses_.cover(asked.node, asked.rule) ||
-                          excuses_.may_lack_level(asked.node, asked.rule, counter) ||
-                          excuses_.may_have_false_free_part(asked.node, asked.rule, counter, own_count) ||
-                          excuses_.may_be_forged(caller.first_asked_at);
+  const bool is_excused =
+      !status.counted || excuses_.cover(asked.node, asked.rule) ||
+      excuses_.may_lack_level(asked.node, asked.rule, counter) ||
+      (rule.has_bucket() && excuses_.has_rival_floors(asked.node, counter)) ||
+      excuses_.may_have_false_free_part(asked.node, asked.rule, counter, own_count) ||
+      (excuses_.may_be_forged(caller.first_asked_at) && excuses_.may_count_forged_hits(asked.rule));
   caller.admitted.push_back({.node = asked.node,
                              .origin = origin,
                              .at = simulation_.now(),

@@ -1,7 +1,10 @@
 #include "chaos/excuses.hpp"
 
 #include <algorithm>
+#include <set>
 #include <utility>
+
+#include "counter/row_ids.hpp"
 
 namespace starling::sim {
 namespace {
@@ -36,10 +39,27 @@ WallTime begin_of(const Window& window) {
   return WallTime(milliseconds(window.end_ms() - window.length_ms()));
 }
 
-/// A hit counts in its window and the next, and a bucket carries a debt for four more (protocol/README.md,
-/// "Token buckets").
+/// A window that slides or rolls also reads the previous one, and a bucket carries a debt for four windows
+/// (protocol/README.md, "Token buckets").
 Duration hits_count_for(const Rule& rule) {
-  return (rule.has_bucket() ? 5 : 2) * seconds(window_s_of(rule));
+  const seconds window(window_s_of(rule));
+  if (rule.has_bucket()) return 5 * window;
+  return rule.algorithm == Algorithm::fixed_window ? window : 2 * window;
+}
+
+/// Of the windows whose claims are also about the next window.
+std::set<std::uint32_t> sliding_lengths_s(const RuleSet& set) {
+  std::set<std::uint32_t> lengths_s;
+  for (const Rule& rule : set.rules) {
+    if (rule.lease_s > 0) lengths_s.insert(call_window_s(rule.lease_s));
+    for (const Limit& limit : rule.limits) {
+      if (limit.burst > 0)
+        lengths_s.insert(limit.bucket().window_s());
+      else if (rule.algorithm != Algorithm::fixed_window)
+        lengths_s.insert(limit.window_s);
+    }
+  }
+  return lengths_s;
 }
 
 bool runs_elsewhere(Simulation& simulation, OriginId origin, NodeIndex than) {
@@ -56,7 +76,8 @@ Excuses::Excuses(Simulation& simulation, Scene scene, const std::vector<Rule>& r
       scene_(scene),
       rules_(rules),
       has_low_egress_limit_(has_low_egress_limit),
-      discords_(rules.size()) {
+      discords_(rules.size()),
+      skews_(simulation.nodes_count()) {
   watch();
 }
 
@@ -91,7 +112,7 @@ bool Excuses::may_still_give_up(NodeIndex node) {
 
   // Answers have the hits of the next window too, which the askers do not read yet.
   look_for_early_windows();
-  return has_early_hits_in_next_window();
+  return has_early_hits_in_next_window(node);
 }
 
 /// A forger can invent peers, make real ones seem far or old, and leave members that never answer.
@@ -101,10 +122,13 @@ bool Excuses::has_false_view_of_members(NodeIndex node) {
          membership.known_count() != simulation_.nodes_count() || membership.region() != 0;
 }
 
-bool Excuses::has_early_hits_in_next_window() const {
+/// One rule whose requests wait in vain makes the node back off for all.
+bool Excuses::has_early_hits_in_next_window(NodeIndex node) const {
   const WallTime wall = simulation_.true_wall();
+  const std::set<std::uint32_t> lengths_s = sliding_lengths_s(simulation_.engine(node).rules());
   return std::ranges::any_of(early_windows_, [&](const Window& window) {
-    return begin_of(window) - seconds(window.length_s) <= wall && wall <= begin_of(window) + wait_and_backoff;
+    return lengths_s.contains(window.length_s) && begin_of(window) - seconds(window.length_s) <= wall &&
+           wall <= begin_of(window) + wait_and_backoff;
   });
 }
 
@@ -114,6 +138,11 @@ bool Excuses::has_early_hits(std::size_t rule) {
   return std::ranges::any_of(early_windows_, [&](const Window& window) {
     return window.length_s == current.length_s && window.id.value > current.id.value;
   });
+}
+
+Instant Excuses::last_clock_change() {
+  look();
+  return clock_changed_at_;
 }
 
 Instant Excuses::last_refusal() {
@@ -153,6 +182,20 @@ bool Excuses::may_lack_level(NodeIndex node, std::size_t rule, const CounterId& 
          (lacks_hits_of_gone_node(hits) || lacks_hits_of_gone_node(hits.previous()));
 }
 
+/// Each of these floors forgives the other node's hits (protocol/README.md, "Token buckets").
+bool Excuses::has_rival_floors(NodeIndex node, const CounterId& hits) const {
+  const auto has_own_floor = [&](NodeIndex each) {
+    if (!simulation_.is_up(each)) return false;
+    std::vector<CounterView::Share> shares;
+    simulation_.engine(each).admin().look(provisional_floor_of(hits), shares);
+    return std::ranges::count(shares, simulation_.engine(each).origin(), &CounterView::Share::origin) > 0;
+  };
+  if (!has_own_floor(node)) return false;
+  for (NodeIndex other = 0; other < simulation_.nodes_count(); ++other)
+    if (other != node && has_own_floor(other)) return true;
+  return false;
+}
+
 /// Only its peers' hits tell a new node that it has no free part (protocol/README.md, "Strict limits").
 bool Excuses::may_have_false_free_part(NodeIndex node, std::size_t rule, const CounterId& hits,
                                        Hits own_count) const {
@@ -169,6 +212,22 @@ bool Excuses::may_be_forged(Instant first_asked_at) const {
   });
 }
 
+/// An address that does not work any more becomes a missing member if the heartbeat of another run is forged
+/// or replayed from there, after its own node has started (protocol/attacks.md).
+bool Excuses::misses_broken_address() const {
+  if (!simulation_.is_dual_stack()) return false;
+  const auto is_taken = [this](const auto& item) {
+    const auto& [endpoint, candidate] = item;
+    const auto owner = simulation_.node_at(endpoint);
+    if (!owner || !candidate.was_heard()) return false;
+    const Engine& engine = simulation_.engine(*owner);
+    return candidate.origin != engine.origin() && candidate.heard_at >= engine.lifecycle().began_at();
+  };
+  for (NodeIndex node = 0; node < simulation_.nodes_count(); ++node)
+    if (std::ranges::any_of(simulation_.engine(node).membership().addresses().all(), is_taken)) return true;
+  return false;
+}
+
 /// A fault may begin and end between two requests.
 void Excuses::watch() {
   look();
@@ -183,8 +242,10 @@ void Excuses::look() {
   Duration ahead{};
   Duration behind{};
   for (NodeIndex node = 0; node < simulation_.nodes_count(); ++node) {
-    ahead = std::max<Duration>(ahead, simulation_.clock_skew(node));
-    behind = std::max<Duration>(behind, -simulation_.clock_skew(node));
+    const Duration skew = simulation_.clock_skew(node);
+    if (std::exchange(skews_[node], skew) != skew) clock_changed_at_ = now;
+    ahead = std::max(ahead, skew);
+    behind = std::max(behind, -skew);
   }
   if (ahead > Duration::zero()) clock_was_ahead_at_ = now;
 
@@ -195,7 +256,11 @@ void Excuses::look() {
     const auto [lowest, highest] = limits_of(rule);
     if (clocks_differ) discord.clocks_until = now + claims_end_within;
     if (lowest < highest) discord.limits_until = now + limits_settle_within;
-    if (lowest < rule.limits.front().requests) discord.lower_limit_until = now + hits_count_for(rule);
+
+    // The honest caller uses half of the written limit, and a window can have one request more.
+    const Hits written = rule.limits.front().requests;
+    if (lowest < written && lowest <= written * 3 / 4 + 1)
+      discord.lower_limit_until = now + hits_count_for(rule);
   }
 }
 

@@ -42,11 +42,17 @@ class Excuses {
   bool may_be_forgotten(const Window& window, Instant admitted_at) const;
   /// True if the node may take the hits of a bucket for drained, because it has refused an earlier one.
   bool may_lack_level(NodeIndex node, std::size_t rule, const CounterId& hits) const;
+  /// True if this node and another one have provisional floors in the bucket.
+  bool has_rival_floors(NodeIndex node, const CounterId& hits) const;
   /// True if the node may have spent a free part that it would not have had without a refused count.
   bool may_have_false_free_part(NodeIndex node, std::size_t rule, const CounterId& hits,
                                 Hits own_count) const;
   /// True if a forged packet may have changed the counts of a caller that first asked at that time.
   bool may_be_forged(Instant first_asked_at) const;
+  /// True if an attacker has made a node take a broken address for a missing member.
+  bool misses_broken_address() const;
+  /// When a clock was last set.
+  Instant last_clock_change();
   /// True if a pod of another installation runs in the node's place.
   bool is_foreign(NodeIndex node) const;
   /// True if a running node is no live peer of this one, which cannot tell that it is missing.
@@ -74,7 +80,7 @@ class Excuses {
   void look_at_egress();
   void look_at_tables();
   void look_for_early_windows();
-  bool has_early_hits_in_next_window() const;
+  bool has_early_hits_in_next_window(NodeIndex node) const;
   bool has_false_view_of_members(NodeIndex node);
   /// The lowest and the highest limit that a running node has for this rule.
   std::ranges::minmax_result<Hits> limits_of(const Rule& rule);
@@ -89,6 +95,8 @@ class Excuses {
   std::vector<Discord> discords_;  // by rule
   std::vector<ForeignPod> foreign_pods_;
   Instant clock_was_ahead_at_;
+  std::vector<Duration> skews_;  // by node, at the last look
+  Instant clock_changed_at_;
   std::vector<Forgery> forgeries_;
   std::map<OriginId, std::uint64_t> refused_counts_;  // at the last look
   Instant refused_at_;

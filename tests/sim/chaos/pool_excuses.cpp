@@ -51,12 +51,7 @@ bool PoolExcuses::may_be_cut_off(NodeIndex node) {
 }
 
 bool PoolExcuses::denies_for_broken_address() const {
-  if (!simulation_.is_dual_stack() || pool_.slots.when_isolated != WhenIsolated::deny) return false;
-  for (NodeIndex node = 0; node < simulation_.nodes_count(); ++node)
-    if (simulation_.is_up(node) &&
-        simulation_.engine(node).membership().known_count() > simulation_.nodes_count())
-      return true;
-  return false;
+  return pool_.slots.when_isolated == WhenIsolated::deny && members_.misses_broken_address();
 }
 
 /// A fault may begin and end between two checks.

@@ -44,8 +44,7 @@ class PoolExcuses {
   /// True if the node has just passed a strict request without a proof, or cannot tell that a node is
   /// missing. Each side of a partition has all slots (docs/queue.md, "Share a pool of slots").
   bool may_be_cut_off(NodeIndex node);
-  /// True if a node denies because it takes a broken address for a missing member (protocol/README.md,
-  /// "Strict limits").
+  /// True if a node denies because an attacker has made a broken address a missing member.
   bool denies_for_broken_address() const;
 
   /// A slot that was counted by then may be in a window that other nodes do not read (docs/accuracy.md,

@@ -56,7 +56,7 @@ void VisitorProbes::probe_rule(std::size_t index) {
   const Rule& rule = visitors_.rules()[index];
   const Limit& limit = rule.limits.front();
   began_at_ = simulation_.now();
-  if (rule.when_isolated == WhenIsolated::deny && misses_broken_address()) return;
+  if (rule.when_isolated == WhenIsolated::deny && visitors_.excuses().misses_broken_address()) return;
   probe_limit({.rule = index, .name = "new", .status = 0});
 
   // A request that has waited for an eighth of the limit's time begins no ban (protocol/counters.md,
@@ -81,22 +81,6 @@ bool VisitorProbes::waits_for_forged_records() {
   return false;
 }
 
-/// An address that does not work any more becomes a missing member if the heartbeat of another run is forged
-/// or replayed from there, after its own node has started (protocol/attacks.md).
-bool VisitorProbes::misses_broken_address() {
-  if (!simulation_.is_dual_stack()) return false;
-  const auto is_taken = [this](const auto& item) {
-    const auto& [endpoint, candidate] = item;
-    const auto owner = simulation_.node_at(endpoint);
-    if (!owner || !candidate.was_heard()) return false;
-    const Engine& engine = simulation_.engine(*owner);
-    return candidate.origin != engine.origin() && candidate.heard_at >= engine.lifecycle().began_at();
-  };
-  for (NodeIndex node = 0; node < simulation_.nodes_count(); ++node)
-    if (std::ranges::any_of(simulation_.engine(node).membership().addresses().all(), is_taken)) return true;
-  return false;
-}
-
 bool VisitorProbes::has_regions() {
   const std::size_t nodes_each = simulation_.network().regions().nodes_each;
   return nodes_each != 0 && nodes_each < simulation_.nodes_count();
@@ -104,7 +88,7 @@ bool VisitorProbes::has_regions() {
 
 /// A far peer turns confirming off (docs/accuracy.md, "The default"). So does a missing member.
 bool VisitorProbes::may_lack_proofs() {
-  return has_regions() || misses_broken_address();
+  return has_regions() || visitors_.excuses().misses_broken_address();
 }
 
 /// The exceptions of a confirmed limit are in docs/accuracy.md, "The default".

@@ -36,7 +36,6 @@ class VisitorProbes {
 
   void probe_rule(std::size_t index);
   bool waits_for_forged_records();
-  bool misses_broken_address();
   bool has_regions();
   bool may_lack_proofs();
   bool is_exact(const Rule& rule);
