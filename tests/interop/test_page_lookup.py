@@ -17,6 +17,7 @@ if chromium is None or chromedriver is None:
 
 rules = """rules:
   - {name: api, match: {user: "*"}, limits: [{requests: 5, per: 1h}], algorithm: rolling_window, ignoring: [{user: tester}]}
+  - {name: all-users, match: {user: "*"}, by: [], limits: [{requests: 1000, per: 1h}]}
   - {name: bucket, match: {app: "*"}, limits: [{requests: 1, per: 1h, burst: 5}]}
   - {name: paced, match: {job: "*"}, limits: [{requests: 1, per: 5m, burst: 1, delay: 5m}]}
   - {name: sliding, match: {team: "*"}, limits: [{requests: 3, per: 1d}], algorithm: sliding_window}
@@ -77,6 +78,8 @@ class Lookup(PublishingCase):
             self.assertRegex(self.page.text("#lookup-note"), rf"Blocked: {re.escape(block)}, until .*, set by support\.")
         self.page.wait_text("#barred", "ticket=t1")
         self.assertEqual(self.page.texts("#barred td:last-child"), ["support"] * 3)
+        self.page.click("#barred .name")
+        self.assertIn("denied by rule block (blocked)", self.verdict())
 
     def test_a_spent_bucket_or_window_tells_the_time_of_retry_after(self):
         for key, count in (("team", 3), ("phone", 3), ("app", 5)):
@@ -122,7 +125,7 @@ class Lookup(PublishingCase):
     def test_an_ignored_caller_is_not_called_learning(self):
         self.behind.hit(6, user="tester")
         self.assertEqual(self.look_up("user=tester"), "Next request: passes.")
-        self.assertEqual(self.page.texts("#lookup td")[-1], "on the ignore list")
+        self.assertEqual(self.page.texts("#lookup td:last-child"), ["on the ignore list", ""])
 
     def test_a_banned_caller_is_listed_and_its_missing_key_is_named(self):
         keys = {"account": "mallory", "path": "/login"}

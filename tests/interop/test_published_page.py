@@ -69,7 +69,7 @@ class PublishedPage(PublishingCase):
             self.assertEqual(self.send("GET", path + ("" if path == "/v1/bans" else "?rule=each"), Authorization=login), 200, path)
             self.assertEqual(self.send("GET", path), 401, path)
         self.assertEqual(self.send("GET", "/v1/usage", Authorization=login), 404)
-        self.assert_nothing_changes((404, 405), Authorization=login)
+        self.assert_nothing_changes((403,), Authorization=login)
 
     def test_the_printed_token_allows_no_change_even_if_the_location_passes_everything(self):
         self.publish("location / { include /etc/nginx/starling-token.conf; proxy_pass http://127.0.0.1:9090; }")

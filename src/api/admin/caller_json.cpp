@@ -21,17 +21,6 @@ namespace {
 
 constexpr std::size_t rules_with_missing_keys_max = 20;
 
-/// Adds the keys that `given` lacks. False, and nothing is added, if one of its values does not fit.
-bool add_missing_keys(const std::vector<Matcher>& match, const Descriptor& given,
-                      std::set<std::string>& keys) {
-  const auto is_missing = [&](const Matcher& matcher) { return find_entry(given, matcher.key) == nullptr; };
-  for (const Matcher& matcher : match)
-    if (!is_missing(matcher) && !fits(std::span(&matcher, 1), given)) return false;
-  for (const Matcher& matcher : match)
-    if (is_missing(matcher)) keys.insert(matcher.key);
-  return true;
-}
-
 bool has_unknown_limit(const Rule& rule, const Descriptor& given, const AdminService& service) {
   // An override that names the whole caller beats those for groups.
   bool has_personal = false;
@@ -67,6 +56,16 @@ void mark_limits_of(const Rule& rule, Json& document) {
 }
 
 }  // namespace
+
+bool add_missing_keys(const std::vector<Matcher>& match, const Descriptor& given,
+                      std::set<std::string>& keys) {
+  const auto is_missing = [&](const Matcher& matcher) { return find_entry(given, matcher.key) == nullptr; };
+  for (const Matcher& matcher : match)
+    if (!is_missing(matcher) && !fits(std::span(&matcher, 1), given)) return false;
+  for (const Matcher& matcher : match)
+    if (is_missing(matcher)) keys.insert(matcher.key);
+  return true;
+}
 
 Json limit_view_document(const LimitView& limit) {
   const bool is_unlimited = limit.kind == LimitKind::unlimited;
@@ -204,7 +203,7 @@ void add_counts_of_rule(const Rule& rule, std::span<const Entry> given, const No
   if (has_unknown_limit(rule, {.entries = resolved->first(certain_count)}, service))
     mark_limits_of(rule, item);
   else
-    next.ask_for_rule(rule, about, limits);
+    next.ask_for_rule(rule.name, about, limits);
 }
 
 Json lookup_query(const TopRow& row, const RuleSet& rules) {

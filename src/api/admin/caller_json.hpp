@@ -4,8 +4,11 @@
 
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <span>
+#include <string>
 #include <string_view>
+#include <vector>
 
 #include "admin/admin_json.hpp"
 #include "admin/admin_service.hpp"
@@ -14,6 +17,10 @@
 #include "rules/rules.hpp"
 
 namespace starling::admin {
+
+/// Adds the keys that `given` lacks. False, and nothing is added, if one of its values does not fit.
+bool add_missing_keys(const std::vector<Matcher>& match, const Descriptor& given,
+                      std::set<std::string>& keys);
 
 Json limit_view_document(const LimitView& limit);
 

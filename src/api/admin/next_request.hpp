@@ -4,7 +4,9 @@
 /// says which keys could change it.
 #pragma once
 
+#include <set>
 #include <span>
+#include <string>
 #include <string_view>
 
 #include "admin/admin_json.hpp"
@@ -20,7 +22,11 @@ class NextRequest {
   /// `about` has the keys of the query. `limits`: its limits.
   void ask(const Request& about, std::span<const LimitView> limits);
   /// The same for requests with further keys, which `rule` matches, or which send it as their limit.
-  void ask_for_rule(const Rule& rule, const Request& about, std::span<const LimitView> limits);
+  void ask_for_rule(std::string_view rule, const Request& about, std::span<const LimitView> limits);
+  /// Replaces `ask` if the query sends a limit itself.
+  void ask_with_limit(const SentLimit& sent, const Descriptor& caller);
+  /// The outcome depends on this key, which the query lacks.
+  void leave_open(std::string_view key) { open_keys_.emplace(key); }
 
   /// `missing_keys`: as in the response.
   Json document(const Json& missing_keys) const;
@@ -35,6 +41,7 @@ class NextRequest {
   bool has_own_limits_ = false;
   Json others_ = Json::array();
   std::size_t sent_count_ = 0;
+  std::set<std::string> open_keys_;
 };
 
 }  // namespace starling::admin

@@ -3,6 +3,7 @@
 const barredShownMax = 50; // of each kind
 
 const blockedText = (block) => matchText(block.match) || block.principal;
+const blockedQuery = (block) => new URLSearchParams(block.match).toString() || null;
 const blockEndText = (block) => (block.expires_at === null ? "without an end" : `until ${new Date(block.expires_at).toLocaleString()}`);
 
 class BarredTable {
@@ -31,7 +32,7 @@ class BarredTable {
     const rows = [
       ...(bans ?? []).slice(0, barredShownMax).map((ban) => ({ ...ban, what: "banned", end: `in ${duration(ban.ends_in_s * 1000)}`, by: "–" })),
       ...(blocks ?? []).slice(0, barredShownMax).map((block) => ({
-        key: "", principal: blockedText(block), query: null, rule: block.rule || "all", what: "blocked", end: blockEndText(block), by: block.set_by || "–" })),
+        key: "", principal: blockedText(block), query: blockedQuery(block), rule: block.rule || "all", what: "blocked", end: blockEndText(block), by: block.set_by || "–" })),
     ];
     const table = byId("barred-table");
     const makeRow = () => withTitles(el("tr", {}, el("td", { class: "caller" }, callerButton()), el("td"), el("td", {}, named("")), el("td"), el("td", {}, named(""))), table);
