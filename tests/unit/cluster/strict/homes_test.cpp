@@ -125,6 +125,14 @@ TEST_SUITE("strict.homes") {
     CHECK(total_after(net, 2, net.stake("alice", 60, 20)) == 10 + 15 + 20);
   }
 
+  TEST_CASE("an asker whose clock is behind is also told the promises of the next window") {
+    StrictNet net(strict_sliding(5), {.nodes = 3});
+    wire::Stake ahead = net.stake("alice", 5, 3);
+    ++ahead.window_id.value;
+    REQUIRE(total_after(net, 1, ahead) == 3);
+    CHECK(total_after(net, 2, net.stake("alice", 5, 1)) == 4);
+  }
+
   TEST_CASE("a promise whose hits have arrived counts once") {
     StrictNet net(strict_sliding(5), {.nodes = 3});
     const std::string caller = net.caller_at_home(0);

@@ -91,6 +91,17 @@ TEST_SUITE("usage.rolling_window") {
     CHECK(world.used() == 2);
   }
 
+  TEST_CASE("in the next window, a refund still frees just its own hit") {
+    RollingWorld world("limits: [{requests: 5, per: 1m}], count_statuses: [401]");
+    world.advance(30'000);
+    REQUIRE(world.passing(2) == 2);
+    const std::string lease(world.send({}).lease);
+    world.send({.lease = lease, .status = 200});
+
+    world.advance(40'000);
+    CHECK(world.used() == 2);
+  }
+
   TEST_CASE("a refund that has expired with its hit does not shorten the wait") {
     RollingWorld world("limits: [{requests: 2, per: 1m}], count_statuses: [401]");
     const auto call = [&](std::uint16_t status) {
