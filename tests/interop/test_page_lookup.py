@@ -65,17 +65,26 @@ class Lookup(PublishingCase):
         self.assertIn(f"Next request: denied by rule {rule} ({reason}); retry in ", said)
 
         # The page shows the two largest units.
-        parts = [(int(count), unit_seconds[unit]) for count, unit in re.findall(r"(\d+) (d|h|min|s)\b", said.split("retry in")[1])]
+        parts = [
+            (int(count), unit_seconds[unit])
+            for count, unit in re.findall(r"(\d+) (d|h|min|s)\b", said.split("retry in")[1])
+        ]
         seconds = sum(count * length for count, length in parts)
         cut = max(length for length in (1, 60, 3600) if length < max(parts[0][1], 60))
         self.assertGreaterEqual(int(before.headers["Retry-After"]), seconds, said)
         self.assertLess(int(after.headers["Retry-After"]), seconds + cut, said)
 
     def test_a_blocked_caller_is_denied_whatever_its_key(self):
-        for block, typed in (("user=eve", "user=eve"), ("client_ip=198.51.100.0/24", "client_ip=198.51.100.7"), ("ticket=t1", "ticket=t1")):
+        for block, typed in (
+            ("user=eve", "user=eve"),
+            ("client_ip=198.51.100.0/24", "client_ip=198.51.100.7"),
+            ("ticket=t1", "ticket=t1"),
+        ):
             self.do(f"block add {block} --expires 2h --as support")
             self.assert_denied_like_the_check(lambda typed=typed: self.look_up(typed), **dict([typed.split("=")]))
-            self.assertRegex(self.page.text("#lookup-note"), rf"Blocked: {re.escape(block)}, until .*, set by support\.")
+            self.assertRegex(
+                self.page.text("#lookup-note"), rf"Blocked: {re.escape(block)}, until .*, set by support\."
+            )
         self.page.wait_text("#barred", "ticket=t1")
         self.assertEqual(self.page.texts("#barred td:last-child"), ["support"] * 3)
         self.page.click("#barred .name")
@@ -90,7 +99,9 @@ class Lookup(PublishingCase):
     def test_a_request_that_would_wait_is_not_called_denied(self):
         self.behind.hit(2, model="m")
         self.assertIn("Next request: waits under rule pool (queue)", self.look_up("model=m"))
-        queued = request(self.behind.address, HTTP_PORT, "/v1/check?model=m&starling-wait=30s", headers={"Starling-Queue": "new"})
+        queued = request(
+            self.behind.address, HTTP_PORT, "/v1/check?model=m&starling-wait=30s", headers={"Starling-Queue": "new"}
+        )
         self.assertIn("Starling-Queue", queued.headers)
 
         self.behind.hit(1, job="j")
@@ -109,8 +120,10 @@ class Lookup(PublishingCase):
             self.page.wait_text("#callers", start)
 
             def click(start=start):
-                self.page.run("[...document.querySelectorAll('#callers .name')].find((each) => each.innerText.startsWith(arguments[0])).click()",
-                              start)
+                self.page.run(
+                    "[...document.querySelectorAll('#callers .name')].find((each) => each.innerText.startsWith(arguments[0])).click()",
+                    start,
+                )
                 return self.verdict()
 
             self.assert_denied_like_the_check(click, user=name)
@@ -151,7 +164,9 @@ class Lookup(PublishingCase):
 
         self.page.wait_text("#silence", "No answer")
         self.page.run("scrollTo(0, document.body.scrollHeight)")
-        self.assertGreaterEqual(self.page.run("return document.getElementById('silence').getBoundingClientRect().top"), 0)
+        self.assertGreaterEqual(
+            self.page.run("return document.getElementById('silence').getBoundingClientRect().top"), 0
+        )
 
 
 if __name__ == "__main__":

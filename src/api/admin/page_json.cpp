@@ -12,6 +12,7 @@
 #include "admin/counters_api.hpp"
 #include "admin/nodes_json.hpp"
 #include "admin/top_json.hpp"
+#include "health/advice/effect_advice.hpp"
 
 namespace starling::admin {
 namespace {
