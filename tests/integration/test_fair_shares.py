@@ -65,7 +65,7 @@ class FairShares(ClusterCase):
         self.wait_share(nodes, 0.49)
         for node in (idle, busy):
             wait_until("the share in top", lambda node=node: "20/10h (now 10)" in self.said(node, "top"))
-            wait_until("the denial", lambda node=node: "has used its current share" in self.said(node, "counters show tenant=noisy"))
+            wait_until("the denial", lambda node=node: "(crowded)" in self.said(node, "counters show tenant=noisy"))
             self.assertIn("shrinks with rule capacity: the current share is 10 of 20", self.said(node, "counters show tenant=quiet"))
             self.assertRegex(self.said(node, "rules"), "shrinks_with +capacity")
             self.assertIn("has used its share of 10", self.said(node, "check tenant=noisy", code=3))

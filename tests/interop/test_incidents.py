@@ -126,7 +126,7 @@ class Incidents(PageCase):
         visit_until("a history", lambda: len(self.first.get("/v1/page").json()["history"]) > 4)
         self.do("block add client_ip=203.0.0.0/16")
         visit_until("the note", lambda: "blocks_deny_all" in self.codes())
-        self.assertIn("Blocks deny 100 % of checks.", self.first.status()["headline"])
+        self.assertIn("Blocks deny 100 % of checks at this node.", self.first.status()["headline"])
         visit_until("lost service", lambda: "lost_service" in self.codes())
         is_seen = threading.Event()
         visitors = threading.Thread(target=visit_until, args=("the incident", is_seen.is_set))

@@ -25,6 +25,7 @@ class NextRequest {
   void ask_for_rule(std::string_view rule, const Request& about, std::span<const LimitView> limits);
   /// Replaces `ask` if the query sends a limit itself.
   void ask_with_limit(const SentLimit& sent, const Descriptor& caller);
+  bool has_own_limits() const { return has_own_limits_; }
   /// The outcome depends on this key, which the query lacks.
   void leave_open(std::string_view key) { open_keys_.emplace(key); }
 
