@@ -132,6 +132,47 @@ TEST_SUITE("sim.homes") {
     }
   }
 
+  TEST_CASE("a home whose clock was wrong does not give away what was used meanwhile") {
+    for (const std::string_view rule :
+         {"limits: [{requests: 5, per: 1m}], admission: strict", "limits: [{requests: 5, per: 1m}]"})
+      for (const seconds error : {seconds(-86'400), seconds(-600), seconds(600)}) {
+        CAPTURE(rule);
+        CAPTURE(error.count());
+        CallerCluster cluster(rule, {});
+        const auto right = cluster.clock_skew(2);
+        cluster.set_clock_skew(2, right + error);
+        send_in_turn(cluster, 0, 5);
+        cluster.pass(seconds(2));
+
+        cluster.set_clock_skew(2, right);
+        send_in_turn(cluster, 2, 5, milliseconds(1));
+        cluster.pass(seconds(2));
+        CHECK(cluster.inexact_count(5) == 0);
+      }
+  }
+
+  TEST_CASE("after a jump of one clock and a restart of another node, new callers still have their homes") {
+    CallerCluster cluster("limits: [{requests: 5, per: 1m}]", {.nodes = 6, .spare_nodes = 1});
+    const auto claims_of_new_callers = [&](std::string_view name) {
+      const std::uint64_t before = cluster.datagrams_count(Purpose::claim);
+      for (int i = 0; i < 200; ++i)
+        cluster.plan(
+            {.after = milliseconds(i), .node = cluster.any_node(), .caller = fmt::format("{} {}", name, i)});
+      cluster.pass(seconds(1));
+      return cluster.datagrams_count(Purpose::claim) - before;
+    };
+    const std::uint64_t usual = claims_of_new_callers("earlier");
+
+    const auto right = cluster.clock_skew(3);
+    cluster.set_clock_skew(3, right + std::chrono::days(1));
+    send_in_turn(cluster, 3, 2);
+    cluster.pass(seconds(2));
+    cluster.set_clock_skew(3, right);
+    cluster.replace_oldest(6, seconds(4), [&](Duration time) { cluster.pass(time); });
+
+    CHECK(claims_of_new_callers("later") < usual * 3 / 2);
+  }
+
   TEST_CASE("after a reset, a caller gets the whole limit again") {
     for (const std::string_view rule : {strict_five, std::string_view("limits: [{requests: 5, per: 1h}]")}) {
       CAPTURE(rule);

@@ -1,4 +1,4 @@
-/// Remembers the counters of which this node has seen a full claim (`homes.hpp`).
+/// Remembers the counters of which this node has seen a full claim, or has refused a count (`homes.hpp`).
 ///
 /// A mark must never be lost, and callers can be invented without end. So counters share the places of a
 /// table of fixed size. A counter that gets the mark of another one only costs more packets.

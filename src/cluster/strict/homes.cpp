@@ -56,6 +56,11 @@ void Homes::on_promised_claim(const Account& account, const Promise& promise, Wa
     on_full_claim(account);
 }
 
+void Homes::on_refused_count(const CounterId& id) {
+  // This node's total would lack these hits, in a sliding counter also in the next window. Slices add none.
+  if (id.label.kind() != RowKind::slice) marks_.mark(id, 1);
+}
+
 // The home.
 
 wire::Ceiling Homes::on_short_claim(const Account& account, const Promise& promise, std::uint64_t view,

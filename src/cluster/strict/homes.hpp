@@ -48,6 +48,8 @@ class Homes {
   void on_full_claim(const Account& account);
   /// The same if that counter's want is `Way::promised`.
   void on_promised_claim(const Account& account, const Promise& promise, WallTime wall);
+  /// Call for each count of a peer that this node has refused, for lack of space or for its date.
+  void on_refused_count(const CounterId& id);
 
   /// As the home: keeps the promise, and returns the total. `view` is that of the promising node.
   wire::Ceiling on_short_claim(const Account& account, const Promise& promise, std::uint64_t view,

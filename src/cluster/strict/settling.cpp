@@ -30,15 +30,10 @@ void Settling::on_probe(OriginId peer, Instant now) {
 }
 
 bool Settling::is_settled() {
-  // The watermark also passes the counts that a full table has refused, until it fetches them again.
-  const auto stored_of = [this](OriginId id) {
-    const Origin* origin = gossip_.origins().find(id);
-    if (origin == nullptr) return Version{};
-    return origin->refetch.is_wanted() ? origin->whole() : origin->watermark;
-  };
+  const OriginTable& origins = gossip_.origins();
   std::erase_if(awaited_, [&](const Awaited& each) {
-    return each.answer && stored_of(each.peer) >= each.answer->own &&
-           stored_of(each.answer->counts_as) >= each.answer->continued;
+    return each.answer && origins.held_of(each.peer) >= each.answer->own &&
+           origins.held_of(each.answer->counts_as) >= each.answer->continued;
   });
   return awaited_.empty();
 }
