@@ -279,7 +279,8 @@ void Excuses::look_at_tables() {
   if (scene_ != Scene::full) return;
   for (NodeIndex node = 0; node < simulation_.nodes_count(); ++node) {
     if (!simulation_.is_up(node)) continue;
-    const std::uint64_t count = simulation_.refused_count(node);
+    const std::uint64_t count =
+        simulation_.refused_count(node) + simulation_.engine(node).counts().bans.without_room;
     if (std::exchange(refused_counts_[simulation_.engine(node).origin()], count) != count)
       refused_at_ = simulation_.now();
   }

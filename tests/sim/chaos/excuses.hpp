@@ -36,7 +36,7 @@ class Excuses {
   bool may_count_forged_hits(std::size_t rule) const;
   /// True if a fast clock or a forger has left counts of the rule in a window that is not over yet.
   bool has_early_hits(std::size_t rule);
-  /// When a node has last refused a count for lack of space.
+  /// When a node has last refused a count or a ban for lack of space.
   Instant last_refusal();
   /// True if a node may have dropped a hit that was admitted in this window at that time.
   bool may_be_forgotten(const Window& window, Instant admitted_at) const;
