@@ -207,10 +207,10 @@ void add_counts_of_rule(const Rule& rule, std::span<const Entry> given, const No
 }
 
 Json lookup_query(const TopRow& row, const RuleSet& rules) {
-  const auto rule = std::ranges::find(rules.rules, row.rule, &Rule::name);
-  if (!row.named || rule == rules.rules.end() || is_cut_principal(row.principal)) return nullptr;
+  const Rule* rule = row.named ? find_rule(rules, row.rule) : nullptr;
+  if (rule == nullptr || is_cut_principal(row.principal)) return nullptr;
 
-  std::vector<Entry> entries = read_principal(&*rule, row.principal);
+  std::vector<Entry> entries = read_principal(rule, row.principal);
   add_fixed_keys(*rule, entries);
   if (!rule->domain.empty()) entries.push_back({.key = "domain", .value = rule->domain});
 

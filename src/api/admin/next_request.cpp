@@ -9,6 +9,7 @@
 
 #include "admin/caller_json.hpp"
 #include "frontend/ranked_limits.hpp"
+#include "rules/matching.hpp"
 #include "rules/sent_limit.hpp"
 
 namespace starling::admin {
@@ -42,11 +43,6 @@ bool is_sent(const Request& about) {
   return about.domain.starts_with(sent_domain_prefix);
 }
 
-const Rule* rule_named(const RuleSet& rules, std::string_view name) {
-  const auto rule = std::ranges::find(rules.rules, name, &Rule::name);
-  return rule == rules.rules.end() ? nullptr : &*rule;
-}
-
 /// Each caller may send other amounts under one name, and the rule has those of the last one. An amount that
 /// this node does not know denies nothing here.
 std::shared_ptr<SentLimit> as_last_sent(const Rule& rule, std::span<const LimitView> limits) {
@@ -71,7 +67,7 @@ void NextRequest::ask(const Request& about, std::span<const LimitView> limits) {
 
   // These lists decide whether a spent limit denies.
   for (const LimitView& limit : limits) {
-    const Rule* rule = limit.denial == Denial::none ? nullptr : rule_named(rules_, limit.rule);
+    const Rule* rule = limit.denial == Denial::none ? nullptr : find_rule(rules_, limit.rule);
     if (rule == nullptr) continue;
     for (const Caller& caller : limit.enforced ? rule->ignoring : rule->enforcing)
       add_missing_keys(caller.match, about.descriptors.front(), open_keys_);
@@ -102,7 +98,7 @@ Json NextRequest::verdict_on(const Request& about, std::span<const LimitView> li
 
   std::shared_ptr<SentLimit> sent;
   if (const Rule* rule =
-          is_sent(about) ? rule_named(rules_, about.domain.substr(sent_domain_prefix.size())) : nullptr) {
+          is_sent(about) ? find_rule(rules_, about.domain.substr(sent_domain_prefix.size())) : nullptr) {
     sent = as_last_sent(*rule, limits);
     check.domain = {};
     check.sent = sent.get();
@@ -138,8 +134,8 @@ Json NextRequest::document(const Json& missing_keys) const {
 bool NextRequest::can_change_verdict(const Json& missing) const {
   if (own_.is_null() || own_["outcome"] != "denied" || missing["rule"] == own_["rule"]) return true;
 
-  const Rule* denying = rule_named(rules_, own_["rule"].get_ref<const std::string&>());
-  const Rule* further = rule_named(rules_, missing["rule"].get_ref<const std::string&>());
+  const Rule* denying = find_rule(rules_, own_["rule"].get_ref<const std::string&>());
+  const Rule* further = find_rule(rules_, missing["rule"].get_ref<const std::string&>());
   if (denying == nullptr || further == nullptr) return false;
   return (denying->quota_mode && further->quota_mode) ||
          std::ranges::count(further->replaces, denying->name) > 0;

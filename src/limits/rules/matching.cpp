@@ -38,6 +38,11 @@ bool fits(const Rule& rule, const Descriptor& descriptor, std::vector<std::strin
   return true;
 }
 
+const Rule* find_rule(const RuleSet& set, std::string_view name) {
+  const auto rule = std::ranges::find(set.rules, name, &Rule::name);
+  return rule == set.rules.end() ? nullptr : &*rule;
+}
+
 void add_fixed_keys(const Rule& rule, std::vector<Entry>& entries) {
   for (const Matcher& matcher : rule.match) {
     bool is_of_caller = false;

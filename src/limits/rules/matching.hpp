@@ -69,6 +69,9 @@ bool fits(const Rule& rule, const Descriptor& descriptor);
 /// keys.
 bool fits(const Rule& rule, const Descriptor& descriptor, std::vector<std::string_view>& principal);
 
+/// Null if the set has no rule of this name.
+const Rule* find_rule(const RuleSet& set, std::string_view name);
+
 /// The name of a caller has only the keys that distinguish callers. This adds the other keys of the rule;
 /// each matcher fits its own text.
 void add_fixed_keys(const Rule& rule, std::vector<Entry>& entries);
