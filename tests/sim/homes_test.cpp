@@ -151,6 +151,22 @@ TEST_SUITE("sim.homes") {
       }
   }
 
+  TEST_CASE("a home whose clock is corrected during a peer's claim does not give the same hit away") {
+    for (const microseconds corrected_after : {microseconds(600), microseconds(900), microseconds(1100)}) {
+      CAPTURE(corrected_after.count());
+      CallerCluster cluster("limits: [{requests: 1, per: 1m}], admission: strict", {});
+      const auto right = cluster.clock_skew(2);
+      cluster.set_clock_skew(2, right - seconds(600));
+      send_in_turn(cluster, 0, 1);
+      cluster.pass(corrected_after);
+
+      cluster.set_clock_skew(2, right);
+      send_in_turn(cluster, 2, 1);
+      cluster.pass(seconds(2));
+      CHECK(cluster.inexact_count(1) == 0);
+    }
+  }
+
   TEST_CASE("after a jump of one clock and a restart of another node, new callers still have their homes") {
     CallerCluster cluster("limits: [{requests: 5, per: 1m}]", {.nodes = 6, .spare_nodes = 1});
     const auto claims_of_new_callers = [&](std::string_view name) {
