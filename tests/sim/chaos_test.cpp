@@ -209,6 +209,10 @@ TEST_SUITE("sim.chaos") {
     CHECK(run_chaos({.seed = 1'000'801'042}).failure == "");
   }
 
+  TEST_CASE("a late copy of a bucket's hits brings no floor back after all nodes have ended") {
+    CHECK(run_chaos({.seed = 1'001'100'169}).failure == "");
+  }
+
   TEST_CASE("two nodes that wake at once can give a bucket a free hit") {
     CHECK(run_chaos({.seed = 1'000'802'273}).failure == "");
   }

@@ -71,6 +71,7 @@ std::string Exactness::check(const Asked& asked, const CountedDecision& decision
                              .wall = simulation_.wall(asked.node),
                              .counter = counter,
                              .own_count = own_count,
+                             .floor = floor_known(asked.node, counter),
                              .hits = status.hits,
                              .rate = status.rate,
                              .is_excused = is_excused,
@@ -112,9 +113,13 @@ bool Exactness::still_counts(const Admitted& admitted) const {
   if (runs(admitted.node) && simulation_.engine(admitted.node).origin() == admitted.origin) return true;
 
   // No claim can ask a node that has ended, so its hits count only if they have arrived (docs/accuracy.md,
-  // "Faults").
+  // "Faults"). In a bucket, only the floor tells when they were made.
+  const auto has_arrived_at = [&](NodeIndex node) {
+    return count_known(node, admitted.counter, admitted.origin) >= admitted.own_count &&
+           floor_known(node, admitted.counter) >= admitted.floor;
+  };
   for (NodeIndex node = 0; node < simulation_.nodes_count(); ++node)
-    if (runs(node) && count_known(node, admitted.counter, admitted.origin) < admitted.own_count) return false;
+    if (runs(node) && !has_arrived_at(node)) return false;
   return admitted.own_count > 0;
 }
 
@@ -123,6 +128,12 @@ Hits Exactness::count_known(NodeIndex node, const CounterId& counter, OriginId o
   simulation_.engine(node).admin().look(counter, shares);
   const auto found = std::ranges::find(shares, origin, &CounterView::Share::origin);
   return found == shares.end() ? 0 : found->hits;
+}
+
+Hits Exactness::floor_known(NodeIndex node, const CounterId& counter) const {
+  std::vector<CounterView::Share> shares;
+  simulation_.engine(node).admin().look(floor_of(counter), shares);
+  return shares.empty() ? 0 : std::ranges::max(shares, {}, &CounterView::Share::hits).hits;
 }
 
 std::string Exactness::reasons_of(NodeIndex node) const {

@@ -51,6 +51,7 @@ class Exactness {
     WallTime wall;
     CounterId counter;
     Hits own_count = 0;  ///< of its node in that counter, with this hit
+    Hits floor = 0;      ///< of a bucket, with this hit
     Hits hits = 0;
     Hits rate = 0;  ///< of a bucket
     bool is_excused = false;
@@ -64,6 +65,7 @@ class Exactness {
   std::string check_limit(const Rule& rule, Hits limit, const Caller& caller) const;
   bool still_counts(const Admitted& admitted) const;
   Hits count_known(NodeIndex node, const CounterId& counter, OriginId origin) const;
+  Hits floor_known(NodeIndex node, const CounterId& counter) const;
   std::string reasons_of(NodeIndex node) const;
 
   /// The hits that count at the time of the last one.
