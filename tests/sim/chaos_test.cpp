@@ -213,6 +213,10 @@ TEST_SUITE("sim.chaos") {
     CHECK(run_chaos({.seed = 1'001'100'169}).failure == "");
   }
 
+  TEST_CASE("a hit that a fast clock has dated in the next window begins no ban") {
+    CHECK(run_chaos({.seed = 1'001'101'070}).failure == "");
+  }
+
   TEST_CASE("two nodes that wake at once can give a bucket a free hit") {
     CHECK(run_chaos({.seed = 1'000'802'273}).failure == "");
   }

@@ -46,9 +46,14 @@ bool suffers_from_skew(const AppliedLimit& limit, std::uint32_t skew_ms) {
   return limit.meter.is_bucket() && skew_ms > limit.span_ms() / 10;
 }
 
-/// Such hits keep their date when the clock is corrected, and so does their mark.
+/// Such hits keep their date when the clock is corrected, and so does their mark. A request that has waited
+/// for a claim is also denied for hits of the next window (`strict/arrival_room.hpp`).
 bool has_early_hits(const AppliedLimit& limit, const CounterTable& counters) {
-  return limit.meter.is_bucket() && is_marked(early_mark_in(limit.counter.window), counters);
+  if (!limit.meter.is_bucket()) return false;
+  Window next = limit.counter.window;
+  ++next.id.value;
+  return is_marked(early_mark_in(limit.counter.window), counters) ||
+         counters.find(early_mark_in(next)) != no_counter_row;
 }
 
 /// True if hits of that moment can be in the count. A bucket carries its level into the next window.
