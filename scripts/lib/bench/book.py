@@ -1,7 +1,8 @@
-"""Prints the report of a step with its conditions, and writes the step's figures into docs/benchmarks.md.
+"""Prints the report of a step with its conditions, and writes the step's figures into two pages.
 
-The page is the only record. A step replaces its own rows, its own tables, and its own name in the sentences on version and
-machine. So each step can be measured alone, and the page stays true for the others.
+docs/benchmarks.md has the main tables and the conditions of all steps, and tests/bench/results.md has the other tables.
+The pages are the only record. A step replaces its own rows, its own tables, and its own name in the sentences on
+version and machine. So each step can be measured alone, and the pages stay true for the others.
 """
 
 import datetime
@@ -16,7 +17,7 @@ from typing import Any
 from bench.figures import table
 from bench.processes import BenchError, machine
 
-page_path = "docs/benchmarks.md"
+page_paths = ("docs/benchmarks.md", "tests/bench/results.md")
 mark = "<!-- {}: scripts/bench {} -->"
 idle_share_min = 0.9
 columns_max = 130
@@ -80,14 +81,19 @@ def write(tree: pathlib.Path, step: str, known: dict[str, Any], summary: dict[st
     """`summary` may have `rows` for the table of a node, and `tables` by the names of their marks."""
     if not known.get("version"):
         raise BenchError(f"expected the measured version, found none; run scripts/bench {step} --write without --again")
-    path = tree / page_path
-    text = path.read_text(encoding="utf-8")
+    manual, further = ((tree / path).read_text(encoding="utf-8") for path in page_paths)
     for name, lines in summary.get("tables", {}).items():
-        text = with_part(text, name, lines)
+        if mark.format("begin", name) in further:
+            further = with_part(further, name, lines)
+        else:
+            manual = with_part(manual, name, lines)
     if rows := summary.get("rows"):
-        text = with_part(text, "node", _with_rows(part_of(text, "node"), step, rows))
-    text = with_part(text, "conditions", with_conditions(part_of(text, "conditions"), step, conditions(known)))
-    replace(path, text)
+        manual = with_part(manual, "node", _with_rows(part_of(manual, "node"), step, rows))
+    manual = with_part(manual, "conditions", with_conditions(part_of(manual, "conditions"), step, conditions(known)))
+
+    # Neither page is written before both are complete, so a missing mark changes nothing.
+    for path, text in zip(page_paths, (manual, further), strict=True):
+        replace(tree / path, text)
 
 
 def _with_rows(old: str, step: str, rows: list[list[str]]) -> str:
@@ -105,7 +111,7 @@ def with_conditions(old: str, step: str, new: str) -> str:
     for line in old.splitlines():
         found = re.fullmatch(r"- The figures of (.*?) are from (.*)", line)
         if not found:
-            raise BenchError(f"expected '- The figures of STEPS are from ...' in {page_path}, found '{line}'")
+            raise BenchError(f"expected '- The figures of STEPS are from ...' in {page_paths[0]}, found '{line}'")
         steps.setdefault(found[2], []).extend(name for name in re.findall(r"`(.*?)`", found[1])
                                               if step not in (name, name.partition(" --only")[0]))
     steps[new].append(step)
@@ -120,7 +126,8 @@ def _listed(names: list[str]) -> str:
 def _bounds(text: str, name: str) -> tuple[int, int]:
     begin, end = mark.format("begin", name), mark.format("end", name)
     if text.count(begin) != 1 or text.count(end) != 1 or text.index(begin) > text.index(end):
-        raise BenchError(f"expected {begin} and {end} once each, in this order, in {page_path}, found otherwise; add the two lines")
+        raise BenchError(f"expected {begin} and {end} once each, in this order, in {' or '.join(page_paths)}, "
+                         "found otherwise; add the two lines")
     return text.index(begin) + len(begin), text.index(end)
 
 

@@ -1,7 +1,7 @@
 """Runs the steps of `scripts/bench`: each measures (raw results, kept as JSON in the build folder) and then summarizes them.
 
 A step is a module with `measure(options, folder, progress)` and `summarize(raw)`. A summary has `figures` (bench/figures.py),
-`text` (Markdown), and `rows` or `tables` if docs/benchmarks.md shows the step. The raw results are kept, so that a report can be
+`text` (Markdown), and `rows` or `tables` if the step is published (bench/book.py). The raw results are kept, so that a report can be
 made again without a new measurement.
 """
 
