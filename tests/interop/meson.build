@@ -69,8 +69,8 @@ foreach theme : [
     is_parallel: true)
 endforeach
 
-foreach theme : ['addresses', 'contract', 'crawlers', 'gateway_guides', 'load_balancers', 'ordinary_days', 'queue', 'renewals',
-  'supplied_files', 'verify', 'verify_answers', 'verify_proofs']
+foreach theme : ['addresses', 'contract', 'crawlers', 'gateway_guides', 'load_balancers', 'model_platform', 'ordinary_days',
+  'queue', 'renewals', 'supplied_files', 'verify', 'verify_answers', 'verify_proofs']
   test(theme.replace('_', ' '), python, args: files('test_@0@.py'.format(theme)), env: integration_env, depends: starling_exe,
     suite: ['interop', 'long'] + (theme.startswith('verify') ? ['covered'] : []), priority: 1, timeout: 600)
 endforeach
