@@ -18,7 +18,7 @@ rules:                          # the last section, so that you can append rules
 
   # Counts right and wrong passwords alike, so it needs no status from the gateway.
   - name: login
-    # Every path that takes a password. docs/logins.md has a table.
+    # Every path that takes a password. docs/website.md has a table.
     match: &login {path: ["/login*", "/*/login", "/*/login/"], client_ip: "*"}
     by: [client_ip]             # one count for /login, /login/ and /login.json
     ignore_case: [path]

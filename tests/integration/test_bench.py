@@ -320,7 +320,7 @@ def head_start_results(*rounds):
 
 
 def published_results():
-    """Raw results for each run that docs/benchmarks.md shows, by the name under which a run keeps them."""
+    """Raw results for each run that is published, by the name under which a run keeps them."""
     shapes = {"50 x 1": 1000, "10 x 10": 2000}
     sample = {"lost": 0, "samples": [{"most_us": 7000, "least_us": 1, "peek_us": 1, "answer_us": 1}]}
     served = [{"rate": 1000, "cpu_us": 8.0, "busy": 1}]
@@ -347,24 +347,30 @@ def published_results():
 
 
 class Page(unittest.TestCase):
-    """`--write`, on a copy of the page and with a build folder that has the results of only one run."""
+    """`--write`, on a copy of the pages and with a build folder that has the results of only one run."""
 
     def setUp(self):
         self.top = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
-        self.page = self.top / book.page_path
-        self.page.parent.mkdir()
-        self.old = (tree / book.page_path).read_text(encoding="utf-8")
+        self.old = self.pages(tree)
         self.module = script()
         self.module.tree = self.top
         self.enterContext(mock.patch.object(self.module, "idle_share", return_value=0.4))
 
+    def pages(self, top):
+        return "".join((top / path).read_text(encoding="utf-8") for path in book.page_paths)
+
+    def copy_pages(self):
+        for path in book.page_paths:
+            (self.top / path).parent.mkdir(parents=True, exist_ok=True)
+            shutil.copyfile(tree / path, self.top / path)
+
     def main(self, *arguments):
-        """Returns the exit code, the complaint and the page."""
-        self.page.write_text(self.old, encoding="utf-8")
+        """Returns the exit code, the complaint and the text of both pages."""
+        self.copy_pages()
         complaint = io.StringIO()
         with contextlib.redirect_stdout(io.StringIO()), contextlib.redirect_stderr(complaint):
             code = self.module.main([*arguments, "--build-dir", str(self.top)])
-        return code, complaint.getvalue(), self.page.read_text(encoding="utf-8")
+        return code, complaint.getvalue(), self.pages(self.top)
 
     def keep(self, name, about):
         (self.top / "bench").mkdir(exist_ok=True)
@@ -398,9 +404,9 @@ class Page(unittest.TestCase):
             with self.subTest(name):
                 step = name.replace("-rate-", " --rate ")
                 if name == "frontends":  # it has no --again
-                    self.page.write_text(self.old, encoding="utf-8")
+                    self.copy_pages()
                     book.write(self.top, name, known, front_step.summarize(published_results()[name]))
-                    new = self.page.read_text(encoding="utf-8")
+                    new = self.pages(self.top)
                 else:
                     code, complaint, new = self.write(name)
                     self.assertEqual(code, 0, complaint)

@@ -108,14 +108,14 @@ class Limits(GuideCase):
         self.assertTrue((self.directory / "called").exists())
 
     @repeat_if_window_ends(slow_minute_s)
-    def test_the_sixth_login_is_banned_until_the_ban_is_lifted(self):
+    def test_a_scanner_is_banned_until_the_ban_is_lifted(self):
         with Transcript(self, "docs/bans.md", stand_ins=slow_minute | no_sudo) as guide:
             node = self.serve(guide.block("yaml"))
             guide.run("for i in")
             guide.run("curl -si")
             guide.run("ban list", columns=["ENDS IN"])
             guide.run("ban lift", varies=[r"\b[345]m(?:\d+s)?"])
-            self.assertEqual(node.check(path="/login", method="POST", client_ip="192.0.2.7").status, 200)
+            self.assertEqual(node.check(client_ip="192.0.2.7").status, 200)
 
     @repeat_if_window_ends(slow_minute_s)
     def test_a_busy_team_is_denied_and_a_quiet_team_passes(self):

@@ -98,6 +98,20 @@ class Names(ClusterCase):
         everything = sources("host/health/**/*pp", "base/result.hpp") + doctor
         self.assertEqual([code for code in listed if f'"{code}"' not in everything], [])
 
+    def test_the_refused_combinations_are_those_of_the_product(self):
+        source = sources("limits/rules_file/combinations.cpp")
+        names = dict(re.findall(r'RuleTrait (\w+)\{"([^"]+)"', source))
+        clashes = re.search(r"(?s)to_array<Clash>\(\{\n(.*?)\n  \}\);", source)[1]
+        trait = r'(\w+|\{"[^"]+"[^}]*\})'  # a variable, or a trait that is written in place
+        pairs = re.findall(rf"(?m)^ {{6}}\{{{trait},\s+{trait},", clashes)
+        self.assertEqual(len(pairs), len(re.findall(r"(?m)^ {6}\{", clashes)), "this test no longer reads every clash")
+        self.assertGreater(len(pairs), 10)
+        refused = [tuple(names.get(each) or each.split('"')[1] for each in pair) for pair in pairs]
+
+        section = pages["rules"].split("\n## Refused combinations\n")[1].partition("\n## ")[0]
+        rows = re.findall(r"(?m)^\| (.+) \| (.+) \|$", section)[1:]  # without the header
+        self.assertCountEqual([(one, other) for one, others in rows for other in others.split("; ")], refused)
+
 
 class Examples(ClusterCase):
     def run_curl_of(self, name, nodes_count):

@@ -114,9 +114,8 @@ class OldSystem(Case):
             end = self.enter(f"scripts/{script}", 1).splitlines()[-8:]
             commands = [line.strip() for line in end if line.startswith("    ")]
             self.assertEqual([each.split()[0] for each in commands], ["docker", "docker", "scripts/demo"], end)
-            for page in ("README.md", "docs/install.md"):
-                text = (tree / page).read_text(encoding="utf-8")
-                self.assertEqual([each for each in commands if each not in text], [], page)
+            text = (tree / "docs/install.md").read_text(encoding="utf-8")
+            self.assertEqual([each for each in commands if each not in text], [])
 
     def test_the_generator_needs_no_call_of_a_recent_kernel(self):
         self.assertFalse(b"epoll_pwait2" in generator.read_bytes())

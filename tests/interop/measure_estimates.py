@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Prints a table of docs/benchmarks.md: the estimates of starling_usage.lua, divided by the counts of a real tokenizer.
+"""Prints a table of tests/bench/results.md: the estimates of starling_usage.lua, divided by the counts of a real tokenizer.
 
 Needs Lua, `pip install 'tokenizers<1'`, and the translations of coreutils (Debian has them).
 """

@@ -300,7 +300,8 @@ class Middleware:
         self.assertEqual([ask(app).status for _ in range(3)], [201, 201, 429])
 
     def test_the_login_rule_bans_only_for_failures(self):
-        node, = self.cluster(1, config=self.rules(rule_of("bans.md", "login").replace("per: 1m", f"per: {long_window()[0]}")))
+        node, = self.cluster(1, config=self.rules('rules: [{name: login, match: {path: /login, method: POST, client_ip: "*"}, ban: 5m,\n'
+                                                  f'         limits: [{{requests: 5, per: {long_window()[0]}}}], count_statuses: [401, 403]}}]'))
         app = self.app()
         self.assertEqual({ask(app, target="/login?status=200").status for _ in range(12)}, {200})
         statuses = together(lambda app: ask(app, target="/login?status=401").status, [app] * 30)

@@ -230,7 +230,7 @@ class PostFunction(Rules):
         return yaml.safe_load(text)["services"][0]["plugins"][0]
 
     def by_imported_rules(self):
-        code = re.search(r"(?s)```lua\n(.*?)\)\n```", (tree / "docs/moving.md").read_text(encoding="utf-8"))[1]
+        code = re.search(r"(?s)```lua\n(.*?)\)\n```", (tree / "protocol/conversions.md").read_text(encoding="utf-8"))[1]
         plugin = self.by_rules()
         access = plugin["config"]["access"]
         access[0] = re.sub(r"(?s)local consumer.*?\n}\)", f"{code}, {{ {self.options()} }})", access[0])

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The table of applications in docs/logins.md, and sites that rewrite their login, before the real applications.
+"""The table of applications in docs/website.md, and sites that rewrite their login, before the real applications.
 
 test_website.py runs the rows of Django and Gitea.
 """

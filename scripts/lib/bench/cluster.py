@@ -281,6 +281,6 @@ TCP. The client's own traffic is left out. Memory is what the processes hold aft
 
 A case lasts {raw["seconds"]:g} s. The rival has only fixed windows, so its 60/1m stands beside all Zipf cases, also beside two limits.
 Each node has one gateway with 4 connections. The 3 shared nodes have 30 such gateways in all, and so have the rival's 3 instances.
-Logins have the rule of docs/bans.md and come by HTTP. Each is reported after {logins.login_s:g} s, and {100 * logins.failing_share:g} % fail.
+Logins have 5/1m with `count_statuses` and `ban`, and come by HTTP. Each is reported after {logins.login_s:g} s, and {100 * logins.failing_share:g} % fail.
 Calls under `at_once` are sent and reported in the same way. Logins are strict. Other rules have the default admission, unless they say `strict`.
 """}

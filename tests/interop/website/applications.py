@@ -18,7 +18,7 @@ user, password = "ann", "correct-horse-7"
 
 
 class Application:
-    row_name = None  # how its row in the table of docs/logins.md begins
+    row_name = None  # how its row in the table of docs/website.md begins
     form_path = None
     user_field = None
     password_field = "password"

@@ -1,4 +1,4 @@
-"""The figures of docs/website.md, and the table of applications in docs/logins.md."""
+"""The figures and the table of applications in docs/website.md, and the rule in docs/logins.md."""
 
 import dataclasses
 import json
@@ -41,7 +41,7 @@ class Row:
 
 def rows():
     """By the text of their first column."""
-    table = re.search(r"(?m)^\| application \|.*\n.*\n((?:\|.*\n)+)", logins_page)[1]
+    table = re.search(r"(?m)^\| application \|.*\n.*\n((?:\|.*\n)+)", page)[1]
     cells = [line.split(" | ") for line in table.splitlines()]
     return {name.removeprefix("| "): Row(text) for name, text, _ in cells}
 
