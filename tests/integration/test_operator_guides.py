@@ -121,7 +121,8 @@ class Interfaces(GuideCase):
             node.hit(100, user="mallory")
             guide.run("user=alice")
             guide.run("user=mallory", varies=[r"Content-Length: (\d+)", r'retry in ([^"]+)'])
-            guide.run("explain=1", varies=json_times)
+            with Transcript(self, "protocol/gateways.md", "Explain a check") as protocol:
+                protocol.run("explain=1", varies=json_times)
             for words in ("/v1/renew", "/v1/report", "/healthcheck", "starling-limit"):
                 guide.run(words)
             guide.run("/json", varies=[rf'"({duration})"'])

@@ -54,7 +54,8 @@ class Nginx(Contract, GatewayCase):
         if variant == "deny":  # what somebody may add to the same location
             substitutes["proxy_pass http://backend;"] = f"deny {self.client_address(9)}; proxy_pass http://backend;"
         if variant == "split":
-            clusters, asking = re.findall(r"(?s)```nginx\n(.*?)```", (tree / "docs/sizing.md").read_text(encoding="utf-8"))
+            notes = (tree / "scripts/gateways/README.md").read_text(encoding="utf-8")
+            clusters, asking = re.findall(r"(?s)```nginx\n(.*?)```", notes.split("\n## Several clusters\n")[1].partition("\n## ")[0])
             substitutes["upstream backend"] = re.sub(r"10\.0\.0\.(\d)", lambda host: self.subnet.host(int(host[1])), clusters) + "upstream backend"
             copied("nginx/check.conf", scratch / "check.conf", {"proxy_pass http://starling/v1/check?deny_status=403;": asking})
         copied("nginx/site.conf", scratch / "site.conf", {**substitutes, "/var/log/nginx": str(scratch)})
