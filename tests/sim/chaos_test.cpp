@@ -217,6 +217,10 @@ TEST_SUITE("sim.chaos") {
     CHECK(run_chaos({.seed = 1'001'101'070}).failure == "");
   }
 
+  TEST_CASE("a node that reads two runs of a peer at once after a pause misses no member") {
+    CHECK(run_chaos({.seed = 1'001'300'066}).failure == "");
+  }
+
   TEST_CASE("two nodes that wake at once can give a bucket a free hit") {
     CHECK(run_chaos({.seed = 1'000'802'273}).failure == "");
   }

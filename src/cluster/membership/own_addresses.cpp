@@ -43,9 +43,10 @@ void OwnAddresses::on_own_addresses_of(const Endpoint& from, const wire::Heartbe
     if (candidate == nullptr || !candidate->in_dns || candidate->is_own()) continue;
 
     // A broken address must not stay with a run that has ended, as a missing member. But a node that lives,
-    // or has sent from there during the sender's time, is another node of that machine.
+    // or has sent from there during the sender's time, is another node of that machine. After a pause, the
+    // packets of both runs can have the same time.
     const bool is_of_other_node =
-        candidate->heard_at >= sender_came_at || census_.belongs_to_live_peer(*candidate);
+        candidate->heard_at > sender_came_at || census_.belongs_to_live_peer(*candidate);
     if (candidate->was_heard() && is_of_other_node) continue;
     if (!means_this_machine_only(endpoint.address)) census_.set_origin(*candidate, heartbeat.sender);
   }
