@@ -113,14 +113,19 @@ bool Exactness::still_counts(const Admitted& admitted) const {
   if (runs(admitted.node) && simulation_.engine(admitted.node).origin() == admitted.origin) return true;
 
   // No claim can ask a node that has ended, so its hits count only if they have arrived (docs/accuracy.md,
-  // "Faults"). In a bucket, only the floor tells when they were made.
-  const auto has_arrived_at = [&](NodeIndex node) {
-    return count_known(node, admitted.counter, admitted.origin) >= admitted.own_count &&
-           floor_known(node, admitted.counter) >= admitted.floor;
-  };
-  for (NodeIndex node = 0; node < simulation_.nodes_count(); ++node)
-    if (runs(node) && !has_arrived_at(node)) return false;
-  return admitted.own_count > 0;
+  // "Faults").
+  bool has_survivor = false;
+  bool lacks_floor = false;
+  for (NodeIndex node = 0; node < simulation_.nodes_count(); ++node) {
+    if (!runs(node)) continue;
+    if (count_known(node, admitted.counter, admitted.origin) < admitted.own_count) return false;
+    has_survivor = has_survivor || simulation_.engine(node).lifecycle().began_at() <= admitted.at;
+    lacks_floor = lacks_floor || floor_known(node, admitted.counter) < admitted.floor;
+  }
+
+  // After the end of all nodes, a late packet can bring a bucket's hits back without the floor that dates
+  // them.
+  return admitted.own_count > 0 && (has_survivor || !lacks_floor);
 }
 
 Hits Exactness::count_known(NodeIndex node, const CounterId& counter, OriginId origin) const {

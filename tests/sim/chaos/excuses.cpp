@@ -20,6 +20,9 @@ constexpr Duration claims_end_within = strict_wait_default;
 /// Nodes notice false versions and false peers only after some heartbeats.
 constexpr Duration forgeries_fade_within = seconds(4);
 
+/// A node that has been paused reads the packets that have piled up within this time.
+constexpr Duration backlog_is_read_within = seconds(1);
+
 /// A request waits 50 ms in vain, and the next ones do not try for 500 ms.
 constexpr Duration wait_and_backoff = milliseconds(550);
 
@@ -85,6 +88,7 @@ void Excuses::on_planned(const PlannedFault& plan) {
   const Instant begin = simulation_.now() + plan.begin;
   if (const auto node = plan.fault->foreign_node())
     foreign_pods_.push_back({.node = *node, .begin = begin, .end = simulation_.now() + plan.end});
+  has_replays_ = has_replays_ || plan.fault->replays_packets();
   if (scene_ == Scene::forged && plan.fault->falsifies_packets())
     forgeries_.push_back({.begin = begin, .end = simulation_.now() + plan.end + forgeries_fade_within});
 }
@@ -103,7 +107,8 @@ bool Excuses::may_still_give_up(NodeIndex node) {
   if (simulation_.now() <= egress_limited_at_ + wait_and_backoff) return true;
 
   // A node without room for a count cannot take it from an answer.
-  if (simulation_.now() <= last_refusal() + wait_and_backoff) return true;
+  look_at_tables();
+  if (simulation_.now() <= count_refused_at_ + wait_and_backoff) return true;
 
   if (scene_ == Scene::forged && has_false_view_of_members(node)) return true;
 
@@ -147,7 +152,7 @@ Instant Excuses::last_clock_change() {
 
 Instant Excuses::last_refusal() {
   look_at_tables();
-  return refused_at_;
+  return std::max(count_refused_at_, ban_refused_at_);
 }
 
 bool Excuses::has_had_lower_limit(std::size_t rule) {
@@ -190,10 +195,18 @@ bool Excuses::has_rival_floors(NodeIndex node, const CounterId& hits) const {
     simulation_.engine(each).admin().look(provisional_floor_of(hits), shares);
     return std::ranges::count(shares, simulation_.engine(each).origin(), &CounterView::Share::origin) > 0;
   };
-  if (!has_own_floor(node)) return false;
+  if (!may_lack_counts(node) || !has_own_floor(node)) return false;
   for (NodeIndex other = 0; other < simulation_.nodes_count(); ++other)
     if (other != node && has_own_floor(other)) return true;
   return false;
+}
+
+/// Only then does a node write provisional floors (protocol/counters.md, "Buckets and bans").
+bool Excuses::may_lack_counts(NodeIndex node) const {
+  const Engine& engine = simulation_.engine(node);
+  return engine.state() == EngineState::joining || engine.membership().isolated() ||
+         simulation_.now() <= simulation_.awake_since(node) + backlog_is_read_within ||
+         !engine.gossip().catch_up().is_complete();
 }
 
 /// Only its peers' hits tell a new node that it has no free part (protocol/README.md, "Strict limits").
@@ -215,7 +228,8 @@ bool Excuses::may_be_forged(Instant first_asked_at) const {
 /// An address that does not work any more becomes a missing member if the heartbeat of another run is forged
 /// or replayed from there, after its own node has started (protocol/attacks.md).
 bool Excuses::misses_broken_address() const {
-  if (!simulation_.is_dual_stack()) return false;
+  const bool has_attacker = scene_ == Scene::sealed || scene_ == Scene::forged || has_replays_;
+  if (!simulation_.is_dual_stack() || !has_attacker) return false;
   const auto is_taken = [this](const auto& item) {
     const auto& [endpoint, candidate] = item;
     const auto owner = simulation_.node_at(endpoint);
@@ -279,10 +293,11 @@ void Excuses::look_at_tables() {
   if (scene_ != Scene::full) return;
   for (NodeIndex node = 0; node < simulation_.nodes_count(); ++node) {
     if (!simulation_.is_up(node)) continue;
-    const std::uint64_t count =
-        simulation_.refused_count(node) + simulation_.engine(node).counts().bans.without_room;
-    if (std::exchange(refused_counts_[simulation_.engine(node).origin()], count) != count)
-      refused_at_ = simulation_.now();
+    const Engine& engine = simulation_.engine(node);
+    const Refusals now{.counts = simulation_.refused_count(node), .bans = engine.counts().bans.without_room};
+    const Refusals before = std::exchange(refusals_[engine.origin()], now);
+    if (now.counts != before.counts) count_refused_at_ = simulation_.now();
+    if (now.bans != before.bans) ban_refused_at_ = simulation_.now();
   }
 }
 

@@ -42,7 +42,7 @@ class Excuses {
   bool may_be_forgotten(const Window& window, Instant admitted_at) const;
   /// True if the node may take the hits of a bucket for drained, because it has refused an earlier one.
   bool may_lack_level(NodeIndex node, std::size_t rule, const CounterId& hits) const;
-  /// True if this node and another one have provisional floors in the bucket.
+  /// True if this node still writes a provisional floor in the bucket, and another one has one too.
   bool has_rival_floors(NodeIndex node, const CounterId& hits) const;
   /// True if the node may have spent a free part that it would not have had without a refused count.
   bool may_have_false_free_part(NodeIndex node, std::size_t rule, const CounterId& hits,
@@ -68,6 +68,10 @@ class Excuses {
     Instant begin;
     Instant end;
   };
+  struct Refusals {
+    std::uint64_t counts = 0;
+    std::uint64_t bans = 0;
+  };
   /// Until when the nodes have disagreed about what a rule needs.
   struct Discord {
     Instant clocks_until;
@@ -81,6 +85,7 @@ class Excuses {
   void look_at_tables();
   void look_for_early_windows();
   bool has_early_hits_in_next_window(NodeIndex node) const;
+  bool may_lack_counts(NodeIndex node) const;
   bool has_false_view_of_members(NodeIndex node);
   /// The lowest and the highest limit that a running node has for this rule.
   std::ranges::minmax_result<Hits> limits_of(const Rule& rule);
@@ -98,8 +103,10 @@ class Excuses {
   std::vector<Duration> skews_;  // by node, at the last look
   Instant clock_changed_at_;
   std::vector<Forgery> forgeries_;
-  std::map<OriginId, std::uint64_t> refused_counts_;  // at the last look
-  Instant refused_at_;
+  bool has_replays_ = false;
+  std::map<OriginId, Refusals> refusals_;  // at the last look
+  Instant count_refused_at_;
+  Instant ban_refused_at_;
   std::vector<Window> early_windows_;  // they had counts before they began
   std::size_t counters_seen_count_ = 0;
 };

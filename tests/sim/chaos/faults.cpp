@@ -36,6 +36,7 @@ class Weather final : public Fault {
  public:
   Weather(LinkOptions bad, LinkOptions calm) : bad_(bad), calm_(calm) {}
   bool falsifies_packets() const override { return bad_.damage > 0; }
+  bool replays_packets() const override { return bad_.replay > 0; }
   std::string begin(Simulation& simulation) override {
     simulation.network().set_options(bad_);
     return "network: " + bad_.to_string();

@@ -24,6 +24,7 @@ class Fault {
   virtual void end(Simulation&) {}
   /// True if it forges or damages packets.
   virtual bool falsifies_packets() const { return false; }
+  virtual bool replays_packets() const { return false; }
   /// The node in whose place a pod of another installation runs.
   virtual std::optional<NodeIndex> foreign_node() const { return std::nullopt; }
 };
