@@ -85,6 +85,7 @@ void NextRequest::ask_for_rule(std::string_view rule, const Request& about,
 void NextRequest::ask_with_limit(const SentLimit& sent, const Descriptor& caller) {
   own_ = verdict_on({.descriptors = std::span(&caller, 1), .sent = &sent}, {});
   open_keys_.clear();
+  denying_keys_.clear();
 }
 
 /// It asks as a gateway that can wait, and that does not know the cost yet.
@@ -116,6 +117,7 @@ Json NextRequest::document(const Json& missing_keys) const {
   next.erase("matching");
 
   std::set<std::string> keys = open_keys_;
+  if (next["outcome"] != "denied") keys.insert(denying_keys_.begin(), denying_keys_.end());
   for (const Json& missing : missing_keys)
     if (can_change_verdict(missing)) keys.insert(missing["keys"].begin(), missing["keys"].end());
   if (sent_count_ > 0 && !has_only_sent) keys.emplace("starling-name");

@@ -28,6 +28,8 @@ class NextRequest {
   bool has_own_limits() const { return has_own_limits_; }
   /// The outcome depends on this key, which the query lacks.
   void leave_open(std::string_view key) { open_keys_.emplace(key); }
+  /// The same for a key that can only add a denial.
+  void leave_open_unless_denied(std::string_view key) { denying_keys_.emplace(key); }
 
   /// `missing_keys`: as in the response.
   Json document(const Json& missing_keys) const;
@@ -43,6 +45,7 @@ class NextRequest {
   Json others_ = Json::array();
   std::size_t sent_count_ = 0;
   std::set<std::string> open_keys_;
+  std::set<std::string> denying_keys_;
 };
 
 }  // namespace starling::admin
