@@ -79,10 +79,13 @@ class Clerk:
         accepted = self._cluster.correct(step, rule.name)
         for terms, limit in limits:
             self._ledger.correct(terms, limit, step.used)
+        slots = [terms for terms in applied if terms.rule is rule and terms.at_once and step.used == 0 and not step.per]
+        for terms in slots:
+            self._ledger.reset_calls(terms)
         if not accepted and self._has_reached_bound(before):
             self._ledger.accounts = before
         else:
-            expect("correction accepted", step.user, [bool(limits)], accepted)
+            expect("correction accepted", step.user, [bool(limits or slots)], accepted)
 
     def _has_reached_bound(self, before: Accounts) -> bool:
         return any(account.is_at_bound() for key, account in self._ledger.accounts.items() if account is not before.get(key))

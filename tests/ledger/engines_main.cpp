@@ -186,9 +186,14 @@ class Commands {
     const Request request = about_caller();
     const std::string_view rule = word();
     const Hits used = number();
-    const auto count = at.engine->admin().correct(request, rule, used, "ledger", now(), wall(), at,
-                                                  parse_limit_window_s(word()));
-    return count && *count > 0 ? "true" : "false";
+    const auto window_s = parse_limit_window_s(word());
+    const auto count = at.engine->admin().correct(request, rule, used, "ledger", now(), wall(), at, window_s);
+    if (!count) return "false";
+
+    // As the admin API does.
+    const bool has_slots =
+        used == 0 && !window_s && at.engine->admin().end_calls(request, rule, now(), wall()).value_or(false);
+    return *count > 0 || has_slots ? "true" : "false";
   }
 
   std::string set_override(Node& at) {

@@ -167,6 +167,13 @@ class Ledger:
             cleared = self.accounts[previous].correct(0)
             self.accounts[previous] = cleared if terms.rule.sliding else self.accounts[previous].or_else(cleared)
 
+    def reset_calls(self, terms: Terms) -> None:
+        """The caller's calls "end under all their rules" (docs/slots.md), once their nodes have heard of it."""
+        for lease in self.leases.values():
+            if any(each.terms.owner == terms.owner for each in lease.calls):
+                for each in lease.calls:
+                    each.is_certain = False
+
     def _charge(self, key: Key, amount: int, node: int) -> None:
         self.accounts[key] = self.account(key).charge(amount, node, self.now)
 
