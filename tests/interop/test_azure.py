@@ -140,7 +140,7 @@ class Guide(AzureCase):
         self.assertEqual([self.passed(5, status=500), self.passed(5), self.used("all")], [5, 3, 8])
 
     def test_an_increment_from_an_expression_spares_the_rate(self):
-        edited = policy.replace("<outbound>", "<outbound>" + printed("azure", "Tokens and bytes", "xml"))
+        edited = policy.replace("<outbound>", "<outbound>" + printed("../scripts/gateways/README", "Azure API Management", "xml"))
         self.start(rules(rate=three, points=budget), edited)
         self.assertEqual([self.passed(2, status=201), self.passed(2, body="STREAM"), self.used("points")], [2, 1, 11])
 

@@ -22,6 +22,15 @@ by_contract = {"survives", "stalls"}  # test_contract.py has this column
 untested = ("(not run)", "(partly run)")  # how the rows end that no test runs
 reported = ("count_statuses", "at_once", "tokens")
 by_attributes = MappingProxyType({"attributes": "principal=X-Api-Key|@client_ip", "trusted_hops": "1"})
+login_rules_text = """rules:
+  - name: login
+    match: {path: [/login, "/login/*", "/login.*", "/login;*"], method: POST, client_ip: "*"}
+    ignore_case: [path]
+    limits: [{requests: 5, per: 1m}]
+    count_statuses: [401, 403]
+    ban: [5m, 1h, 1d]
+    message: Too many attempts.
+"""
 
 
 def manual(page):
@@ -58,8 +67,12 @@ class Way:
         getattr(self, f"check_{feature}")()
 
     def printed_rules(self, page, words):
-        """The first rules on the page that have these words. A caller whose key is not sent becomes `principal`."""
-        rules = yaml.safe_load(next(each for each in re.findall(r"(?s)```yaml\n(.*?)```", manual(page)) if words in each))["rules"]
+        """The first rules on the page that have these words."""
+        return self.adapted_rules(next(each for each in re.findall(r"(?s)```yaml\n(.*?)```", manual(page)) if words in each))
+
+    def adapted_rules(self, text):
+        """A caller whose key is not sent becomes `principal`."""
+        rules = yaml.safe_load(text)["rules"]
         for rule in rules:
             rule["match"] = {key if key in self.keys else "principal": value
                              for key, value in rule["match"].items() if key in self.keys or value == "*"}
@@ -71,7 +84,7 @@ class Way:
         return rules
 
     def login_rules(self):
-        return self.printed_rules("bans", "name: login")
+        return self.adapted_rules(login_rules_text)
 
     def serve(self, rules):
         self.asked = self.node(1, config=self.rules(json.dumps({"rules": rules})), max_counters="10000", report_port="4292",
@@ -165,7 +178,7 @@ class Way:
             self.assertEqual(self.post(body="{}").status, 429)
 
     def check_message(self):
-        self.serve(self.printed_rules("bans", "message:"))
+        self.serve(self.adapted_rules(login_rules_text))
         target = "/login" if "path" in self.keys else "/"
         self.assertEqual(self.statuses(5, target=target, X_Want_Status="401"), [401] * 5)
         self.assertEqual(self.post(target).json()["message"], "Too many attempts.")
