@@ -6,11 +6,12 @@ from ledger import Accounts, Lease, Ledger, leased_amount
 from steps import Addend, Amounts, Check, Correct, End, Report, Request
 from terms import Terms
 from verdicts import Verdict, any_denies
+from windows import PERIODS
 
 
 class Clerk:
-    def __init__(self, cluster: Cluster, ledger: Ledger) -> None:
-        self._cluster, self._ledger = cluster, ledger
+    def __init__(self, cluster: Cluster, ledger: Ledger, has_admin_api: bool) -> None:
+        self._cluster, self._ledger, self._has_admin_api = cluster, ledger, has_admin_api
         self._lease_texts: dict[int, str] = {}
 
     def send(self, request: Request) -> None:
@@ -77,6 +78,10 @@ class Clerk:
         rule, before = self._ledger.policy.rules[step.rule], dict(self._ledger.accounts)
         limits = [(terms, limit) for terms in applied if terms.rule is rule for limit in terms.counting if step.per in ("", limit.window.per)]
         accepted = self._cluster.correct(step, rule.name)
+        if self._has_admin_api and len(limits) > 1 and any(limit.window.per in PERIODS for _, limit in limits):
+            # "They are refused if there are several, and one is a calendar period" (docs/overrides.md).
+            expect("correction of a bill without `per`", step.user, [False], accepted)
+            return
         for terms, limit in limits:
             self._ledger.correct(terms, limit, step.used)
         slots = [terms for terms in applied if terms.rule is rule and terms.at_once and step.used == 0 and not step.per]

@@ -40,7 +40,7 @@ class Judge:
         self._cluster, self._story, self._without = cluster, story, without
         self._is_virtual = isinstance(cluster, Engines)
         self._ledger = Ledger(story.rules, has_exact_clock=self._is_virtual)
-        self._clerk = Clerk(cluster, self._ledger)
+        self._clerk = Clerk(cluster, self._ledger, has_admin_api=not self._is_virtual)
         self._files = [story.rules]
         self.played: list[Step] = []
 
