@@ -221,6 +221,14 @@ TEST_SUITE("sim.chaos") {
     CHECK(run_chaos({.seed = 1'001'300'066}).failure == "");
   }
 
+  TEST_CASE("copies of an answer's last packet do not end the repair of a dead node's counts") {
+    CHECK(run_chaos({.seed = 1'001'400'590}).failure == "");
+  }
+
+  TEST_CASE("repair first asks the peer that can close a gap") {
+    CHECK(run_chaos({.seed = 1'001'400'921}).failure == "");
+  }
+
   TEST_CASE("two nodes that wake at once can give a bucket a free hit") {
     CHECK(run_chaos({.seed = 1'000'802'273}).failure == "");
   }
