@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cmath>
+#include <utility>
 
 #include "chaos/visitor_rules.hpp"
 #include "sim/true_bucket.hpp"
@@ -84,6 +85,17 @@ bool VisitorProbes::waits_for_forged_records() {
 bool VisitorProbes::has_regions() {
   const std::size_t nodes_each = simulation_.network().regions().nodes_each;
   return nodes_each != 0 && nodes_each < simulation_.nodes_count();
+}
+
+/// Bad weather can make the way to a region shorter for a while. A node then keeps its estimate of a clock
+/// that was wrong, and doubts its buckets (protocol/README.md, "Token buckets").
+bool VisitorProbes::misjudges_far_clock(NodeIndex node, const Rule& rule) {
+  if (!has_regions() || !rule.has_bucket()) return false;
+  return std::ranges::any_of(simulation_.engine(node).membership().peers(), [&](const auto& item) {
+    const Peer& peer = item.second;
+    return peer.live() &&
+           std::cmp_greater(std::abs(peer.clock_skew.ms()), rule.limits.front().span_ms() / 10);
+  });
 }
 
 /// A far peer turns confirming off (docs/accuracy.md, "The default"). So does a missing member.
@@ -182,6 +194,7 @@ void VisitorProbes::probe_ban(const Visitor& visitor) {
   // A forged packet can say that a lease has come back, so that its failure does not count
   // (protocol/attacks.md).
   if (visitors_.scene() == Scene::forged && visitors_.ignored_reports_count() > ignored_before) return;
+  if (!tally_.banned_at && misjudges_far_clock(home, rule)) return;
   if (!tally_.banned_at || passed < size_of(rule))
     return fail(visitor, fmt::format("ban: a flood at node {} gets {} hits, and is {}banned", home, passed,
                                      tally_.banned_at ? "" : "not "));

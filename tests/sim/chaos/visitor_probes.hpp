@@ -37,6 +37,7 @@ class VisitorProbes {
   void probe_rule(std::size_t index);
   bool waits_for_forged_records();
   bool has_regions();
+  bool misjudges_far_clock(NodeIndex node, const Rule& rule);
   bool may_lack_proofs();
   bool is_exact(const Rule& rule);
   void probe_limit(const Visitor& visitor);
