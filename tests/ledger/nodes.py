@@ -12,7 +12,7 @@ from urllib.parse import urlencode
 from answers import Difference, Json, expect
 from clusters import Look
 from harness import ADMIN_PORT, HTTP_PORT, ClusterCase, request, wait_until
-from rules import CALLERS, Rules, amount_text, file_text
+from rules import AMOUNT_MAX, CALLERS, Rules, amount_text, file_text
 from steps import (
     NODES,
     Addend,
@@ -136,7 +136,9 @@ class Nodes:
         wait_ms = int(answer.headers.get("Retry-After", 0)) * 1000
         if date := answer.headers.get("Starling-Begins-Anew"):
             wait_ms = int(parsedate_to_datetime(date).timestamp()) * 1000 - self._told_now
-        return {**answer.json(), "lease": answer.headers.get("Starling-Lease"), "wait_ms": wait_ms,
+        # The API shows no amount for a bill that an override has lifted.
+        limits = [row | {"limit": AMOUNT_MAX} if row["limit"] is None else row for row in answer.json()["limits"]]
+        return {**answer.json(), "limits": limits, "lease": answer.headers.get("Starling-Lease"), "wait_ms": wait_ms,
                 "slack_ms": time.time_ns() // 10**6 - self._told_now + HEADER_ROUNDING_MS}
 
     def _report(self, node: int, about: dict[str, str], amounts: Amounts) -> int:
