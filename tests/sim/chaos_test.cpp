@@ -225,7 +225,7 @@ TEST_SUITE("sim.chaos") {
     CHECK(run_chaos({.seed = 1'001'400'590}).failure == "");
   }
 
-  TEST_CASE("repair first asks the peer that can close a gap") {
+  TEST_CASE("under a low egress limit, a node can lack a dead node's counts for a while") {
     CHECK(run_chaos({.seed = 1'001'400'921}).failure == "");
   }
 

@@ -106,6 +106,9 @@ bool Excuses::may_still_give_up(NodeIndex node) {
   look_at_egress();
   if (simulation_.now() <= egress_limited_at_ + wait_and_backoff) return true;
 
+  // That limit also makes a pull beyond a gap so slow that it holds up the pull which would close the gap.
+  if (has_low_egress_limit_ && simulation_.engine(node).gossip().catch_up().lacks_counts()) return true;
+
   // A node without room for a count cannot take it from an answer.
   look_at_tables();
   if (simulation_.now() <= count_refused_at_ + wait_and_backoff) return true;
