@@ -224,6 +224,7 @@ for each in "$@"; do echo "$each"; done >>{self.installed}""")
     def test_proxies_that_are_there_are_not_asked_of_apt_either(self):
         self.apt_get(0)
         self.installed.write_text("caddy prometheus", encoding="ascii")
+        self.program("caddy_current", ":")  # Go would otherwise compile it
         result = run(tree / "scripts/interop", "--install-only", "--only", "caddy,prometheus",
                      environment={**os.environ, "PATH": f"{self.bin}:{os.environ['PATH']}"})
         self.assertEqual((result.returncode, result.stdout + result.stderr, self.calls.exists()), (0, "", False))
