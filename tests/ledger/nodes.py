@@ -103,9 +103,9 @@ class Nodes:
     def edit(self, rules: Rules) -> None:
         if file_text(rules) == self._file.read_text():
             return
-        before = [node.status()["reloads"] for node in self._nodes]
+        before = [node.status()["reloads"]["ok"] for node in self._nodes]
         pathlib.Path(self._case.rules(file_text(rules), "next")).replace(self._file)
-        wait_until("all nodes to reload", lambda: all(node.status()["reloads"] != old for node, old in zip(self._nodes, before)))
+        wait_until("all nodes to reload", lambda: all(node.status()["reloads"]["ok"] != old for node, old in zip(self._nodes, before)))
 
     def restart(self, step: Restart) -> None:
         chosen = [self._nodes[node] for node in step.nodes]
