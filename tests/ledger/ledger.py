@@ -159,6 +159,7 @@ class Ledger:
             self.or_else(before)
 
     def correct(self, terms: Terms, limit: Limit, used: int) -> None:
+        self._note_terms([terms])
         key = self.key(terms, limit)
         rests = () if self.is_calm else self.account(key).or_else(EMPTY).rests
         self.accounts[key] = self.account(key).correct(used)._replace(rests=rests)
