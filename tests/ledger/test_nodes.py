@@ -16,7 +16,7 @@ from draw_story import StoryDrawer
 from harness import ClusterCase, main
 from judge import Judge
 from nodes import Nodes
-from steps import Edit, Override, Story
+from steps import Edit, Learn, Override, Story
 from windows import Window
 
 STORY_MS_MAX = 300_000
@@ -32,10 +32,21 @@ def windows_last(story: Story) -> bool:
     return all(window.around(now)[1] > now + STORY_MS_MAX for window in windows)
 
 
+def edits_load(story: Story) -> bool:
+    """A node refuses to reload a file that lacks a rule with runtime overrides. The engines do not check that."""
+    overridden = set()
+    for step in story.steps:
+        if isinstance(step, Override | Learn):
+            overridden.add(step.rule)
+        elif isinstance(step, Edit) and step.rule in overridden and step.changes.get("renamed_from") == "":
+            return False
+    return True
+
+
 class RealNodes(ClusterCase):
     def test_every_node_shows_what_the_ledger_says(self) -> None:
         stories = (StoryDrawer(seed, without=("time", "full")).story() for seed in itertools.count(int(os.environ.get("STARLING_SEED", "1"))))
-        for story in itertools.islice(filter(windows_last, stories), int(os.environ.get("STARLING_ROUNDS", "3"))):
+        for story in itertools.islice(filter(windows_last, filter(edits_load, stories)), int(os.environ.get("STARLING_ROUNDS", "3"))):
             with self.subTest(seed=story.seed), contextlib.closing(Nodes(self)) as nodes:
                 judge, begin = Judge(nodes, story), nodes.now()
                 try:
