@@ -111,7 +111,8 @@ class Renews:
 
         self.end_calls(call)
         self.assertEqual(answer_of(waiter).status, 200)
-        wait_until("the old worker to end", lambda: not old_workers & workers_of(gateway.pid))
+        # HAProxy's worker waits for its idle connections to the node, for twice the timeout that tests set.
+        wait_until("the old worker to end", lambda: not old_workers & workers_of(gateway.pid), deadline_s=60)
 
     def assert_restart_admits_nobody(self, nodes_count, stop):
         self.start(pool(queue="5m"), count=nodes_count)
@@ -299,13 +300,13 @@ class KongPlugin(Renews, KeepsOneConnection, reloadable.KongPlugin, Case):
         def goes_user_first():
             lease, clients = self.take_lapsed_slot(), []
             queued_count = queues_of(self.asked)["requests"]
-            for call in ("search", "batch", 10), ("search", "batch", 100), ("ads", "user", 1000):
+            for call in [("search", "batch", 10)] * 11 + [("ads", "user", 1000)]:
                 clients.append(self.send(**call_of(*call)))
                 wait_queued(self.asked, queued_count + len(clients))
-            wait_pauses([self.asked], 1000)  # the user's request raises the bar
+            wait_pauses([self.asked], 400 * len(clients))  # the user's request raises the bar
             self.report(lease)
-            self.assertEqual([answer_of(client).status for client in clients], [200] * 3)
-            return dict(self.backend().arrived[-3])["X-Want-Tokens"] == "1000"
+            self.assertEqual([answer_of(client).status for client in clients], [200] * len(clients))
+            return dict(self.backend().arrived[-len(clients)])["X-Want-Tokens"] == "1000"
 
         # If the machine stalls the gateway, the bar falls and the order is lost. So one of three rounds must be right.
         rounds = next((count for count in (1, 2, 3) if goes_user_first()), None)
