@@ -229,6 +229,10 @@ TEST_SUITE("sim.chaos") {
     CHECK(run_chaos({.seed = 1'001'400'921}).failure == "");
   }
 
+  TEST_CASE("a bar that is relayed through another region arrives late") {
+    CHECK(run_chaos({.seed = 2'002'500'051}).failure == "");
+  }
+
   TEST_CASE("two nodes that wake at once can give a bucket a free hit") {
     CHECK(run_chaos({.seed = 1'000'802'273}).failure == "");
   }

@@ -23,6 +23,9 @@ constexpr Duration forgeries_fade_within = seconds(4);
 /// A node that has been paused reads the packets that have piled up within this time.
 constexpr Duration backlog_is_read_within = seconds(1);
 
+/// A few answers, each with a patience of up to 2 s.
+constexpr Duration slow_pulls_end_within = seconds(10);
+
 /// A request waits 50 ms in vain, and the next ones do not try for 500 ms.
 constexpr Duration wait_and_backoff = milliseconds(550);
 
@@ -107,7 +110,8 @@ bool Excuses::may_still_give_up(NodeIndex node) {
   if (simulation_.now() <= egress_limited_at_ + wait_and_backoff) return true;
 
   // That limit also makes a pull beyond a gap so slow that it holds up the pull which would close the gap.
-  if (has_low_egress_limit_ && simulation_.engine(node).gossip().catch_up().lacks_counts()) return true;
+  const bool lacks_counts = simulation_.engine(node).gossip().catch_up().lacks_counts();
+  if (lacks_counts && simulation_.now() <= egress_limited_at_ + slow_pulls_end_within) return true;
 
   // A node without room for a count cannot take it from an answer.
   look_at_tables();

@@ -29,6 +29,19 @@ Duration PoolExcuses::delay() const {
   return link.delay + link.jitter + sent_within;
 }
 
+/// Bad weather can make the way to a region short for a while. A node then takes a far peer for a near one,
+/// and passes counts on to it (protocol/queue.md, "Bounds").
+Duration PoolExcuses::delay_to(NodeIndex node) const {
+  if (!simulation_.is_up(node) || simulation_.network().regions().nodes_each == 0) return delay();
+  const std::uint32_t region = simulation_.engine(node).membership().region();
+  for (NodeIndex other = 0; other < simulation_.nodes_count(); ++other) {
+    if (region == 0 || !simulation_.is_up(other) || simulation_.network().regions().are_together(node, other))
+      continue;
+    if (simulation_.engine(other).membership().region() == region) return 2 * delay();
+  }
+  return delay();
+}
+
 Instant PoolExcuses::gone_at(OriginId origin) const {
   const auto found = lives_.find(origin);
   return found == lives_.end() ? never : found->second.gone_at;

@@ -30,6 +30,8 @@ class PoolExcuses {
   Instant healthy_since() const { return healthy_since_; }
   /// The longest time that an urgent count takes on the healthy network.
   Duration delay() const;
+  /// The same for a count that this node receives.
+  Duration delay_to(NodeIndex node) const;
 
   /// When this run of a node ended, or began to leave; `never` if it has not.
   Instant gone_at(OriginId origin) const;

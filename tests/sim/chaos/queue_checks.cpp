@@ -87,8 +87,8 @@ void QueueChecks::check_order(const PoolCall& call, const Contact& answer) {
   const Duration waited = answer.at - call.checks.front().at;
   for (const PoolCall& other : calls_) {
     if (other.state != PoolCall::State::waiting || &other == &call) continue;
-    const Duration least = wait_to_overtake(other, call.head_start);
-    if (wait_to_overtake(other, {}) > Duration{}) {
+    const Duration least = wait_to_overtake(other, call.head_start, answer.node);
+    if (wait_to_overtake(other, {}, answer.node) > Duration{}) {
       ++chances_.orders;
       if (other.head_start != call.head_start) ++chances_.head_starts;
     }
@@ -101,10 +101,11 @@ void QueueChecks::check_order(const PoolCall& call, const Contact& answer) {
   }
 }
 
-/// How long a request with this head start must have waited to begin now, before the waiting one.
-Duration QueueChecks::wait_to_overtake(const PoolCall& waiting, Duration head_start) const {
+/// How long a request with this head start must have waited to begin now at this node, before the waiting
+/// one.
+Duration QueueChecks::wait_to_overtake(const PoolCall& waiting, Duration head_start, NodeIndex node) const {
   const Instant now = simulation_.now();
-  const Instant heard_by = now - excuses_.delay();
+  const Instant heard_by = now - excuses_.delay_to(node);
   const auto set = std::ranges::find_if(waiting.tickets.rbegin(), waiting.tickets.rend(),
                                         [&](const Contact& ticket) { return ticket.at <= heard_by; });
   if (set == waiting.tickets.rend()) return {};

@@ -36,7 +36,7 @@ class QueueChecks {
  private:
   void check_end(const PoolCall& call, const Contact& answer, const CountedDecision& decision);
   void check_order(const PoolCall& call, const Contact& answer);
-  Duration wait_to_overtake(const PoolCall& waiting, Duration head_start) const;
+  Duration wait_to_overtake(const PoolCall& waiting, Duration head_start, NodeIndex node) const;
   Duration highest_bar_for(const PoolCall& reader, Instant at) const;
   void check_answered(const PoolCall& call);
   bool may_idle() const;

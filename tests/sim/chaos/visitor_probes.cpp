@@ -93,7 +93,8 @@ bool VisitorProbes::misjudges_far_clock(NodeIndex node, const Rule& rule) {
   if (!has_regions() || !rule.has_bucket()) return false;
   return std::ranges::any_of(simulation_.engine(node).membership().peers(), [&](const auto& item) {
     const Peer& peer = item.second;
-    return peer.live() &&
+    const bool has_longer_way = peer.rtt && *peer.rtt > peer.rtt_least + milliseconds(50);
+    return peer.live() && has_longer_way &&
            std::cmp_greater(std::abs(peer.clock_skew.ms()), rule.limits.front().span_ms() / 10);
   });
 }
