@@ -118,7 +118,7 @@ class Lint(unittest.TestCase):
         code, found, last = self.lint("--format-since", "HEAD~1")
         self.assertEqual((code, found), (1, ["src/a.cpp:2", "src/a.cpp:4", "new.py:1"]), last)
 
-    def test_released_lines_of_other_languages_are_left_alone(self) -> None:
+    def test_passed_lines_of_other_languages_are_left_alone(self) -> None:
         wrong = {
             "cppcheck": ("a.c", "\n", "int {0}(void) {{ int *p = 0; return *p; }}\n"),
             "luacheck": ("a.lua", "\n", "{0} = 1\n"),
@@ -126,12 +126,12 @@ class Lint(unittest.TestCase):
             "go": ("a.go", "package a\n", "func {0}(a int) {{ a = a }}\n"),
         }
         for path, head, line in wrong.values():
-            self.write(path, head + line.format("released"))
-        self.write("src/a.cpp", REDUNDANT.format("released"))
+            self.write(path, head + line.format("passed"))
+        self.write("src/a.cpp", REDUNDANT.format("passed"))
         self.commit()
         for path, _, line in wrong.values():
             self.write(path, line.format("added"), "a")
-        _, found, last = self.lint("--released", "HEAD")
+        _, found, last = self.lint("--passed", "HEAD")
         self.assertEqual(set(found), {f"{each[0]}:3" for name, each in wrong.items() if shutil.which(name)}, last)
 
 

@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
 """Runs linters on the code that is new since a revision.
 
-Usage: lint.py --since REV [--format-since REV] [--released REV] [--jobs N] [--tidy CLANG-TIDY CLANG++ BUILD]
+Usage: lint.py --since REV [--format-since REV] [--passed REV] [--jobs N] [--tidy CLANG-TIDY CLANG++ BUILD]
 
-    C++        clang-tidy     lines that are new since --released, except comments; BUILD is a build folder configured with clang
+    C++        clang-tidy     lines that are new since --passed, except comments; BUILD is a build folder configured with clang
     C, Lua, JavaScript, Go    cppcheck, luacheck, eslint, go vet: lines that are new since then
     Python     ruff           new lines
     Python     mypy           new files except tests; every function needs types
@@ -227,7 +227,7 @@ def main() -> int:
     parser = argparse.ArgumentParser()
     parser.add_argument("--since", required=True)
     parser.add_argument("--format-since")
-    parser.add_argument("--released")
+    parser.add_argument("--passed")
     parser.add_argument("--jobs", type=int, default=1)
     parser.add_argument("--tidy", nargs=3)
     options = parser.parse_args()
@@ -235,10 +235,10 @@ def main() -> int:
     changed = collections.defaultdict(list)
     for file in changes(options.since):
         changed[file.kind()].append(file)
-    unreleased = collections.defaultdict(list)
-    for file in changes(options.released or options.since):
-        unreleased[file.kind()].append(file)
-    cpp = [file for file in unreleased["C++"] if file.ranges()]
+    unchecked = collections.defaultdict(list)
+    for file in changes(options.passed or options.since):
+        unchecked[file.kind()].append(file)
+    cpp = [file for file in unchecked["C++"] if file.ranges()]
     typed = [file for file in changed["Python"] if file.is_new and not file.path.startswith("tests/")]
     findings: list[str] = []
     left_out = []
@@ -247,8 +247,8 @@ def main() -> int:
         (ruff, "ruff", changed["Python"]),
         (mypy, "mypy", typed),
         (shellcheck, "shellcheck", changed["shell"]),
-        *((by_lines, command[0], unreleased[kind]) for kind, command in line_linters.items()),
-        (eslint, "eslint", unreleased["JavaScript"]),
+        *((by_lines, command[0], unchecked[kind]) for kind, command in line_linters.items()),
+        (eslint, "eslint", unchecked["JavaScript"]),
         (clang_format, clang_format_program, [file for file in formatted if file.kind() == "C++"]),
         (ruff_format, "ruff", [file for file in formatted if file.kind() == "Python" and file.is_new]),
     ):
