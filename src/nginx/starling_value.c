@@ -7,8 +7,7 @@ static bool names_a_credential(ngx_str_t source) {
   return false;
 }
 
-/// False for fixed texts, and for the variables that say what is asked for and not who asks. The manual keeps
-/// the path before any rewrite in $starling_path.
+/// False for fixed texts, and for the variables that say what is asked for and not who asks.
 static bool can_name_a_caller(ngx_str_t source) {
   static const char* const facts[] = {"$uri",         "$request_uri", "$request_method", "$host",
                                       "$server_name", "$scheme",      "$starling_path"};

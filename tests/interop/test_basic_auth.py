@@ -51,7 +51,7 @@ class Case(SiteCase):
         return {
             "site.conf": {
                 "upstream backend": nginx_map + "upstream backend",
-                printed("website", connecting, "nginx").splitlines()[1]: directive.splitlines()[1],
+                printed("website", connecting, "nginx").splitlines()[0]: directive.strip(),
                 "# These five": f"listen {self.subnet.host(100)}:8002 http2;\n#",
             },
             "site.cfg": {"#calls ": "", "filter spoe": haproxy_lines + "filter spoe"},
@@ -258,7 +258,7 @@ class SiteWithFurtherKeys(Case):
 
     def site_edits(self):
         edits = super().site_edits()
-        stock = printed("website", connecting, "nginx").splitlines()[1]
+        stock = printed("website", connecting, "nginx").splitlines()[0]
         step = re.search(r"Add `(\S+)` to the site's `starling_limit`", section("basic-auth", sending))
         self.assertTrue(step, "expected a step that adds a key to the site's directive, found none")
         self.assertEqual(stock.replace(";", f" {step[1]};"), edits["site.conf"][stock].strip())

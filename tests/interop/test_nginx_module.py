@@ -363,6 +363,20 @@ class Redirects(ModuleCase):
         self.gateway(self.with_rules("rules: [{name: login, match: {path: /login}, limits: [{requests: 1, per: year}]}]"))
         self.assertEqual(self.statuses(2, "/login"), [200, 429])
 
+    def test_neither_a_rewrite_nor_a_subrequest_changes_the_path_that_the_manual_sends(self):
+        self.lines = printed("website", "2. Connect nginx", "nginx") + """
+            rewrite ^/login$ /index.php; auth_request /sso; location = /sso { return 204; }"""
+        self.gateway(self.with_rules("""rules:
+            - {name: login, match: {path: /login}, limits: [{requests: 1, per: year}]}
+            - {name: inner, match: {path: [/sso, /index.php]}, limits: [{requests: 0, per: year}]}"""))
+        self.assertEqual(self.statuses(1, "/login") + self.statuses(1, "//%6cogin?a=b"), [200, 429])
+        self.assertEqual(self.statuses(2, "/posts"), [200, 200])
+
+    def test_a_site_can_set_the_path_itself(self):
+        self.lines = "set $starling_path /login; starling_limit path=$starling_path;"
+        self.gateway(self.with_rules("rules: [{name: login, match: {path: /login}, limits: [{requests: 1, per: year}]}]"))
+        self.assertEqual(self.statuses(2, "/posts"), [200, 429])
+
 
 class Faults(ModuleCase):
     lines = by_key + "starling_cost tokens=$arg_cost;"

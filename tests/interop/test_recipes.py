@@ -64,7 +64,7 @@ def failed_logins():
     login = re.search(r"(?s)```yaml\n(.*?)```", page)[1].replace("per: 10m", f"per: {window}")
     statuses = re.search(r"(?m)^\| an HTML form.*`(count_statuses.*)` \|", page)[1]
     json_login, rows = (printed("logins", "2. Count only failed logins", each) for each in ("yaml", "text"))
-    check = "\n".join(printed("website", "2. Connect nginx", "nginx").splitlines()[:2])
+    check = printed("website", "2. Connect nginx", "nginx").splitlines()[0]
     blocks = {"yaml": f"rules:\n{login}    {statuses}\n{json_login}",
               "nginx": f"{check}\nlocation / {{ proxy_pass http://backend; }}\n", "text": rows}
     return "".join(f"```{language}\n{text}```\n" for language, text in blocks.items())
