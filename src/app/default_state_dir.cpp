@@ -30,9 +30,9 @@ std::uint64_t hash_of_path(const std::string& rules) {
 
 /// Every later version must find this name again.
 std::string folder_name(const Settings& settings) {
-  // The nodes that run on one machine at the same time differ in their port, or in their loopback address.
+  // The nodes that run on one machine at the same time differ in their port, or in their address.
   std::string node = std::to_string(settings.heartbeat_port);
-  if (const auto& bind = settings.bind; bind && bind->is_loopback() && *bind != Address::v4(127, 0, 0, 1))
+  if (const auto& bind = settings.bind; bind && !bind->is_unspecified() && *bind != Address::v4(127, 0, 0, 1))
     node += "-" + bind->to_string();
   return fmt::format("{}-{:016x}", node, hash_of_path(settings.config));
 }

@@ -49,6 +49,17 @@ class Bind(MachineCase):
         self.start_node(*FURTHER_PORTS, *self.neighbors, "--bind", LOOPBACK)
         self.assert_listens(dict.fromkeys(ALL_PORTS, LOOPBACK))
 
+    def test_an_address_of_the_network_gives_a_node_a_state_folder_of_its_own(self):
+        def folder(bind):
+            node = self.node(1, {"XDG_STATE_HOME": str(self.directory)}, bind=bind).wait_ready()
+            found = node.status()["saved"]["directory"]
+            node.terminate()
+            return found
+
+        usual, address = folder("*"), self.subnet.host(1)
+        self.assertEqual(folder("0.0.0.0"), usual)
+        self.assertEqual(folder(address), usual.replace("/4291-", f"/4291-{address}-"))
+
     def test_the_variables_of_kubernetes_and_podman_open_all_ports(self):
         for mark in ({"KUBERNETES_SERVICE_HOST": "10.96.0.1"}, {"container": "podman"}):
             with self.subTest(mark=mark):
