@@ -45,13 +45,24 @@ class RefusedOverrides(ClusterCase):
             ({"kind": "ignoring", "match": {"client_ip": "192.0.2.1-192.0.2.9"}}, "list or range"),
             ({"kind": "enforcing", "principal": "192.0.2.1, 192.0.2.2"}, "list or range"),
             ({"kind": "ignoring", "principal": "10.0.0.0/8"}, "write KEY=NETWORK"),
-            ({"kind": "blocking", "match": {"client_ip": "192.0.2.1:443"}}, "no plain address"),
+            ({"kind": "blocking", "match": {"client_ip": "192.0.2.1,192.0.2.2"}}, "list or range"),
+            ({"kind": "blocking", "principal": "10.0.0.0/8"}, "write KEY=NETWORK"),
         ):
             for target in (SINGLE, BATCH):
                 refused = self.put(target, entry)
                 self.assertEqual(refused.status, 400, (target, entry))
                 self.assertIn(reason, refused.json()["message"])
         self.assertEqual(self.stored_count(), 0)
+
+    def test_a_doubtful_block_is_refused_alone_but_does_not_hold_up_the_other_blocks_of_a_batch(self):
+        matches = ({"user": "eve "}, {"user": ""}, {"client_ip": "192.0.2.7:443"}, {"xff": "192.0.2.7, 192.0.2.8"})
+        doubtful = [{"kind": "blocking", "match": match} for match in matches]
+        self.assertEqual([self.put(SINGLE, entry).status for entry in doubtful], [400] * 4)
+
+        answer = self.put(BATCH, {"kind": "blocking", "match": {"customer": "mallory"}}, *doubtful)
+        self.assertEqual(answer.status, 200, answer)
+        self.assertEqual([bool(each.get("doubt")) for each in answer.json()["overrides"]], [False] + [True] * 4)
+        self.assertEqual(self.one.check(customer="mallory").status, 429)
 
     def test_what_can_reach_a_caller_is_stored(self):
         entries = (

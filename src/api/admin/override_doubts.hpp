@@ -10,8 +10,8 @@ namespace starling::admin {
 /// Empty if there is no doubt. The text quotes no value, because it may be a secret.
 std::string doubt_about_values(const RuntimeOverride& what);
 
-/// The same, for the doubts that make a node refuse the override. Any doubt refuses a block. For other kinds
-/// it is only a value that is meant for addresses, because a check can have an empty or padded value.
+/// The same, for the doubts that make a node refuse any override. These are only about values that are meant
+/// for addresses, because a check can have an empty or padded value.
 std::string fault_of_values(const RuntimeOverride& what);
 
 }  // namespace starling::admin
