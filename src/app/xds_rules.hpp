@@ -67,6 +67,7 @@ class XdsRules {
   Received latest_;
   bool is_current_ = false;  // `latest_` is what the server says now
   bool is_combined_ = true;
+  bool has_new_files_ = false;
   Instant save_at_ = never;
   std::shared_ptr<xds::Client> client_;
   BackgroundJob reading_{loop_};

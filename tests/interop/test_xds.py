@@ -182,6 +182,18 @@ class Rules(XdsCase):
         wait_until("the new limit", lambda: self.passed(node, 1, principal="a"))
         self.assertEqual(self.passed(node, 9, domain="shop", user="b"), 4)
 
+    def test_a_reload_of_a_file_to_optimistic_applies_beside_the_server(self):
+        self.serve().publish("1", shop=users(3))
+        text = "rules: [{name: own, match: {principal: '*'}, limits: [{requests: 2, per: 1h}]}]"
+        node = self.follower(1, config=self.rules(text)).wait_ready()
+
+        def admission():
+            return next(rule["admission"]["value"] for rule in node.get("/v1/rules").json()["rules"] if rule["name"] == "own")
+
+        self.assertEqual(admission(), "confirmed")
+        self.rules("admission: optimistic\n" + text)
+        wait_equal("the admission", admission, "optimistic")
+
     def test_without_the_server_rules_come_from_neighbors_or_from_the_disk(self):
         server = self.serve()
         server.publish("1", shop=[*users(3), *(descriptor("tenant", f"tenant-{number}", limit=9) for number in range(5000))])
