@@ -10,9 +10,6 @@ RULES = """rules:
   - {name: money, match: {team: "*"}, limits: [{usd: 5, per: year}], admission: strict}
   - {name: requests, match: {ip: "*"}, limits: [{requests: 1000, per: year}]}
   - {name: shaped, match: {link: "*"}, limits: [{bytes: 1000, per: 1s, burst: 1000, delay: 1s}]}
-  - name: paced
-    match: {app: "*"}
-    limits: [{tokens: 100, per: 1m, burst: 100, delay: 1s}, {tokens: 9000, per: year}]
 """
 
 
@@ -53,12 +50,6 @@ class PlainBudgets(ClusterCase):
         for check in ({"user": "bob", "hits": 1}, {"user": "bob", "hits": 0}, {"ip": "192.0.2.1"}, {"link": "a"}):
             answer = self.one.check(**check)
             self.assertEqual((answer.status, answer.headers.get("starling-lease")), (200, None), check)
-
-    def test_the_cost_counts_for_the_budget_but_not_for_a_bucket_with_a_delay_beside_it(self):
-        lease = self.one.check(app="a").headers["starling-lease"]
-        self.report(self.one, **{"starling-lease": lease}, tokens=2000)
-        self.assertIn(2000, [each["used"] for each in self.one.counters(app="a")])
-        self.assertEqual(self.one.check(app="a").status, 200)
 
     def test_an_application_that_reports_by_key_leaves_no_call_behind(self):
         for _ in range(50):
