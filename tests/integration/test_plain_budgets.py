@@ -10,6 +10,9 @@ RULES = """rules:
   - {name: money, match: {team: "*"}, limits: [{usd: 5, per: year}], admission: strict}
   - {name: requests, match: {ip: "*"}, limits: [{requests: 1000, per: year}]}
   - {name: shaped, match: {link: "*"}, limits: [{bytes: 1000, per: 1s, burst: 1000, delay: 1s}]}
+  - name: paced
+    match: {app: "*"}
+    limits: [{tokens: 100, per: 1m, burst: 100, delay: 1s}, {tokens: 9000, per: year}]
 """
 
 
@@ -47,7 +50,8 @@ class PlainBudgets(ClusterCase):
         self.assertEqual(self.spend({"usd": 1}, 1_000_000, team="ads"), 5)
 
     def test_a_check_with_hits_a_limit_of_requests_and_a_delay_give_no_lease(self):
-        for check in ({"user": "bob", "hits": 1}, {"user": "bob", "hits": 0}, {"ip": "192.0.2.1"}, {"link": "a"}):
+        with_hits = ({"user": "bob", "hits": 1}, {"user": "bob", "hits": 0})
+        for check in (*with_hits, {"ip": "192.0.2.1"}, {"link": "a"}, {"app": "a"}):
             answer = self.one.check(**check)
             self.assertEqual((answer.status, answer.headers.get("starling-lease")), (200, None), check)
 
