@@ -16,7 +16,7 @@ config:
         rateLimitDeployment:
           replicas: 3
           container:
-            image: starling:0.12.0
+            image: starling:0.13.0
             env:
               - {name: NEIGHBORHOOD_HOST, value: starling-peers}
               - {name: STARLING_UNLISTED_TIMEOUT, value: 45s}  # Envoy Gateway's startup probe allows 300 s

@@ -38,7 +38,7 @@ class Cli(ClusterCase):
         self.assertEqual(table[0].split(), columns)
         self.assertEqual([line.split()[0] for line in table[1:2]], ["n2"])
         self.assertIn("1 alive seen by n1", table[2])
-        for word in ("n2", second.address, "alive", "0.12.0"):
+        for word in ("n2", second.address, "alive", "0.13.0"):
             self.assertIn(word, table[1])
         self.assertEqual(self.output("peers", *self.server(first), "-o", "table").splitlines()[0].split(), columns)
         wide = self.output("peers", *self.server(first), "-o", "wide").splitlines()
@@ -245,7 +245,7 @@ class Cli(ClusterCase):
 
     def test_version_and_help(self):
         for spelling in ("version", "--version"):
-            self.assertRegex(self.output(spelling), r"^starling 0\.12\.0( \(commit [0-9a-f]{12}(-dirty)?\))?\n$")
+            self.assertRegex(self.output(spelling), r"^starling 0\.13\.0( \(commit [0-9a-f]{12}(-dirty)?\))?\n$")
         for command in ([], ["node"], ["peers"], ["status"], ["check"], ["simulate"], ["version"], ["rules"], ["override"],
                         ["override", "set"], ["override", "list"], ["override", "delete"], ["learning"], ["learning", "on"],
                         ["learning", "status"], ["enforce", "add"], ["ignore", "remove"]):

@@ -89,7 +89,7 @@ class Install(ClusterCase):
         for each in sections:
             self.assertNotRegex(each, "R(UN)?PATH")
         said = subprocess.run([binaries[1], "--version"], capture_output=True, text=True, check=True)
-        self.assertEqual(said.stdout, "starling 0.12.0\n")
+        self.assertEqual(said.stdout, "starling 0.13.0\n")
 
     def test_everything_comes_and_goes(self):
         prefix, stage = self.install()

@@ -126,7 +126,7 @@ class Watch(ClusterCase):
         self.assertIn("did you mean peers?", self.starling("peerz").stderr)
         self.assertIn("did you mean --server?", self.starling("peers", "--sever", "x").stderr)
         said = json.loads(self.starling("version", "-o", "json").stdout)
-        self.assertEqual((said["version"], said["protocol"]), ("0.12.0", 1))
+        self.assertEqual((said["version"], said["protocol"]), ("0.13.0", 1))
 
 
 if __name__ == "__main__":

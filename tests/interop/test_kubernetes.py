@@ -392,7 +392,7 @@ class Guide(unittest.TestCase):
                       container["volumeMounts"])
         self.assertLess(text.index("kubectl get storageclass"), text.index("### With Helm"))
         self.assertEqual(set(re.findall(r"-n gateways .* (\w+)/starling\b", text)), {workload["kind"].lower()})
-        self.assertEqual(container["image"], "registry.example/starling:0.12.0")
+        self.assertEqual(container["image"], "registry.example/starling:0.13.0")
         self.assertIn({"rules.yaml": "rules: []\n"}, [each["data"] for each in of_kind(documents, "ConfigMap")])
         self.assertEqual(len(of_kind(documents, "NetworkPolicy")), 1)
         volumes = pod_of(workload)["spec"]["volumes"]

@@ -14,7 +14,7 @@ configurations:
   - name-references.yaml
 images:
   - name: starling
-    newTag: 0.12.0
+    newTag: 0.13.0
   - name: nginx
     newTag: "1.30"
 labels:
@@ -23,7 +23,7 @@ labels:
       app.kubernetes.io/instance: gateway
       app.kubernetes.io/component: gateway
       app.kubernetes.io/part-of: starling
-      app.kubernetes.io/version: 0.12.0
+      app.kubernetes.io/version: 0.13.0
       app.kubernetes.io/managed-by: kustomize
     includeTemplates: true
 configMapGenerator:
