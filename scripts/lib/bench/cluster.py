@@ -59,19 +59,29 @@ def _per_minute(requests: int, **more: object) -> dict[str, Any]:
     return {"limits": [{"requests": requests, "per": "1m"}], **more}
 
 
+def _bucket(**more: object) -> dict[str, Any]:
+    return {"limits": [{"requests": 10, "per": "1s", "burst": 20}], **more}
+
+
 zipf, new, zipf_strict, bucket, login = "Zipf, 60/1m", "all new, 5/1m", "Zipf, 100/1m, strict", "Zipf, 10/1s, burst 20", "Zipf, logins"
 daily, at_once, new_strict = "Zipf, 100/1m and 5000/day", "Zipf, `at_once: 10`", f"{new}, strict"
+zipf_optimistic, new_optimistic, bucket_optimistic = (f"{case}, optimistic" for case in (zipf, new, bucket))
 # Cheap cases come first, because the last counts of a case are sent during the next one.
 cases = {zipf: Callers("zipf", _per_minute(60)),
+         zipf_optimistic: Callers("optimistic-zipf", _per_minute(60, admission="optimistic")),
          new: Callers("new", _per_minute(5), are_new=True),
+         new_optimistic: Callers("optimistic-new", _per_minute(5, admission="optimistic"), are_new=True),
          zipf_strict: Callers("hundred", _per_minute(100, admission="strict")),
-         bucket: Callers("bucket", {"limits": [{"requests": 10, "per": "1s", "burst": 20}]}),
+         bucket: Callers("bucket", _bucket()),
+         bucket_optimistic: Callers("optimistic-bucket", _bucket(admission="optimistic")),
          daily: Callers("daily", {"limits": [{"requests": 100, "per": "1m"}, {"requests": 5000, "per": "day"}]}),
          new_strict: Callers("strict", _per_minute(5, admission="strict"), are_new=True),
          login: Callers("login", _per_minute(5, count_statuses=[401, 403], ban=["5m", "1h", "1d"])),
          at_once: Callers("calls", {"at_once": 10, "lease": "1m"})}
 reported_cases = (login, at_once)
-strict_cases = (zipf_strict, new_strict, login)  # the others have the default admission
+strict_cases = (zipf_strict, new_strict, login)
+optimistic_cases = (zipf_optimistic, new_optimistic, bucket_optimistic)
+default_cases = tuple(case for case in cases if case not in strict_cases + optimistic_cases)
 rival_cases = (zipf, new)  # it has only fixed windows, and asks Redis once whatever the limit
 low_rate_cases, low_rate_sizes = (zipf, *reported_cases), ("10", "30", "3 shared")
 
@@ -85,7 +95,7 @@ goals: dict[tuple[str, str, str], dict[str, float]] = {
 # The highest ratios to the baseline. Strict rules pay no price, and homes must save where claims are most frequent.
 baseline_goals: dict[tuple[str, str, str], float] = {
     **{(size, case, "cpu"): 1 if case in strict_cases else flood_cpu_price if callers.are_new else cpu_price
-       for size in baseline_sizes for case, callers in cases.items()},
+       for size in baseline_sizes for case, callers in cases.items() if case not in optimistic_cases},
     ("30", new_strict, "cpu"): 0.6, ("10", login, "cpu"): 0.8, ("30", bucket, "packets"): bucket_packets_price}
 
 
@@ -221,7 +231,7 @@ def _beside_baseline(sizes: dict[str, Any]) -> list[dict[str, Any]]:
 def _unconfirmed_table(sizes: dict[str, Any]) -> str:
     """Nodes that wait for a core stop confirming, and then look cheaper than they are."""
     rows = [[case, *(between(spread([100 * each[case]["unconfirmed"] for each in results["nodes"]])) for results in sizes.values())]
-            for case in cases if case not in strict_cases]
+            for case in default_cases]
     return _grid("passed unconfirmed, % of the checks", list(sizes), rows)
 
 
@@ -244,7 +254,7 @@ def _cpu_table(sizes: dict[str, Any], shown: Sequence[str]) -> str:
     """A row of ratios for each case. The rival's time in the first case gives the scale."""
     rows = [[case, *(between(_compared(results, case, "cpu")["ratio"]) for results in sizes.values())] for case in shown]
     scale = [between(_compared(results, zipf, "cpu")["of_other"], "us") for results in sizes.values()]
-    return _grid("callers and rule", list(sizes), [*rows, [f"{strict.rival}, Zipf", *scale]])
+    return _grid("callers and rule", list(sizes), [*rows, [f"{strict.rival}, Zipf, per check", *scale]])
 
 
 def _upkeep_table(sizes: dict[str, Any]) -> str:
@@ -282,5 +292,5 @@ TCP. The client's own traffic is left out. Memory is what the processes hold aft
 A case lasts {raw["seconds"]:g} s. The rival has only fixed windows, so its 60/1m stands beside all Zipf cases, also beside two limits.
 Each node has one gateway with 4 connections. The 3 shared nodes have 30 such gateways in all, and so have the rival's 3 instances.
 Logins have 5/1m with `count_statuses` and `ban`, and come by HTTP. Each is reported after {logins.login_s:g} s, and {100 * logins.failing_share:g} % fail.
-Calls under `at_once` are sent and reported in the same way. Logins are strict. Other rules have the default admission, unless they say `strict`.
+Calls under `at_once` are sent and reported in the same way. Logins are strict. Other rules have the default admission, unless they name another.
 """}
