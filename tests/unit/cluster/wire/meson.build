@@ -5,8 +5,8 @@ future_schema = custom_target('schema_header_future', input: future_fbs, output:
   command: [flatc, '--cpp', '--scoped-enums', '--gen-object-api', '-o', '@OUTDIR@', '@INPUT@'])
 
 # That schema extends all earlier ones, so this covers them too.
-test('schema_evolves_from_0.12.0', flatc, suite: 'unit',
-  args: ['--conform', files('../../../releases/0.12.0/packets/starling.fbs', '../../../../protocol/starling.fbs')])
+test('schema_evolves_from_0.13.0', flatc, suite: 'unit',
+  args: ['--conform', files('../../../releases/0.13.0/packets/starling.fbs', '../../../../protocol/starling.fbs')])
 
 unit_sources = files(
   'bad_fields_test.cpp',

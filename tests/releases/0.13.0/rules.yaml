@@ -1,0 +1,13 @@
+rules:
+  - {name: plan, match: {plan: "*"}, limits: [{requests: 100, per: month}]}
+  - {name: fixed, match: {fixed: "*"}, limits: [{requests: 100, per: 1d}]}
+  - {name: sliding, match: {sliding: "*"}, limits: [{requests: 100, per: 1d}], algorithm: sliding_window}
+  - {name: budget, match: {budget: "*"}, limits: [{tokens: 1000, per: month}], expected_cost: 100, lease: 1h}
+  - {name: calls, match: {calls: "*"}, at_once: 5, lease: 1h}
+  - {name: trial, match: {trial: "*"}, limits: [{requests: 0, per: 1d}]}
+  - {name: api_key, match: {api_key: "*"}, limits: [{requests: 100, per: month}]}
+  - {name: bucket, match: {bucket: "*"}, limits: [{requests: 10, per: 1h, burst: 100}]}
+  - {name: banned, match: {banned: "*"}, limits: [{requests: 1, per: 1s, burst: 1}], ban: 12h}
+  - {name: login, match: {login: "*"}, limits: [{requests: 3, per: 1d}], count_statuses: [401], lease: 1h}
+  - {name: tries, match: {tries: "*"}, limits: [{requests: 1, per: 1h, burst: 3}], count_statuses: [401], lease: 1h}
+  - {name: rolling, match: {rolling: "*"}, limits: [{requests: 100, per: 1d}], algorithm: rolling_window, admission: strict}
