@@ -147,12 +147,13 @@ def count_unconfirmed(nodes: list[Node]) -> collections.Counter[str]:
 
 def judge_windows(windows: list[Window], limit: int) -> None:
     """On a busy machine, a window can receive fewer requests than the limit. It must then admit all of them."""
-    for window in windows:
-        least = min(limit, sum(window.received.values()))
-        if not least <= sum(window.allowed.values()) <= limit * (1 + over_admission_percent_max / 100):
-            raise Failed(f"expected every full window to admit from {limit} to {over_admission_percent_max} % more; see above")
-    if not any(sum(window.received.values()) > limit for window in windows):
-        raise Failed(f"expected a window with more than {limit} requests, found none; this machine sends too few, so lower --limit")
+    most = limit + limit * over_admission_percent_max // 100
+    for number, window in enumerate(windows, 1):
+        least, allowed = min(limit, sum(window.received.values())), sum(window.allowed.values())
+        if not least <= allowed <= most:
+            raise Failed(f"expected window {number} to admit from {least} to {most} requests, found {allowed}")
+    if not any(sum(window.received.values()) > most for window in windows):
+        raise Failed(f"expected a window with more than {most} requests, found none; raise --load, or lower --limit on a busy machine")
 
 
 def judge_default(passed: int, unconfirmed: collections.Counter[str]) -> None:

@@ -30,12 +30,12 @@ class Flood(ClusterCase):
     def test_a_window_with_few_requests_must_admit_them_all(self):
         judge_limit_of_200((196, 196), (200, 575), (210, 600))
         for window in ((195, 196), (199, 600), (211, 600)):
-            with self.assertRaisesRegex(demo.Failed, "expected every full window to admit from 200 to 5 % more"):
+            with self.assertRaisesRegex(demo.Failed, f"expected window 2 to admit .* to 210 requests, found {window[0]}"):
                 judge_limit_of_200((200, 600), window)
 
-    def test_a_flood_that_never_exceeds_the_limit_shows_nothing(self):
-        for windows in ((), ((36, 36), (200, 200))):
-            with self.assertRaisesRegex(demo.Failed, "found none; this machine sends too few, so lower --limit"):
+    def test_a_flood_of_which_everything_may_pass_shows_nothing(self):
+        for windows in ((), ((36, 36), (210, 210))):
+            with self.assertRaisesRegex(demo.Failed, "more than 210 requests, found none; raise --load"):
                 judge_limit_of_200(*windows)
 
 
