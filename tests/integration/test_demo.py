@@ -30,7 +30,9 @@ class Flood(ClusterCase):
     def test_a_window_with_few_requests_must_admit_them_all(self):
         judge_limit_of_200((196, 196), (200, 575), (210, 600))
         for window in ((195, 196), (199, 600), (211, 600)):
-            with self.assertRaisesRegex(demo.Failed, f"expected window 2 to admit .* to 210 requests, found {window[0]}"):
+            with self.assertRaisesRegex(
+                demo.Failed, f"expected window 2 to admit .* to 210 requests, found {window[0]}"
+            ):
                 judge_limit_of_200((200, 600), window)
 
     def test_a_flood_of_which_everything_may_pass_shows_nothing(self):
