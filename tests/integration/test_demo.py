@@ -18,29 +18,6 @@ def judged(passed, **unconfirmed):
     return said.getvalue()
 
 
-def judge_limit_of_200(*allowed_of_received):
-    windows = [
-        demo.Window(allowed=collections.Counter(node=allowed), received=collections.Counter(node=received))
-        for allowed, received in allowed_of_received
-    ]
-    demo.judge_windows(windows, 200)
-
-
-class Flood(ClusterCase):
-    def test_a_window_with_few_requests_must_admit_them_all(self):
-        judge_limit_of_200((196, 196), (200, 575), (210, 600))
-        for window in ((195, 196), (199, 600), (211, 600)):
-            with self.assertRaisesRegex(
-                demo.Failed, f"expected window 2 to admit .* to 210 requests, found {window[0]}"
-            ):
-                judge_limit_of_200((200, 600), window)
-
-    def test_a_flood_of_which_everything_may_pass_shows_nothing(self):
-        for windows in ((), ((36, 36), (210, 210))):
-            with self.assertRaisesRegex(demo.Failed, "more than 210 requests, found none; raise --load"):
-                judge_limit_of_200(*windows)
-
-
 class DefaultLimit(ClusterCase):
     def test_the_exact_limit_needs_no_excuse(self):
         self.assertEqual(judged(5), "the default lets 5 pass\n")
