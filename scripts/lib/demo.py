@@ -18,7 +18,7 @@ import time
 from collections.abc import Callable
 
 from cluster.keep import born
-from demo_load import flood
+from demo_load import Window, flood
 from launch import programs
 from launch.dns import DnsServer, dns_port
 from launch.gateways import Gateways
@@ -145,6 +145,16 @@ def count_unconfirmed(nodes: list[Node]) -> collections.Counter[str]:
     return counts
 
 
+def judge_windows(windows: list[Window], limit: int) -> None:
+    """A busy machine can send less than the limit in a window. That is no failure if another window has shown that the limit holds."""
+    most = limit * (1 + over_admission_percent_max / 100)
+    counts = [(sum(each.allowed.values()), sum(each.received.values())) for each in windows]
+    if any(received > most for _, received in counts):
+        counts = [(allowed, received) for allowed, received in counts if not allowed == received < limit]
+    if not counts or not all(limit <= allowed <= most for allowed, _ in counts):
+        raise Failed(f"expected every full window to admit from {limit} to {over_admission_percent_max} % more; see above")
+
+
 def judge_default(passed: int, unconfirmed: collections.Counter[str]) -> None:
     """The default is exact only while the peers answer in time. So an excess is no failure if the nodes have reported it."""
     print(f"the default lets {passed} pass")
@@ -231,15 +241,15 @@ class Demo:
     def _send_load(self) -> None:
         self._next_step(f"send {self._load} requests/s to all three for {self._seconds} s; the limit is {self._requests} per {self._window}")
         self._log_of_step = self._state / "node-1.log"
-        limit, totals = int(self._requests), []
+        limit, windows = int(self._requests), []
         row = "{:<6}" + "{:>19}" * (len(addresses) + 1) + "{:>13}"
         print("Requests allowed, of those received:", row.format("WINDOW", *addresses, "CLUSTER", "OVER LIMIT"), sep="\n")
         for window in flood(addresses, self._ports.http, int(self._load), int(self._seconds)):
-            totals.append(sum(window.allowed.values()))
-            print(row.format(len(totals), *(f"{window.allowed[each]} of {window.received[each]}" for each in addresses),
-                             f"{totals[-1]} of {sum(window.received.values())}", f"{100 * (totals[-1] - limit) / limit:.1f} %"))
-        if not totals or not all(limit <= total <= limit * (1 + over_admission_percent_max / 100) for total in totals):
-            raise Failed(f"expected every full window to admit from {limit} to {over_admission_percent_max} % more; see above")
+            windows.append(window)
+            total = sum(window.allowed.values())
+            print(row.format(len(windows), *(f"{window.allowed[each]} of {window.received[each]}" for each in addresses),
+                             f"{total} of {sum(window.received.values())}", f"{100 * (total - limit) / limit:.1f} %"))
+        judge_windows(windows, limit)
         print(f"three nodes have held one limit of {limit} per {self._window}\n")
 
     def _send_burst(self) -> None:

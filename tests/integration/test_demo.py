@@ -18,6 +18,31 @@ def judged(passed, **unconfirmed):
     return said.getvalue()
 
 
+def judge_limit_of_200(*allowed_of_received):
+    windows = [
+        demo.Window(allowed=collections.Counter(node=allowed), received=collections.Counter(node=received))
+        for allowed, received in allowed_of_received
+    ]
+    demo.judge_windows(windows, 200)
+
+
+class Flood(ClusterCase):
+    def assert_fails(self, *windows):
+        with self.assertRaisesRegex(demo.Failed, "expected every full window to admit from 200 to 5 % more"):
+            judge_limit_of_200(*windows)
+
+    def test_a_window_admits_the_limit_and_at_most_5_percent_more(self):
+        judge_limit_of_200((200, 205), (210, 210))
+        self.assert_fails((200, 600), (199, 600))
+        self.assert_fails((200, 600), (211, 600))
+        self.assert_fails()
+
+    def test_a_window_with_few_requests_is_excused_only_beside_one_that_shows_the_limit(self):
+        judge_limit_of_200((196, 196), (200, 211))
+        self.assert_fails((196, 196), (210, 210))
+        self.assert_fails((195, 196), (200, 600))
+
+
 class DefaultLimit(ClusterCase):
     def test_the_exact_limit_needs_no_excuse(self):
         self.assertEqual(judged(5), "the default lets 5 pass\n")
