@@ -186,14 +186,13 @@ class Deployment(Case):
         self.assertEqual(self.overrides(pod), self.plan_and_block)
         self.assertEqual(pod.check(customer="mallory").status, 429)
 
-    def add(self, *numbers, program=None, has_own_cache=False, is_refused=True):
+    def add(self, *numbers, program=None, has_own_cache=False):
         """The old pods' cache expires only after the new pods have had the time to become ready without the counts."""
         cache = self.fresh_cache(*numbers) if has_own_cache else None
         new = [self.pod(number, program, cache) for number in numbers]
         for pod in new:
             self.wait_past_join_timeout(pod)
-            if is_refused:
-                self.assert_held_back(pod)
+            self.assert_held_back(pod)
         waiting = [pod for pod in new if not pod.ready()]
         for pod in set(new) - set(waiting):
             self.assert_has_everything(pod)
@@ -202,8 +201,8 @@ class Deployment(Case):
         self.expire_cache(*numbers)
         for pod in waiting:
             self.assert_has_everything(pod.wait_ready())
-            if is_refused:  # the wait has not used up its time for the join
-                self.assertIn("ready: received the counts of all peers", pod.wait_log("the counts of "))
+            # The wait has not used up its time for the join.
+            self.assertIn("ready: received the counts of all peers", pod.wait_log("the counts of "))
         self.pods += new
         self.traffic()
 
@@ -297,7 +296,7 @@ if released := os.environ.get("STARLING_COMPARE"):
     class Releases(Deployment):
         def replace(self, before, after, **how):
             self.begin(before)
-            self.roll_out(program=after, is_refused=False, **how)
+            self.roll_out(program=after, **how)
             self.assert_nothing_is_lost()
 
         def test_an_upgrade_loses_nothing(self):

@@ -1,12 +1,10 @@
 #!/usr/bin/env python3
 """Gateways renew the slots of their running calls, so that a slot is held exactly as long as its call runs.
 
-A node frees a slot after 10 s of silence, so the tests run side by side. If $STARLING_COMPARE is the binary of a release
-without renewals, such as 0.12.0, the gateways also ask such a node.
+A node frees a slot after 10 s of silence, so the tests run side by side.
 """
 
 import json
-import os
 import socket
 import time
 
@@ -22,7 +20,6 @@ tap_host = 50
 interval_s = 2  # between renewals
 lapse_s = 10  # of silence, after which a node frees a slot
 beyond_lapse_s = lapse_s + 2  # a node looks only once a second
-released = os.environ.get("STARLING_COMPARE")
 
 
 def pool(**fields):
@@ -193,12 +190,6 @@ class Renews:
         passed = answer_of(call)
         self.assertEqual((passed.status, denied.status), (200, 429))
         self.assertNotIn("starling-renews", f"{passed.headers}{denied.headers}".lower())
-
-    if released:
-
-        def test_a_node_of_an_older_release_holds_the_slot_without_renewals(self):
-            self.start(pool(), program=released)
-            self.assert_unasked_renewals_stay_away()
 
 
 class KeepsOneConnection:

@@ -5,7 +5,6 @@
 namespace starling {
 
 GivenUp obstacle_in(const ClusterState& around) {
-  if (around.has_old_peer) return Unconfirmed::old_peer;
   if (around.has_far_peer) return Unconfirmed::far_peer;
   return std::nullopt;
 }

@@ -15,7 +15,6 @@ enum class Unconfirmed : std::uint8_t {
   timeout,       ///< it has waited in vain
   backoff,       ///< another request has just waited in vain
   missing_node,  ///< a member is silent or missing, or its counts are
-  old_peer,      ///< a peer does not claim its hits
   far_peer,      ///< a peer is in another region
   joining,       ///< this node lacks the counts of its peers
   crowded,       ///< too many requests were waiting
@@ -24,8 +23,8 @@ enum class Unconfirmed : std::uint8_t {
   credit,        ///< a bucket admits it while empty: by `delay`, or in its last quarter
   fast_refill,   ///< the limit has only the room that it regains at once
 };
-inline constexpr std::array<std::string_view, 11> unconfirmed_names{
-    "timeout", "backoff",     "missing_node", "old_peer", "far_peer",   "joining",
+inline constexpr std::array<std::string_view, 10> unconfirmed_names{
+    "timeout", "backoff",     "missing_node", "far_peer", "joining",
     "crowded", "cannot_wait", "table_full",   "credit",   "fast_refill"};
 
 struct ConfirmationCounts {

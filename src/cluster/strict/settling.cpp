@@ -10,11 +10,9 @@ namespace starling {
 
 constexpr Duration settling_interval = std::chrono::milliseconds(100);
 
-void Settling::on_voters(bool all_are_homes, Instant now) {
-  view_ = 0;
+void Settling::on_voters(Instant now) {
   awaited_.clear();
   published_.reset();
-  if (!all_are_homes) return;
 
   view_ = rendezvous_mix(self().value);
   for (const Voters::Voter& voter : voters_.all()) {

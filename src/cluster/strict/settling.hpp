@@ -18,10 +18,9 @@ class Settling {
   /// Both must outlive this.
   Settling(const Voters& voters, Gossip& gossip) : voters_(voters), gossip_(gossip) {}
 
-  /// Call when the voters have changed, and all grants and short claims are dropped. `all_are_homes`: no peer
-  /// is too old for that.
-  void on_voters(bool all_are_homes, Instant now);
-  /// A digest of all live nodes; 0 while there are no homes.
+  /// Call when the voters have changed, and all grants and short claims are dropped.
+  void on_voters(Instant now);
+  /// A digest of all live nodes; 0 before the first call of `on_voters`.
   std::uint64_t view() const { return view_; }
   /// The peer treats this node as silent, so its claims have gone on without it.
   void on_probe(OriginId peer, Instant now);

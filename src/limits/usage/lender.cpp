@@ -59,9 +59,8 @@ std::string_view Lender::begin(const AppliedLimits& applied, const ClusterState&
   }
   lease_.has_slots = call.holds_something();
 
-  // A renewal may reach any node, so all must know them.
-  if (applied.traits.renews && cluster.takes_renewals && !renewed_.is_full())
-    hand_over_slots(call, cluster.now);
+  // The slots of a call that its gateway renews are held only as long as the renewals come.
+  if (applied.traits.renews && !renewed_.is_full()) hand_over_slots(call, cluster.now);
 
   // Only this node can free what the call holds, so it remembers that until the call ends or expires.
   remember_or_release(std::move(call), applied, cluster, counters);

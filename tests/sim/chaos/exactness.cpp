@@ -26,7 +26,7 @@ std::uint64_t Exactness::unproved_count(NodeIndex node, std::size_t rule) const 
   if (rules_[rule].admission == Admission::strict)
     return rules_[rule].when_isolated == WhenIsolated::deny ? 0 : counts.strict.passed_unproved;
 
-  // The other reasons are no excuse here. Visitors can wait, are few, have slow limits, and meet no old node.
+  // The other reasons are no excuse here. Visitors can wait, are few, and have slow limits.
   // A full table shows in the decision itself.
   const ConfirmationCounts& given_up = counts.confirmation;
   return given_up[Unconfirmed::timeout] + given_up[Unconfirmed::backoff] +

@@ -40,7 +40,7 @@ RuleSet full_rules() {
 }  // namespace
 
 TEST_SUITE("engine.rules_digest") {
-  TEST_CASE("the default and `optimistic` have one digest, as a file of either kind has in 0.12.0") {
+  TEST_CASE("the default and `optimistic` have one digest, as they have at a peer of 0.13.0") {
     RuleSet rules = full_rules();
     rules.rules[0].admission = Admission::optimistic;
     CHECK(rules_digest(rules, hash) == rules_digest(full_rules(), hash));

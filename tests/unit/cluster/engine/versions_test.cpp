@@ -26,8 +26,10 @@ void add_holder(Net& net, const std::string& software) {
 }
 
 TEST_SUITE("engine.versions") {
-  TEST_CASE("a node before 0.8.0 is no peer, and keeps a starting node unready while it has records") {
-    for (const auto& [software, has_file] : {std::pair("0.1.0", false), std::pair("0.7.0+3a3eef2", true)}) {
+  TEST_CASE("a node before 0.13.0 is no peer, and keeps a starting node unready while it has records") {
+    for (const auto& [software, has_file] :
+         {std::pair("0.1.0", false), std::pair("0.7.0+3a3eef2", true), std::pair("0.12.0", false),
+          std::pair("0.12.0+fef218f5", true)}) {
       Net net(one_limit(10, 3600));
       add_holder(net, software);
       Net::Side& side = net.add();
@@ -43,7 +45,7 @@ TEST_SUITE("engine.versions") {
   }
 
   TEST_CASE("later versions are peers") {
-    for (const std::string software : {"0.8.0", "0.12.0+fef218f5", "0.100.0", "1.0.0"}) {
+    for (const std::string software : {"0.13.0", "0.13.0+af84ec91", "0.14.0", "0.100.0", "1.0.0"}) {
       CAPTURE(software);
       Net net(one_limit(10, 3600));
       add_holder(net, software);
@@ -55,18 +57,18 @@ TEST_SUITE("engine.versions") {
     }
   }
 
-  TEST_CASE("each heartbeat has the features without which a peer of 0.12.0 refuses blocks") {
+  TEST_CASE("heartbeats have the bits without which a peer of 0.13.0 stops confirming and renewing") {
     Net net(one_limit(10, 3600));
     wire::Decoder decoder(KeyedHash("starling").cluster_tag());
     std::set<std::uint32_t> told;
     net.alter = [&](Net::Datagram& datagram, std::size_t) {
       if (decoder.open(datagram.bytes, datagram.via) == wire::Kind::heartbeat)
-        told.insert(decoder.heartbeat().value()->features & 0xF'FFFFU);
+        told.insert(decoder.heartbeat().value()->features);
     };
     net.add();
     net.add();
     net.settle();
-    CHECK(told == std::set{0xF'FFFFU});
+    CHECK(told == std::set{(1U << 20U) | (1U << 21U)});
   }
 }
 

@@ -18,15 +18,6 @@ RuleSet default_bucket(Limit limit) {
   return rules;
 }
 
-void drop_feature(Net::Datagram& datagram, wire::Encoder& encoder) {
-  wire::Decoder decoder(KeyedHash("starling").cluster_tag());
-  REQUIRE(decoder.open(datagram.bytes, datagram.via));
-  wire::Heartbeat heartbeat = *decoder.heartbeat().value();
-  heartbeat.features &= ~std::to_underlying(wire::Feature::confirms);
-  const auto bytes = encoder.encode(heartbeat);
-  datagram.bytes.assign(bytes.begin(), bytes.end());
-}
-
 ConfirmationCounts confirmation_of(StrictNet& net) {
   return net.engine(0).counts().confirmation;
 }
@@ -172,34 +163,6 @@ TEST_SUITE("strict.confirmation") {
     CHECK(net.offer("alice").allowed);
     check_unconfirmed(net, Unconfirmed::far_peer, 1);
     CHECK(confirmation_of(net).obstacle == Unconfirmed::far_peer);
-  }
-
-  TEST_CASE("beside a peer of 0.12.0, no default request waits, and a strict one asks all peers") {
-    RuleSet rules = small_default();
-    SUBCASE("confirmed") {}
-    SUBCASE("strict") {
-      rules = strict_sliding(3);
-    }
-    StrictNet net(rules, {.nodes = 0});
-    net.alter = [&](Net::Datagram& datagram, std::size_t /*to*/) {
-      if (datagram.from == 1 && wire::kind_of(datagram.bytes) == wire::Kind::heartbeat)
-        drop_feature(datagram, net.encoder);
-    };
-    net.add();
-    net.add();
-    net.resolve();
-    net.run(4s);
-    net.packets.clear();
-
-    const bool is_strict = rules.rules[0].admission == Admission::strict;
-    CHECK((net.offer("alice").waiting > 0) == is_strict);
-    net.run(2ms);
-    check_unconfirmed(net, Unconfirmed::old_peer, is_strict ? 0 : 1);
-    CHECK(net.claims_count() == (is_strict ? 1 : 0));
-    for (const wire::Claim& claim : net.claims(0, 1)) {
-      CHECK(claim.view == 0);
-      CHECK_FALSE(claim.stakes.at(0).is_promise);
-    }
   }
 
   TEST_CASE("a joining node decides at once") {

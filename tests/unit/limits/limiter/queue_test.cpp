@@ -183,12 +183,10 @@ TEST_SUITE("limiter.queue") {
     CHECK(world.ask(ticket).ticket == ticket);
   }
 
-  TEST_CASE("a promise of renewals is accepted only for a slot, and only while all peers take them") {
+  TEST_CASE("a promise of renewals is accepted only for a slot") {
     WrittenWorld world(WrittenWorld::each("at_once: 9"));
     CHECK_FALSE(world.send({}).awaits_renewals);
     CHECK(world.send({.renews = true}).awaits_renewals);
-    world.around.takes_renewals = false;
-    CHECK_FALSE(world.send({.renews = true}).awaits_renewals);
 
     WrittenWorld budget(WrittenWorld::each("limits: [{tokens: 9, per: 1h}], expected_cost: 1"));
     CHECK_FALSE(budget.send({.renews = true}).awaits_renewals);
