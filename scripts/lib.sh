@@ -9,6 +9,12 @@
 STARLING_ROOT="$(cd -- "$(dirname -- "${BASH_SOURCE[0]}")/.." && pwd -P)"
 SCRIPT_NAME="$(basename -- "$0")"
 
+# Where the machine's compiler or Python is too old, scripts/install-deps puts a current one here.
+STARLING_TOOLCHAIN="${STARLING_TOOLCHAIN:-$STARLING_ROOT/build-toolchain}"
+[[ :$PATH: == *":$STARLING_TOOLCHAIN/bin:"* ]] || PATH="$STARLING_TOOLCHAIN/bin:$PATH"
+# With the whole path, Ninja finds that compiler also when it is called by hand. Meson splits CXX as a shell does.
+[[ ! -x $STARLING_TOOLCHAIN/bin/c++ ]] || export CXX="${CXX:-$(printf %q "$STARLING_TOOLCHAIN/bin/c++")}"
+
 say() { printf '%s\n' "$*" >&2; }
 
 die() {
@@ -16,16 +22,15 @@ die() {
   exit 1
 }
 
-# As die, where this system's packages may be missing or too old.
-die_with_container_way() {
-  say "
-If this system lacks the packages, or they are too old, build in a container (docker or podman). At the top of the tree:
+# For a system whose packages may be missing or too old.
+container_way="Or use a container (docker or podman), which needs nothing else. At the top of the tree:
     docker build -f k8s/Dockerfile --target tools -t starling-tools .
+    docker run --rm starling-tools demo
     docker run --rm starling-tools tar -chC /opt/starling build | tar -x
-    scripts/demo --binary build/src/app/starling
-"
-  die "$@"
-}
+The last command copies the static programs into the folder build."
+
+die_with_container_way() { die "$*
+$container_way"; }
 
 usage_error() {
   printf '%s: %s; see scripts/%s --help\n' "$SCRIPT_NAME" "$*" "$SCRIPT_NAME" >&2
@@ -102,6 +107,52 @@ as_root() {
   else
     sudo -- env DEBIAN_FRONTEND=noninteractive "$@"
   fi
+}
+
+# Prints the path of micromamba or conda. Their installers make a shell function, and name the program in a variable.
+find_conda() {
+  local name
+  for name in "${MAMBA_EXE:-}" micromamba "${CONDA_EXE:-}" conda; do
+    type -P -- "$name" && return
+  done
+  return 1
+}
+
+# install_from_conda FOLDER PACKAGE...: makes an environment with packages of conda-forge, in place of any half-made one.
+install_from_conda() {
+  local conda
+  conda="$(find_conda)" || { say "expected micromamba or conda to fetch ${*:2}, found neither"; return 1; }
+  rm -rf -- "$1"
+  "$conda" create --yes --quiet --override-channels --channel conda-forge --prefix "$@" >&2
+}
+
+# install_from_pypi FOLDER GROUP...: installs groups of scripts/pyproject.toml into the virtual environment FOLDER.
+install_from_pypi() {
+  local folder=$1
+  shift
+  [[ -x $folder/bin/python3 && -x $folder/bin/pip ]] || python3 -m venv --clear "$folder" >&2 || return 1
+  "$folder/bin/python3" -m pip install --quiet --disable-pip-version-check "${@/#/--group=$STARLING_ROOT/scripts/pyproject.toml:}" >&2
+}
+
+# install_or_go_on ARGUMENT...: calls scripts/install-deps. Only the lack of a current compiler or Python stops the script. Meson names a
+# missing library itself, and tests skip without their programs.
+install_or_go_on() {
+  local code=0
+  "$STARLING_ROOT/scripts/install-deps" --quiet "$@" || code=$?
+  ((code != 3)) || exit 1
+  ((code == 0)) || say "$SCRIPT_NAME: going on with what is installed"
+  hash -r  # bash remembers where the old programs are
+}
+
+# The newest installed version of a program whose Debian packages have the version in its name: `newest_of clang++`.
+newest_of() { compgen -c "$1" | grep -E "^${1//+/\\+}(-[0-9]+)?\$" | sort -V | tail -n 1; }
+
+# with_clang COMMAND...: runs it with the newest clang in CC and CXX. By itself, that would take the old C++ library of Debian's GCC.
+with_clang() {
+  local clang library
+  clang="$(newest_of clang++)" || { say "clang++: expected it to be installed, found none; apt-get install clang-22 libclang-rt-22-dev"; return 1; }
+  library="$(printf %q "$(dirname -- "$(g++ -print-libgcc-file-name)")")"
+  CC="${clang/++/}" CXX="$clang --gcc-install-dir=$library" LDFLAGS="${LDFLAGS:-} -Wl,-rpath,$library" "$@"
 }
 
 # The version of this tree, as in meson.build.

@@ -1,3 +1,10 @@
+# All tests run in one virtual environment, which scripts/install-deps and scripts/interop fill with libraries.
+venv = meson.project_build_root() / 'venv'
+if not fs.exists(venv / 'bin/python3')
+  run_command(build_python, '-m', 'venv', '--clear', '--without-pip', venv, check: true)
+endif
+python = find_program(venv / 'bin/python3')
+
 subdir('purity')
 subdir('unit')
 subdir('sim')

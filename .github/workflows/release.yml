@@ -9,18 +9,7 @@ permissions:
 jobs:
   # A job of its own, because the tests install programs of others, which must not get the right to publish.
   test:
-    runs-on: ubuntu-24.04
-    container:
-      image: debian:bookworm  # the system that builds the release
-      options: --privileged --init  # tests make namespaces, and wait for orphans to end
-    steps:
-      - run: apt-get update && apt-get install --yes --no-install-recommends ca-certificates git bzip2
-      - uses: actions/checkout@v5
-        with: {fetch-depth: 0, persist-credentials: false}  # the linter compares with an old commit
-      # Without these, tests would be skipped, which fails the run.
-      - uses: mamba-org/setup-micromamba@v2
-        with: {environment-name: tools, create-args: go=1.27 nodejs=26 python=3.15 kubernetes-client}
-      - run: git config --global --add safe.directory "$PWD" && PATH="$MAMBA_ROOT_PREFIX/envs/tools/bin:$PATH:${MAMBA_EXE%/*}" .ci/run
+    uses: ./.github/workflows/ci.yml
 
   publish:
     needs: test
@@ -29,10 +18,11 @@ jobs:
       contents: write
       packages: write
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with: {persist-credentials: false}
       - run: sudo apt-get update && sudo apt-get install --yes debootstrap debian-archive-keyring
-      - run: sudo scripts/release build/release --tag "$GITHUB_REF_NAME" --image "ghcr.io/${GITHUB_REPOSITORY,,}"
+      - uses: mamba-org/setup-micromamba@v3  # it fetches GCC and Python
+      - run: sudo --preserve-env=MAMBA_EXE scripts/release build/release --tag "$GITHUB_REF_NAME" --image "ghcr.io/${GITHUB_REPOSITORY,,}"
       - name: Publish the image and the files
         env:
           GH_TOKEN: ${{ github.token }}

@@ -10,21 +10,8 @@ concurrency:
   cancel-in-progress: true
 
 jobs:
-  # All tests, warnings as errors, and the linters.
   all:
-    runs-on: ubuntu-24.04
-    timeout-minutes: 120
-    container:
-      image: debian:bookworm
-      options: --privileged --init  # tests make namespaces, and wait for orphans to end
-    steps:
-      - run: apt-get update && apt-get install --yes --no-install-recommends ca-certificates git bzip2
-      - uses: actions/checkout@v5
-        with: {fetch-depth: 0, persist-credentials: false}  # the linter compares with an old commit
-      # Without these, tests would be skipped, which fails the run.
-      - uses: mamba-org/setup-micromamba@v2
-        with: {environment-name: tools, create-args: go=1.27 nodejs=26 python=3.15 kubernetes-client}
-      - run: git config --global --add safe.directory "$PWD" && PATH="$MAMBA_ROOT_PREFIX/envs/tools/bin:$PATH:${MAMBA_EXE%/*}" .ci/run
+    uses: ./.github/workflows/ci.yml
 
   asan:
     runs-on: ubuntu-24.04
@@ -33,9 +20,10 @@ jobs:
       image: debian:bookworm
       options: --privileged --init  # for LeakSanitizer's ptrace
     steps:
-      - run: apt-get update && apt-get install --yes --no-install-recommends ca-certificates clang-22 libclang-rt-22-dev llvm-22
-      - uses: actions/checkout@v5
+      - run: apt-get update && apt-get install --yes --no-install-recommends ca-certificates bzip2 clang-22 libclang-rt-22-dev llvm-22
+      - uses: actions/checkout@v7
         with: {persist-credentials: false}
+      - uses: mamba-org/setup-micromamba@v3
       - run: scripts/install-deps --for build,test
       - run: scripts/check asan-unit
 
@@ -51,9 +39,11 @@ jobs:
       image: ${{ matrix.image }}
       options: --init  # tests wait for orphans to end
     steps:
-      - run: apt-get update && apt-get install --yes --no-install-recommends ca-certificates sudo
-      - uses: actions/checkout@v5
+      - run: apt-get update && apt-get install --yes --no-install-recommends ca-certificates bzip2 sudo
+      - uses: actions/checkout@v7
         with: {persist-credentials: false}
+      - uses: mamba-org/setup-micromamba@v3
+        with: {micromamba-binary-path: /usr/local/bin/micromamba}
       - name: Make a user
         run: |
           useradd --create-home newcomer

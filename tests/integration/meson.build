@@ -1,5 +1,4 @@
 # Tests with real processes on private loopback networks. Each file also runs alone, see harness/__init__.py.
-python = find_program('python3')
 integration_env = {
   'MALLOC_PERTURB_': '0',  # set by Meson otherwise; it would fill the memory of a million counters at the start of each node
   'STARLING_BINARY': starling_exe.full_path(),
@@ -204,6 +203,7 @@ foreach name, part : {
   'shellcheck': 'Shellcheck',
   'help': 'Explains',
   'install-deps': 'InstallDeps',
+  'toolchain': 'Toolchain',
   'bench': 'Bench',
   'release': 'Release',
   'unsigned char': 'UnsignedChar',

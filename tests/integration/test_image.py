@@ -35,7 +35,7 @@ tree = pathlib.Path(__file__).resolve().parents[2]
 build = pathlib.Path(binary()).resolve().parents[2]
 search = "shop.svc.cluster.local"
 service = f"starling-peers.{search}"
-build_stage, tools_stage = "debian:bookworm AS build", "debian:bookworm AS tools"
+build_stage, tools_stage = "debian:bookworm AS build", "python:3.15-slim AS tools"
 token = "a-token-of-twenty-four-by"
 
 
@@ -147,14 +147,14 @@ class Recipe(ImageCase):
         self.assertEqual(self.all("COPY"), ["--from=build /image /"])
 
     def test_the_tools_take_their_programs_from_the_build_stage(self):
-        self.assertEqual(self.build_step("loadtest/install"), ["scripts/lib/loadtest/install", "/tools", "build"])
+        self.assertEqual(self.build_step("install-tools"), ["scripts/lib/install-tools", "/tools", "build"])
         self.assertEqual(self.all("COPY", tools_stage), ["--from=build /image/usr /usr", "--from=build /tools /"])
         self.assertEqual(self.last("USER", tools_stage), self.last("USER"))
 
-    def test_the_load_test_of_the_tools_needs_no_other_file_of_the_tree(self):
+    def test_the_load_test_and_the_demo_of_the_tools_need_no_other_file_of_the_tree(self):
         copy, root = self.context(), self.directory / "tools"
         subprocess.run(["chmod", "-R", "go=", copy], check=True)  # as in a clone with a strict umask
-        subprocess.run([copy / "scripts/lib/loadtest/install", root, build], check=True)
+        subprocess.run([copy / "scripts/lib/install-tools", root, build], check=True)
         shutil.rmtree(copy)
         shutil.copy(self.root / "usr/bin/starling", root / "usr/bin")
         for program in ("src/app/starling", "tests/load/starling-load"):  # docs/install.md copies them to any Linux
@@ -164,6 +164,12 @@ class Recipe(ImageCase):
         done = subprocess.run([root / "usr/bin/loadtest", f"http://{self.subnet.host(1)}:8080", "--windows", "1"], stdin=subprocess.DEVNULL,
                               capture_output=True, text=True, timeout=60 * patience(), check=False)
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+        # The demo always takes the same addresses, so it gets a network of its own.
+        in_own_network = ["unshare", "--net", "sh", "-c", 'ip link set lo up && exec "$@"', "sh"]
+        environment = {"PATH": f"{root}/usr/bin:{os.environ['PATH']}", "TMPDIR": str(self.directory)}
+        done = subprocess.run([*in_own_network, root / "usr/bin/demo", "--limit", "200/1s", "--load", "600"], stdin=subprocess.DEVNULL,
+                              env=environment, capture_output=True, text=True, timeout=60 * patience(), check=False)
+        self.assertIn("Requests allowed, of those received", done.stdout, done.stderr)
 
     @unittest.skipUnless(shutil.which("git"), "no git")
     def test_a_clone_on_windows_gets_no_windows_line_ends(self):

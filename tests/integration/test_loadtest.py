@@ -5,6 +5,7 @@ Whether a run was valid is not asserted: a machine that does ten other things ma
 """
 
 import http.server
+import importlib.util
 import json
 import os
 import pathlib
@@ -175,7 +176,7 @@ class Runs(ClusterCase):
     def test_what_it_counts_is_what_the_nodes_counted(self):
         nodes = self.cluster(3, config=self.rules(limit_text))
         picture = self.directory / "load.svg"
-        plots = subprocess.run(["/usr/bin/python3", "-c", "import matplotlib"], capture_output=True, check=False).returncode == 0
+        plots = importlib.util.find_spec("matplotlib")
         report, _ = self.loaded(nodes, "--pattern", "even,one-node,burst", "--windows", "2", *(["--plot", picture] if plots else []))
         self.assertEqual([run["pattern"] for run in report["patterns"]], ["even", "one-node", "burst"])
         for run in report["patterns"]:

@@ -113,7 +113,7 @@ class OldSystem(Case):
         for script in ("demo", "build", "install-deps"):
             end = self.enter(f"scripts/{script}", 1).splitlines()[-8:]
             commands = [line.strip() for line in end if line.startswith("    ")]
-            self.assertEqual([each.split()[0] for each in commands], ["docker", "docker", "scripts/demo"], end)
+            self.assertEqual([each.split()[0] for each in commands], ["docker"] * 3, end)
             text = (tree / "docs/install.md").read_text(encoding="utf-8")
             self.assertEqual([each for each in commands if each not in text], [])
 

@@ -14,7 +14,7 @@ import tarfile
 import tempfile
 import unittest
 
-from harness import ClusterCase, main, patience, skip
+from harness import ClusterCase, binary, main, patience, skip
 from harness.skopeo import copy_as_ordinary_user
 
 tree = pathlib.Path(__file__).resolve().parents[2]
@@ -67,7 +67,7 @@ class Explains(unittest.TestCase):
     def test_nonsense_is_refused_in_one_line(self):
         for name, *arguments in (
                 ("build", "--bogus"), ("build", "--jobs"), ("build", "--jobs", "0"), ("build", "--type", "fast"),
-                ("install-deps", "--for", "fun"), ("install-deps", "--bogus"), ("test", "--dir"),
+                ("install-deps", "--for", "fun"), ("install-deps", "--dir"), ("install-deps", "--bogus"), ("test", "--dir"),
                 ("test", "--only"), ("test", "--only", "limits"), ("test", "--only", ""), ("build", "--target"),
                 ("demo", "--binary"), ("demo", "--binary", "/"), ("install-deps", "--for", "build,"), ("install-deps", "--for", ""),
                 ("demo", "--bogus"), ("demo", "--limit", "5"), ("demo", "--limit", "0/5s"), ("demo", "--load", "1"),
@@ -76,6 +76,7 @@ class Explains(unittest.TestCase):
                 ("simulate-nightly", "--jobs", "0"), ("simulate-nightly", "--first-seed", "-1"),
                 ("check", "--bogus"), ("check", "linted"), ("check", "tidy", "--jobs"), ("check", "--jobs", "0"),
                 ("interop", "--bogus"), ("interop", "--only"), ("interop", "--only", ""), ("interop", "--only", "nginx,fun"),
+                ("interop", "--without", "fun"), ("test", "--without"),
                 ("simulate-report", "--windows", "0"), ("simulate-report", "--bogus"),
                 ("simulate-calls", "--windows", "0"), ("simulate-calls", "--bogus"),
                 ("simulate-distance", "--windows", "0"), ("simulate-distance", "--bogus"),
@@ -141,6 +142,7 @@ class Release(ClusterCase):
         (copy / "meson.build").write_text("  version: '7.8.9',\n", encoding="ascii")
         programs = {"helm": 'cp "$2/values.yaml" values', "package": f"""
             mkdir -p "$1" root/var/lib/dpkg/status.d
+            mkdir -p root/usr/share/doc/gcc && echo 'Compiler: GCC 16.2.0' >root/usr/share/doc/gcc/copyright
             printf 'Package: libssl-dev\\nSource: {source} (3)\\nVersion: 3+%s\\n' "$3" >root/var/lib/dpkg/status.d/libssl-dev
             SOURCE_DATE_EPOCH=1 python3 scripts/lib/package/oci_archive.py root k8s/Dockerfile s:7 "$3" "$1/starling-7.8.9-oci-$3.tar"
             """}
@@ -157,7 +159,9 @@ class Release(ClusterCase):
                          {f"{name}: OK" for name in os.listdir(out) if name != "SHA256SUMS"})
         self.assertIn("\n  repository: registry.example/a/b\n", (out / "values").read_text(encoding="utf-8"))
         self.assertEqual((out / "starling-7.8.9-libraries.tsv").read_text(encoding="utf-8").splitlines()[1:],
-                         [f"{arch}\tlibssl-dev\t3+{arch}\topenssl\tApache-2.0" for arch in ("amd64", "arm64")])
+                         [row for arch in ("amd64", "arm64") for row in (
+                             f"{arch}\tlibstdc++\t16.2.0\tgcc\tGPL-3.0-or-later WITH GCC-exception-3.1",
+                             f"{arch}\tlibssl-dev\t3+{arch}\topenssl\tApache-2.0")])
         with tarfile.open(out / "starling-7.8.9-oci.tar") as tar:
             def blob(of):
                 return json.load(tar.extractfile("blobs/" + of["digest"].replace(":", "/")))
@@ -178,7 +182,7 @@ class Release(ClusterCase):
         self.assertFalse((self.directory / "out").exists())
 
 
-class InstallDeps(ClusterCase):
+class PaperMachine(ClusterCase):
     """With a package manager made of paper: it writes down what it was asked and plays back what the test wants."""
 
     def setUp(self):
@@ -192,6 +196,10 @@ class InstallDeps(ClusterCase):
         self.program("sudo", 'while [ "$1" = -- ]; do shift; done; exec "$@"')
         self.program("sleep", ":")
         self.program("apt-cache", 'echo "Package: $2"')
+        self.pip_calls = self.directory / "pip-calls"
+        (self.directory / "venv/bin").mkdir(parents=True)
+        for name in ("pip", "python3"):
+            self.program(f"../venv/bin/{name}", f'echo "$@" >>{self.pip_calls}')
 
     def program(self, name, body):
         path = self.bin / name
@@ -210,10 +218,12 @@ for each in "$@"; do echo "$each"; done >>{self.installed}""")
 
     def install(self, *arguments):
         environment = {**os.environ, "PATH": f"{self.bin}:{os.environ['PATH']}"}
-        result = run(tree / "scripts/install-deps", *arguments, environment=environment)
+        result = run(tree / "scripts/install-deps", "--dir", self.directory, *arguments, environment=environment)
         self.asked = self.calls.read_text(encoding="ascii").splitlines() if self.calls.exists() else []
         return result
 
+
+class InstallDeps(PaperMachine):
     def test_with_everything_there_nothing_is_asked_of_apt(self):
         self.apt_get(0)
         self.assertEqual(self.install("--for", "all").returncode, 0)
@@ -225,13 +235,13 @@ for each in "$@"; do echo "$each"; done >>{self.installed}""")
         self.apt_get(0)
         self.installed.write_text("caddy prometheus", encoding="ascii")
         self.program("caddy_current", ":")  # Go would otherwise compile it
-        result = run(tree / "scripts/interop", "--install-only", "--only", "caddy,prometheus",
+        result = run(tree / "scripts/interop", "--install-only", "--only", "caddy,prometheus", "--dir", self.directory,
                      environment={**os.environ, "PATH": f"{self.bin}:{os.environ['PATH']}"})
         self.assertEqual((result.returncode, result.stdout + result.stderr, self.calls.exists()), (0, "", False))
 
     def test_only_what_is_missing_is_installed_after_one_update(self):
         self.apt_get(0)
-        self.installed.write_text("python3 python3-yaml shellcheck binutils procps iproute2 nftables libfaketime openssl curl jq make libpcre2-dev\n",
+        self.installed.write_text("python3 shellcheck binutils procps iproute2 nftables libfaketime openssl curl jq make libpcre2-dev\n",
                                   encoding="ascii")
         self.assertEqual(self.install("--for", "test").returncode, 0)
         self.assertEqual(self.asked, ["update", "install --yes --no-install-recommends dnsmasq-base"])
@@ -240,6 +250,13 @@ for each in "$@"; do echo "$each"; done >>{self.installed}""")
         self.apt_get(0)
         self.assertEqual(self.install("--for", "demo").returncode, 0)
         self.assertEqual(self.asked[-1], "install --yes --no-install-recommends curl dnsmasq-base python3")
+        self.assertFalse(self.pip_calls.exists())
+
+    def test_python_libraries_come_from_the_one_list_into_the_build_folder(self):
+        self.apt_get(0)
+        self.assertEqual(self.install("--for", "test,plots").returncode, 0)
+        self.assertEqual(self.pip_calls.read_text(encoding="utf-8").split()[-2:],
+                         [f"--group={tree}/scripts/pyproject.toml:{group}" for group in ("test", "plots")])
 
     def test_llhttp_comes_as_sources_where_apt_has_no_library(self):
         self.apt_get(0)
@@ -253,7 +270,7 @@ for each in "$@"; do echo "$each"; done >>{self.installed}""")
         for name in ("bash", "dirname", "basename", "sort"):
             (self.bin / name).symlink_to(shutil.which(name))
         self.program("pkg-config", '[ "$2" != libsodium ]')
-        for name in ("meson", "ninja", "c++", "flatc"):
+        for name in ("meson", "ninja", "cc", "c++", "python3", "flatc"):
             self.program(name, ":")
         result = run(tree / "scripts/install-deps", "--for", "build", "--quiet", environment={"PATH": str(self.bin)})
         self.assertEqual((result.returncode, result.stderr.splitlines()[1:]), (0, ["  the library libsodium (in Debian: libsodium-dev)"]))
@@ -268,7 +285,77 @@ for each in "$@"; do echo "$each"; done >>{self.installed}""")
         result = self.install("--for", "build", "--quiet")
         self.assertEqual(result.returncode, 1)
         self.assertIn("E: no luck", result.stderr)
-        self.assertTrue(result.stderr.splitlines()[-1].startswith("install-deps: apt-get install: "), result.stderr)
+        self.assertIn("\ninstall-deps: apt-get install: ", result.stderr)
+
+
+class Toolchain(PaperMachine):
+    """On a machine with the compiler and the Python of Debian 13. `scripts/check debian13` tries the real ones."""
+
+    def setUp(self):
+        super().setUp()
+        self.apt_get(0)
+        for name in "bash basename cat chmod dirname env grep head ln mkdir mktemp mv realpath rm sort uname".split():  # noqa: SIM905
+            (self.bin / name).symlink_to(shutil.which(name))
+        self.program("python3", '[ "$1" = --version ] && echo Python 3.13.5')
+        self.program("c++", '[ "$1" = --version ] && echo "c++ (Debian 14.2.0-19) 14.2.0"')
+        self.toolchain = self.directory / "tool chain"
+        self.fetched = self.directory / "fetched"
+
+    def conda(self, name, before=""):
+        """Its Python and its compiler print their arguments. Its last two are the folder and the package."""
+        self.program(name, f"""{before}
+            shift $(($# - 2)); echo "$2" >>{self.fetched}; mkdir -p "$1/bin"
+            for each in python3 "$(uname -m)-conda-linux-gnu-g++"; do
+              printf '#!/bin/sh\\ncase $1 in -print-*) echo "$0" ;; *) echo "$@" ;; esac\\n' >"$1/bin/$each"; chmod +x "$1/bin/$each"
+            done""")
+
+    def enter(self, script, *arguments, **more):
+        return run(tree / "scripts" / script, *arguments, environment={"PATH": str(self.bin), "STARLING_TOOLCHAIN": str(self.toolchain), **more})
+
+    def test_without_conda_each_script_stops_with_one_message_and_changes_nothing(self):
+        build = self.directory / "build"
+        for script, *arguments in (("install-deps", "--dir", build), ("test", "--dir", build), ("demo", "--build-dir", build)):
+            with self.subTest(script=script):
+                result = self.enter(script, *arguments)
+                self.assertEqual(result.returncode, 3 if script == "install-deps" else 1)
+                lines = result.stderr.removeprefix("[1/9] install what is missing\n").splitlines()
+                self.assertRegex(lines[0], "^install-deps: Starling needs GCC 16 and Python 3.15, but this machine has Python 3.13.5")
+                self.assertRegex(lines[1], "^Install micromamba .* or conda")
+                self.assertIn("    docker run --rm starling-tools demo", lines)
+                self.assertEqual(len(lines), 7, result.stderr)
+                self.assertEqual([path for path in (self.calls, self.toolchain, build) if path.exists()], [])
+
+    def test_micromamba_or_conda_fetches_each_part_once(self):
+        for name, variables in (("micromamba", {}), ("conda", {}), ("../elsewhere", {"MAMBA_EXE": str(self.directory / "elsewhere")})):
+            with self.subTest(name=name):
+                self.conda(name)
+                for _ in range(2):
+                    self.enter("install-deps", "--for", "build", **variables).check_returncode()
+                self.assertRegex(self.fetched.read_text(encoding="ascii"), r"^python=3.15\ngxx_impl_linux-\w+=16\n$")
+                self.assertEqual(sorted(os.listdir(self.toolchain / "bin")), ["c++", "g++", "python3"], "nginx keeps its cc")
+                run("rm", "-r", self.bin / name, self.fetched, self.toolchain).check_returncode()
+
+    def test_no_compiler_is_fetched_for_the_demo_of_a_ready_binary_or_beside_a_chosen_one(self):
+        self.conda("micromamba")
+        self.enter("install-deps", "--for", "demo").check_returncode()
+        self.enter("install-deps", "--for", "build", CXX="clang++-22").check_returncode()
+        self.assertEqual(self.fetched.read_text(encoding="ascii"), "python=3.15\n")
+
+    def test_the_compiler_takes_the_libraries_of_the_system_and_a_static_program_gets_no_path(self):
+        self.conda("micromamba")
+        self.enter("install-deps", "--for", "build").check_returncode()
+        compiler = self.toolchain / "bin/c++"
+        self.assertEqual(run(compiler, "a.o").stdout, f"--sysroot=/ a.o -Wl,-rpath,{self.toolchain}/gcc/bin\n")
+        for flag in ("-static", "-static-pie"):
+            self.assertEqual(run(compiler, flag, "a.o").stdout, f"--sysroot=/ {flag} a.o\n")
+
+    def test_a_failed_download_stops_the_script_and_is_repeated_next_time(self):
+        self.conda("micromamba", before="echo no network; exit 1")
+        result = self.enter("test", "--dir", self.directory / "build")
+        self.assertEqual((result.returncode, self.calls.exists()), (1, False))
+        self.assertIn("no network\nfetch-toolchain: python=3.15 could not be fetched", result.stderr)
+        self.conda("micromamba")
+        self.enter("install-deps", "--for", "build").check_returncode()
 
 
 class Bench(unittest.TestCase):

@@ -22,7 +22,7 @@ from harness import (
     wait_until,
 )
 from harness.outcome import in_suite_long
-from python_packages import python_with
+from python_libraries import has_libraries
 
 MESSAGE = 'Zu viele "Versuche" \\ {0} %s <b> ä'
 RULES = f"""
@@ -150,11 +150,10 @@ class Shaping(ClusterCase):
 
     @in_suite_long
     def test_the_example_worker_waits_for_the_end_of_an_override_of_0(self):
-        python = python_with("aiohttp")
-        if not python:
+        if not has_libraries("aiohttp"):
             self.skipTest("expected the Python package aiohttp, found none; run scripts/interop --install --only applications")
         node, = self.cluster(1, config=self.rules(RULES))
-        printed = self.run_through_a_pause(node, python, tree / "scripts/applications/worker.py", f"http://{node.address}:8080", "acme",
+        printed = self.run_through_a_pause(node, sys.executable, tree / "scripts/applications/worker.py", f"http://{node.address}:8080", "acme",
                                            stdin=f"http://{node.address}:9090/livez")
         self.assertRegex(printed, r"^200 .*/livez\n$")
 

@@ -1,6 +1,7 @@
 # Tests of Starling with real proxies, clients and tools, on private loopback networks. A file whose counterpart is not
 # installed is skipped and prints what to install. Only nginx and HAProxy are outside the suite `long`, because scripts/test
-# brings them to every machine.
+# brings them to every machine. A theme of .ci/large-themes is also a suite, so that it can be left out.
+large_themes = ['basic_auth', 'descriptions', 'generators', 'helm', 'litellm', 'litellm_keys', 'llama']
 foreach theme : [
   'apisix',
   'applications',
@@ -63,7 +64,7 @@ foreach theme : [
     env: integration_env,
     depends: starling_exe,
     suite: ['interop'] + (theme.startswith('nginx') or theme.startswith('haproxy') ? [] : ['long'])
-      + (theme in ['descriptions', 'feeds'] ? ['covered'] : []),
+      + (theme in ['descriptions', 'feeds'] ? ['covered'] : []) + (theme in large_themes ? [theme] : []),
     priority: theme in ['haproxy', 'nginx_module'] ? 1 : 0,  # the plain run would end with these alone
     timeout: theme in ['applications', 'azure', 'basic_auth', 'descriptions', 'fair_shares', 'generators', 'models', 'llama', 'litellm', 'litellm_keys', 'kong', 'kong_drawn'] ? 600 : 240,
     is_parallel: true)
@@ -75,33 +76,30 @@ foreach theme : ['addresses', 'contract', 'crawlers', 'gateway_guides', 'load_ba
     suite: ['interop', 'long'] + (theme.startswith('verify') ? ['covered'] : []), priority: 1, timeout: 600)
 endforeach
 
-# Debian's python3 finds Debian's selenium, grpc and yaml; another python3 in PATH may not.
-debian_python = find_program('/usr/bin/python3', 'python3')
-
 foreach gateway : ['Caddy', 'Envoy', 'HaProxy', 'Nginx', 'Traefik']
-  test('sites ' + gateway.to_lower(), debian_python, args: [files('test_sites.py'), '-k', gateway], env: integration_env,
+  test('sites ' + gateway.to_lower(), python, args: [files('test_sites.py'), '-k', gateway], env: integration_env,
     depends: starling_exe, suite: ['interop', 'long'], priority: 1, timeout: 600)
 endforeach
 
 foreach part : ['Commands', 'Django.test_directly', 'Django.test_behind_a_balancer', 'Gitea.test_directly',
   'Gitea.test_behind_a_balancer', 'JupyterLab', 'SharedPath']
-  test('website ' + part.to_lower().replace('.test', '').replace('_', ' '), debian_python,
+  test('website ' + part.to_lower().replace('.test', '').replace('_', ' '), python,
     args: [files('test_website.py'), part], env: integration_env,
-    depends: starling_exe, suite: ['interop', 'long'], priority: 1, timeout: 600)
+    depends: starling_exe, suite: ['interop', 'long', 'website'], priority: 1, timeout: 600)
 endforeach
 
 foreach part : [['MediaWiki'], ['Rewrites'], ['Symfony', 'Translated', 'TomcatsForm', 'Table'], ['WordPress']]
-  test('website rows ' + part[0].to_lower(), debian_python, args: [files('test_website_rows.py'), part], env: integration_env,
-    depends: starling_exe, suite: ['interop', 'long'], priority: 1, timeout: 600)
+  test('website rows ' + part[0].to_lower(), python, args: [files('test_website_rows.py'), part], env: integration_env,
+    depends: starling_exe, suite: ['interop', 'long', 'website_rows'], priority: 1, timeout: 600)
 endforeach
 
 # One site of the whole matrix.
-test('sites plain', debian_python, args: [files('test_sites.py'), '-k', '*Nginx*_on_plain*', '-k', '*HaProxy*_on_plain*'],
+test('sites plain', python, args: [files('test_sites.py'), '-k', '*Nginx*_on_plain*', '-k', '*HaProxy*_on_plain*'],
   env: integration_env, depends: starling_exe, suite: 'interop', timeout: 240)
 
 foreach theme : ['page', 'page_lookup', 'incidents', 'xds', 'envoy_gateway', 'recipes', 'scanners']
   test(theme.replace('_', ' '),
-    debian_python,
+    python,
     args: files('test_@0@.py'.format(theme)),
     env: integration_env,
     depends: starling_exe,
@@ -115,7 +113,7 @@ embed_env = {
   'MALLOC_PERTURB_': '0',
   'STARLING_BINARY': starling_exe.full_path(),
   'STARLING_BUILD': meson.project_build_root(),
-  'STARLING_CXX': ' '.join(cpp.cmd_array()),
+  'STARLING_CXX': '"' + '" "'.join(cpp.cmd_array()) + '"',
   'STARLING_SANITIZE': get_option('b_sanitize'),
   'PYTHONDONTWRITEBYTECODE': '1',
 }

@@ -45,8 +45,7 @@ def _classes():
                 field.type_name = f".interop.{kind}"
     pool = descriptor_pool.DescriptorPool()
     pool.Add(file)
-    make = message_factory.MessageFactory(pool)
-    return {name: make.GetPrototype(pool.FindMessageTypeByName(f"interop.{name}")) for name in _messages}
+    return {name: message_factory.GetMessageClass(pool.FindMessageTypeByName(f"interop.{name}")) for name in _messages}
 
 
 _made = _classes()

@@ -4,6 +4,7 @@
 import json
 import socket
 
+import yaml
 from app_server import app_port
 from gateways import (
     GatewayCase,
@@ -25,10 +26,6 @@ from test_models import rules
 nginx, = need("apisix", "nginx")
 if not lua_modules[1].exists():
     skip(f"expected {lua_modules[1]}, found none; run scripts/interop --install --only apisix")
-try:
-    from debian_yaml import yaml
-except ImportError:
-    skip("expected python3-yaml, found none; run scripts/interop --install --only apisix")
 
 route_text = (gateways / "apisix/route.yaml").read_text(encoding="utf-8")
 

@@ -33,11 +33,11 @@ from harness import (
     wait_until,
 )
 from harness.burst import together
-from python_packages import python_with
+from python_libraries import has_libraries
 
 shipped = tree / "scripts/applications"
 guide = (tree / "docs/applications.md").read_text(encoding="utf-8")
-python = python_with("fastapi", "uvicorn", "aiohttp", "websockets")
+python = sys.executable
 advice = "run scripts/interop --install --only applications"
 app_port = 3000
 limit = 20
@@ -214,7 +214,7 @@ class Commands:
 
     def go_command(self, folder, lines):
         if not program("go"):
-            self.skipTest("expected Go 1.21 or later, found none")
+            self.skipTest("expected Go 1.27 or later, found none")
         (folder / "app.go").write_text(self.source(go_server, lines, "Go"))
         subprocess.run([program("go"), "build", "-trimpath", "-ldflags=-s -w", "app.go", "starling.go"], cwd=folder, check=True, timeout=200 * patience())
         return [folder / "app"]
@@ -589,6 +589,6 @@ class Workers(Case):
 
 
 if __name__ == "__main__":
-    if not python:
+    if not has_libraries("fastapi", "uvicorn", "aiohttp", "websockets"):
         skip(f"expected the Python packages fastapi, uvicorn, aiohttp and websockets, found none; {advice}")
     main()

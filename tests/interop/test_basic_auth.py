@@ -12,7 +12,7 @@ from gateways import Client, main, need, nginx_module, skip, wait_until
 from gateways.case import gateway_port
 from gateways.printed import printed
 from harness import patience
-from python_packages import python_with
+from python_libraries import has_libraries
 from website import applications
 from website.applications import password, user
 from website.case import SiteCase, office_host
@@ -310,7 +310,7 @@ class Radicale(Case):
 
 if __name__ == "__main__":
     need("basic-auth", "nginx", "haproxy", "gitea", "git", "nghttp")
-    if not python_with("radicale"):
+    if not has_libraries("radicale"):
         skip("expected Radicale, found none; run scripts/interop --install --only basic-auth")
     if not nginx_module.can_build():
         skip(nginx_module.missing)

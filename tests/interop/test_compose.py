@@ -10,17 +10,13 @@ import subprocess
 import tempfile
 import time
 
+import yaml
 from gateways import Backend, GatewayCase, Process, main, need, nginx_conf
-from harness import long_window, skip, wait_until
+from harness import long_window, wait_until
 from harness.case import binary, free_of_settings
 from harness.container import why_not
 from kubernetes import Facts
 from package import oci_archive
-
-try:
-    from debian_yaml import yaml
-except ImportError:
-    skip("expected python3-yaml, found none; run scripts/interop --install --only compose")
 
 compose, nginx, curl = need("compose", "docker-compose", "nginx", "curl")
 tree = pathlib.Path(__file__).resolve().parents[2]

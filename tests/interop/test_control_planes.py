@@ -9,6 +9,7 @@ import re
 import time
 import unittest
 
+import yaml
 from envoy_proxy import (
     Envoy,
     EnvoyCase,
@@ -19,13 +20,8 @@ from envoy_proxy import (
     tree,
 )
 from gateways.verified import assert_verified, envoy
-from harness import main, skip, wait_until
+from harness import main, wait_until
 from harness.transcript import Transcript
-
-try:
-    from debian_yaml import yaml
-except ImportError:
-    skip("expected python3-yaml, found none; run scripts/interop --install --only control-planes")
 
 istio = "scripts/gateways/envoy/istio.yaml"
 peers = "k8s/envoy-gateway/peers.yaml"

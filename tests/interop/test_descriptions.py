@@ -27,13 +27,10 @@ from harness import (
     skip,
     wait_until,
 )
-from python_packages import python_with
+from python_libraries import has_libraries
 
-python = python_with("schemathesis", "openapi_python_client", "jsonschema", "yaml")
-if not python:
+if not has_libraries("schemathesis", "openapi_python_client", "jsonschema"):
     skip("expected Schemathesis and openapi-python-client, found none; run scripts/interop --install --only descriptions")
-if python != sys.executable:
-    os.execv(python, [python, *sys.argv])
 
 import jsonschema
 import schemathesis
@@ -96,7 +93,7 @@ class OpenApi(ClusterCase):
         return f"http://{self.asked.address}:{port}"
 
     def tool(self, *arguments, **environment):
-        done = subprocess.run([python, "-m", *arguments], cwd=self.directory, env=os.environ | environment, capture_output=True, text=True,
+        done = subprocess.run([sys.executable, "-m", *arguments], cwd=self.directory, env=os.environ | environment, capture_output=True, text=True,
                               timeout=500 * patience(), check=False)
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
         return done.stdout

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The real Envoy Gateway, in its standalone mode, with the Envoy that it starts and three nodes as its rate limit service.
 
 Needs root, Envoy, and the program of Envoy Gateway's release v1.9 in $STARLING_ENVOY_GATEWAY. Envoy Gateway has fixed ports, names

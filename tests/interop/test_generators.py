@@ -14,9 +14,8 @@ sys.path.insert(0, str(tree / "tests/integration"))
 
 from gateways.process import program
 from harness import HTTP_PORT, ClusterCase, main, patience, request, wait_until
-from python_packages import python_with
+from python_libraries import has_libraries
 
-python = python_with("openapi_generator_cli", "pydantic", "urllib3", "dateutil")
 advice = "run scripts/interop --install --only generators"
 rules = 'rules:\n  - {name: api, match: {user: "*"}, limits: [{requests: 5, per: year}]}\n'
 
@@ -93,10 +92,10 @@ class Clients(ClusterCase):
         return done.stdout
 
     def generate(self, generator, file, text):
-        if not python or not program("java"):
+        if not has_libraries("openapi_generator_cli", "pydantic", "urllib3", "dateutil") or not program("java"):
             self.skipTest(f"expected OpenAPI Generator and Java, found none; {advice}")
         jar = os.environ.get("STARLING_GENERATOR")
-        command = ["java", "-jar", jar] if jar else [str(pathlib.Path(python).with_name("openapi-generator-cli"))]
+        command = ["java", "-jar", jar] if jar else [str(pathlib.Path(sys.executable).with_name("openapi-generator-cli"))]
         self.tool(*command, "generate", "-g", generator, "-i", tree / "protocol/openapi.json",
                   "--global-property", "apiDocs=false,modelDocs=false,apiTests=false,modelTests=false")
         (self.directory / file).parent.mkdir(exist_ok=True)
@@ -121,7 +120,7 @@ class Clients(ClusterCase):
 
     def test_python(self):
         self.generate("python", "main.py", python_program)
-        self.assert_5_of_30_pass(python, "main.py")
+        self.assert_5_of_30_pass(sys.executable, "main.py")
 
     def test_typescript(self):
         self.generate("typescript-fetch", "main.ts", typescript_program)

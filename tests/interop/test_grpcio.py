@@ -1,12 +1,8 @@
 #!/usr/bin/env python3
-"""gRPC's C core (python3-grpcio) as a client: answers, refusals, and going on without a failed call when a node stops.
-
-Needs grpc and google.protobuf: if this Python has none, the system's /usr/bin/python3 is tried (Debian: python3-grpcio).
-"""
+"""gRPC's C core (grpcio) as a client: answers, refusals, and going on without a failed call when a node stops."""
 
 import os
 import pathlib
-import subprocess
 import sys
 import threading
 
@@ -20,12 +16,10 @@ os.environ["GRPC_ENABLE_FORK_SUPPORT"] = "0"
 
 try:
     import grpc
+    import rls_messages as rls
 except ImportError:
-    grpc = None
-if grpc is not None:
-    import rls_messages as rls  # noqa: E402
+    skip("expected grpcio and protobuf, found none; run scripts/interop --install --only grpcio")
 
-system_python = "/usr/bin/python3"
 grpc_port = 8081
 deadline_s = 20
 
@@ -232,14 +226,5 @@ class Grpcio(ClusterCase):
         self.assertEqual(node.total(principal="c0"), answers_count)
 
 
-def has_grpc(python):
-    found = subprocess.run([python, "-c", "import grpc, google.protobuf"], capture_output=True, check=False)
-    return found.returncode == 0
-
-
 if __name__ == "__main__":
-    if grpc is None:
-        if not os.path.exists(system_python) or not has_grpc(system_python):
-            skip("no module grpc in this Python nor in /usr/bin/python3; Debian's package python3-grpcio brings it")
-        os.execv(system_python, [system_python, *sys.argv])
     main()

@@ -13,8 +13,9 @@ import threading
 import time
 import unittest
 
+import yaml
 from app_server import app_port
-from gateways import GatewayCase, gateways, main, skip, tokens, wait_equal, wait_until
+from gateways import GatewayCase, gateways, main, tokens, wait_equal, wait_until
 from gateways.case import backend_host, backend_port, gateway_port
 from gateways.kong import RealKong, StandInKong, consumer, http_2_port, real_kong
 from gateways.process import lua_modules, program, tree
@@ -22,11 +23,6 @@ from gateways.service import Service
 from harness import HTTP_PORT, patience
 from harness.burst import together
 from test_models import StandIn as Vendor
-
-try:
-    from debian_yaml import yaml
-except ImportError:
-    skip("expected python3-yaml, found none; run scripts/interop --install --only kong")
 
 login = {"name": "key-auth", "config": {}}
 tokens_rule = 'rules: [{name: tokens, match: {principal: "*"}, limits: [{tokens: 450, per: year}], expected_cost: 7}]'

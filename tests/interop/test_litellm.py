@@ -6,23 +6,19 @@ import importlib.util
 import json
 import os
 import pathlib
-import subprocess
 import sys
 
 from app_server import AppServer, app_port
 from envoy_proxy import EnvoyCase, gateway_port
 from gateways.for_models import ByEnvoy, ByHaProxy, ByNginx
-from gateways.process import build, tree
+from gateways.process import build
 from harness import main, request, skip
 from model_answers import events, whole
 
+environment = build / "interop/litellm"  # it needs older libraries than the other tests
+if pathlib.Path(sys.prefix) != environment and (environment / "bin/litellm").exists():
+    os.execv(environment / "bin/python3", [environment / "bin/python3", *sys.argv])
 if not importlib.util.find_spec("litellm"):
-    # scripts/interop installs it into a virtual environment.
-    folders = [build / "interop/litellm/bin", *map(pathlib.Path, os.get_exec_path()), *tree.glob("build*/interop/litellm/bin")]
-    for python in (folder / "python" for folder in folders if (folder.parent / "pyvenv.cfg").exists()):
-        probe = "import importlib.util; assert importlib.util.find_spec('litellm')"
-        if subprocess.run([python, "-c", probe], capture_output=True, check=False).returncode == 0:
-            os.execv(python, [python, *sys.argv])
     skip("expected the Python package litellm, found none; run scripts/interop --install --only litellm")
 
 os.environ["LITELLM_LOCAL_MODEL_COST_MAP"] = "True"  # otherwise it downloads its prices

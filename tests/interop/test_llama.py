@@ -3,14 +3,11 @@
 
 import concurrent.futures
 import functools
-import importlib.util
 import itertools
 import json
 import math
-import os
 import pathlib
 import socket
-import subprocess
 import sys
 import tempfile
 import time
@@ -21,16 +18,11 @@ from app_server import app_port
 from envoy_proxy import EnvoyCase, gateway_port
 from gateways import Process, need
 from gateways.for_models import ByEnvoy, ByHaProxy, ByNginx
-from gateways.process import tree
 from harness import HTTP_PORT, main, patience, request, skip, wait_equal, wait_until
+from python_libraries import has_libraries
 
 llama_server, = need("llama", "llama-server")
-if not all(map(importlib.util.find_spec, ("openai", "anthropic", "gguf", "langchain_openai"))):
-    # scripts/interop installs them into a virtual environment.
-    folders = [*map(pathlib.Path, os.get_exec_path()), *tree.glob("build*/interop/venv/bin")]
-    for python in (folder / "python" for folder in folders if (folder.parent / "pyvenv.cfg").exists()):
-        if subprocess.run([python, "-c", "import openai, anthropic, gguf, langchain_openai"], capture_output=True, check=False).returncode == 0:
-            os.execv(python, [python, *sys.argv])
+if not has_libraries("openai", "anthropic", "gguf", "langchain_openai"):
     skip("expected the Python packages openai, anthropic, gguf and langchain-openai, found not all; run scripts/interop --install --only llama")
 
 import anthropic

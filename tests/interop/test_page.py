@@ -16,7 +16,7 @@ from harness import ClusterCase, main, skip, wait_equal, wait_until  # noqa: E40
 try:
     from browser import Browser, chromedriver, chromium
 except ImportError:
-    skip("no selenium for this python3; Debian's package python3-selenium brings it for /usr/bin/python3")
+    skip("expected selenium, found none; run scripts/interop --install --only page")
 if chromium is None or chromedriver is None:
     skip("no chromium or chromedriver in PATH; Debian's packages chromium and chromium-driver bring them")
 

@@ -11,7 +11,7 @@ from test_published_page import PublishingCase, heading
 try:
     from browser import Browser, chromedriver, chromium
 except ImportError:
-    skip("no selenium for this python3; Debian's package python3-selenium brings it for /usr/bin/python3")
+    skip("expected selenium, found none; run scripts/interop --install --only page")
 if chromium is None or chromedriver is None:
     skip("no chromium or chromedriver in PATH; Debian's packages chromium and chromium-driver bring them")
 

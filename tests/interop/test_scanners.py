@@ -15,7 +15,7 @@ from harness import long_window, patience
 try:
     from browser import Browser
 except ImportError:
-    skip("no selenium for this python3; Debian's package python3-selenium brings it for /usr/bin/python3")
+    skip("expected selenium, found none; run scripts/interop --install --only scanners")
 
 images_count, tls_port = 100, 8443
 open_count_min = 30  # well above the recipe's limit

@@ -14,6 +14,7 @@ import re
 import shlex
 import ssl
 import subprocess
+import sys
 import threading
 
 from app_server import AppServer
@@ -22,7 +23,7 @@ from gateways.for_models import ByNginx
 from gateways.printed import printed
 from harness import main, patience, request, wait_equal, wait_until
 from model_answers import chunk, events, whole
-from python_packages import python_with
+from python_libraries import has_libraries
 
 sonnets = ("claude-sonnet-4-6", "claude-sonnet-4-5", "claude-sonnet-4-5-20250929")
 haiku = "claude-haiku-4-5"
@@ -181,13 +182,12 @@ class VendorLimits(ByNginx, EnvoyCase):
         wait_equal(f"the tokens of {team}", lambda: list(map(tokens, self.nodes)), [expected] * 3)
 
     def test_the_sums_of_the_vendor_equal_the_usage_with_the_official_sdks(self):
-        python = python_with("openai", "anthropic")
-        if not python:
+        if not has_libraries("openai", "anthropic"):
             self.skipTest("no SDKs; scripts/interop --install --only vendor-limits brings them")
         self.start()
         subprocess.run(
             [
-                python,
+                sys.executable,
                 pathlib.Path(__file__).with_name("sdk_calls.py"),
                 f"http://{self.address}:{gateway_port}",
                 *sonnets,

@@ -15,7 +15,7 @@ from gateways.case import gateway_port
 from gateways.printed import printed
 from harness.burst import together
 from harness.transcript import Transcript, repeat_if_window_ends
-from python_packages import python_with
+from python_libraries import has_libraries
 from website import applications
 from website.applications import password
 from website.case import SiteCase, login_window_s, office_host
@@ -314,7 +314,7 @@ class KilledNodeOfHaProxy(KilledNode, Case):
 
 if __name__ == "__main__":
     need("website", "nginx", "haproxy", "caddy_current", "traefik", "gitea", "chromium", "chromedriver")
-    if not python_with("django", "jupyterlab"):
+    if not has_libraries("django", "jupyterlab"):
         skip("expected Django and JupyterLab, found not both; run scripts/interop --install --only website")
     if not nginx_module.can_build():
         skip(nginx_module.missing)

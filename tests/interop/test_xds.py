@@ -1,5 +1,5 @@
-#!/usr/bin/python3
-"""Rules by xDS, and the binary under the name `ratelimit`. The server and the gRPC client are python3-grpcio."""
+#!/usr/bin/env python3
+"""Rules by xDS, and the binary under the name `ratelimit`. The server and the gRPC client use grpcio."""
 
 import os
 import pathlib
@@ -18,7 +18,7 @@ try:
     import rls_messages as rls
     from xds_server import XdsServer, config_type, descriptor, response
 except ImportError:
-    skip("no module grpc; Debian's packages python3-grpcio and python3-protobuf bring it")
+    skip("expected grpcio and protobuf, found none; run scripts/interop --install --only grpcio")
 
 
 def users(limit, **more):

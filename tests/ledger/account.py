@@ -27,7 +27,7 @@ class Account(NamedTuple):
     def is_at_bound(self) -> bool:
         return self.charged > CHARGED_MAX or self.given_back > GIVEN_BACK_MAX
 
-    def charge(self, amount: int, node: int, now: int) -> "Account":
+    def charge(self, amount: int, node: int, now: int) -> Account:
         if not amount:
             return self
         own = [each for each in self.rests if each.node == node]
@@ -47,27 +47,27 @@ class Account(NamedTuple):
         return Account(self.used + added - taken, tuple(each for each in own + rests if each.amount.high), self.corrections,
                        self.charged + amount, self.given_back + taken.high)
 
-    def refund(self, amount: int, node: int, until: Span) -> "Account":
+    def refund(self, amount: int, node: int, until: Span) -> Account:
         taken = self.used.at_least(0).at_most(amount)
         rest = exactly(amount) - taken
         return Account(Span(self.used.low - taken.low, self.used.high - taken.high),
                        (*self.rests, Rest(node, rest, until)) if rest.high else self.rests, self.corrections,
                        self.charged, self.given_back + taken.high)
 
-    def correct(self, used: int) -> "Account":
+    def correct(self, used: int) -> Account:
         return Account(exactly(used), (), self.corrections + 1,
                        self.charged + max(0, used - self.used.low), self.given_back + max(0, self.used.high - used))
 
-    def without_rests_at(self, node: int) -> "Account":
+    def without_rests_at(self, node: int) -> Account:
         return self._replace(rests=tuple(each for each in self.rests if each.node != node))
 
-    def bounded_since(self, earlier: "Account") -> "Account":
+    def bounded_since(self, earlier: Account) -> Account:
         """At a bound, what a node books after its answer may be refused."""
         if not self.is_at_bound() or self == earlier:
             return self
         return self._replace(used=self.used + Span(earlier.charged - self.charged, self.given_back - earlier.given_back), outcomes=())
 
-    def beside_rests_of(self, earlier: "Account", now: int) -> "Account":
+    def beside_rests_of(self, earlier: Account, now: int) -> Account:
         """Refunds that wait at a third node may take hits that two others are just giving back."""
         waiting = [each for each in earlier.rests if now <= each.until.high]
         if not waiting or self == earlier:
@@ -76,7 +76,7 @@ class Account(NamedTuple):
         return self._replace(used=self.used - taken, given_back=self.given_back + taken.high, outcomes=(),
                              rests=tuple(each._replace(amount=each.amount | ZERO) for each in (*waiting, *self.rests)))
 
-    def or_else(self, other: "Account") -> "Account":
+    def or_else(self, other: Account) -> Account:
         if self == other:
             return self
         rests = [each if each in other.rests else each._replace(amount=each.amount | ZERO) for each in self.rests]
@@ -88,6 +88,6 @@ class Account(NamedTuple):
     def possible(self) -> tuple[Span, ...]:
         return self.outcomes or (self.used,)
 
-    def seen_as(self, used: int) -> "Account":
+    def seen_as(self, used: int) -> Account:
         """What the manual left open is decided once all nodes show it. They show no number below 0."""
         return self._replace(used=exactly(used) if used else self.used.at_most(0), outcomes=())

@@ -8,17 +8,17 @@ class Span:
     low: int
     high: int
 
-    def __add__(self, other: "Span") -> "Span":
+    def __add__(self, other: Span) -> Span:
         return Span(self.low + other.low, self.high + other.high)
 
-    def __sub__(self, other: "Span") -> "Span":
+    def __sub__(self, other: Span) -> Span:
         return Span(self.low - other.high, self.high - other.low)
 
-    def __mul__(self, other: "Span") -> "Span":
+    def __mul__(self, other: Span) -> Span:
         """Of numbers that are not negative."""
         return Span(self.low * other.low, self.high * other.high)
 
-    def __or__(self, other: "Span") -> "Span":
+    def __or__(self, other: Span) -> Span:
         return Span(min(self.low, other.low), max(self.high, other.high))
 
     def __contains__(self, number: int) -> bool:
@@ -27,10 +27,10 @@ class Span:
     def __repr__(self) -> str:
         return str(self.low) if self.low == self.high else f"{self.low} to {self.high}"
 
-    def at_least(self, number: int) -> "Span":
+    def at_least(self, number: int) -> Span:
         return self if self.low >= number else Span(number, max(self.high, number))
 
-    def at_most(self, number: int) -> "Span":
+    def at_most(self, number: int) -> Span:
         return self if self.high <= number else Span(min(self.low, number), number)
 
 

@@ -31,7 +31,7 @@ class Usage(NamedTuple):
     def used(self) -> Span:
         return self.booked + self.slid_in() + self.held()
 
-    def plus(self, hits: int) -> "Usage":
+    def plus(self, hits: int) -> Usage:
         return self._replace(booked=self.booked + exactly(hits)) if hits else self
 
     def reasons(self, hits: int) -> Reasons:

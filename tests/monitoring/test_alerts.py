@@ -12,7 +12,7 @@ import tempfile
 import unittest
 
 import scenarios
-import yaml_here
+import yaml
 from contract import labels_of, values_of
 from product import (
     alert_tests,
@@ -29,13 +29,13 @@ from promql import scan
 
 @functools.cache
 def alert_rules():
-    return {rule["alert"]: rule for group in yaml_here.load(alerts_file.read_text(encoding="utf-8"))["groups"]
+    return {rule["alert"]: rule for group in yaml.safe_load(alerts_file.read_text(encoding="utf-8"))["groups"]
             for rule in group["rules"]}
 
 
 def alert_test_cases():
     return [case for path in sorted(alert_tests.glob("*.yaml"))
-            for case in yaml_here.load(path.read_text(encoding="utf-8"))["tests"]]
+            for case in yaml.load(path.read_text(encoding="utf-8"), yaml.CSafeLoader)["tests"]]
 
 
 def fired(case):
@@ -54,9 +54,9 @@ class Rules(unittest.TestCase):
     def test_the_operators_rule_is_the_same(self):
         result = run(sys.executable, component / "generate.py", "--check")
         self.assertEqual(result.returncode, 0, result.stderr)
-        rule = yaml_here.load((component / "prometheusrule.yaml").read_text(encoding="utf-8"))
+        rule = yaml.safe_load((component / "prometheusrule.yaml").read_text(encoding="utf-8"))
         self.assertEqual((rule["apiVersion"], rule["kind"]), ("monitoring.coreos.com/v1", "PrometheusRule"))
-        self.assertEqual(rule["spec"], yaml_here.load(alerts_file.read_text(encoding="utf-8")))
+        self.assertEqual(rule["spec"], yaml.safe_load(alerts_file.read_text(encoding="utf-8")))
 
     def test_they_use_nothing_but_the_metrics_that_there_are(self):
         for name, rule in alert_rules().items():

@@ -10,7 +10,7 @@ import shutil
 import tempfile
 import unittest
 
-import yaml_here
+import yaml
 from product import (
     alerts_file,
     component,
@@ -29,10 +29,10 @@ class Overlay(unittest.TestCase):
             raise unittest.SkipTest("needs kubectl 1.27 or newer")
         result = run("kubectl", "kustomize", overlay)
         assert result.returncode == 0, result.stderr
-        cls.objects = {(each["kind"], each["metadata"]["name"]): each for each in yaml_here.load_all(result.stdout)}
+        cls.objects = {(each["kind"], each["metadata"]["name"]): each for each in yaml.safe_load_all(result.stdout)}
 
     def test_it_is_the_base_and_three_objects(self):
-        base = {(each["kind"], each["metadata"]["name"]) for each in yaml_here.load_all(run("kubectl", "kustomize", tree / "k8s/base").stdout)}
+        base = {(each["kind"], each["metadata"]["name"]) for each in yaml.safe_load_all(run("kubectl", "kustomize", tree / "k8s/base").stdout)}
         self.assertGreater(len(base), 3)
         self.assertEqual(set(self.objects) - base, {("PodMonitor", "starling"), ("PrometheusRule", "starling"), ("ConfigMap", "starling-dashboard")})
         self.assertLessEqual(base, set(self.objects))
@@ -48,7 +48,7 @@ class Overlay(unittest.TestCase):
         self.assertEqual(endpoint["relabelings"], [{"targetLabel": "job", "replacement": "starling"}])
 
     def test_the_rules_arrive_as_they_are(self):
-        self.assertEqual(self.objects["PrometheusRule", "starling"]["spec"], yaml_here.load(alerts_file.read_text(encoding="utf-8")))
+        self.assertEqual(self.objects["PrometheusRule", "starling"]["spec"], yaml.safe_load(alerts_file.read_text(encoding="utf-8")))
 
     def test_grafanas_sidecar_finds_the_dashboard(self):
         config = self.objects["ConfigMap", "starling-dashboard"]
@@ -61,7 +61,7 @@ class Scrape(unittest.TestCase):
         """Debian's Prometheus has no Kubernetes discovery: that one line is taken for a list of targets."""
         if shutil.which("promtool") is None:
             self.skipTest("needs promtool (apt-get install prometheus)")
-        config = yaml_here.load((component / "scrape.yaml").read_text(encoding="utf-8"))
+        config = yaml.safe_load((component / "scrape.yaml").read_text(encoding="utf-8"))
         job, = config["scrape_configs"]
         self.assertEqual(job.pop("kubernetes_sd_configs"), [{"role": "pod"}])
         job["static_configs"] = [{"targets": ["127.0.0.1:9090"]}]

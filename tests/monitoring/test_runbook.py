@@ -16,7 +16,7 @@ import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "integration"))
 
-import yaml_here
+import yaml
 from api_server import NAMESPACE, NO_STREAMS, POD, ApiServer
 from harness import ClusterCase, main, patience
 from product import alerts_file, component, manual, run, tree
@@ -63,7 +63,7 @@ class Words(unittest.TestCase):
             self.assertEqual((copy / "runbook.md").read_bytes(), manual.read_bytes())
 
     def test_each_row_has_all_words_of_its_alert(self):
-        for group in yaml_here.load(alerts_file.read_text(encoding="utf-8"))["groups"]:
+        for group in yaml.safe_load(alerts_file.read_text(encoding="utf-8"))["groups"]:
             for rule in group["rules"]:
                 row = re.sub(r"\[(.*?)\]\(.*?\)", r"\1", runbook(rule["alert"]))
                 for words in re.split(r"{{.*?}}| Next: ", "{summary}. {description}".format(**rule["annotations"])):
@@ -149,7 +149,7 @@ class Kubectl(unittest.TestCase):
             "components": [os.path.relpath(tree / "k8s/components" / each, self.folder) for each in components]}), encoding="utf-8")
         built = run("kubectl", "kustomize", self.folder)
         self.assertEqual(built.returncode, 0, built.stderr)
-        self.api = ApiServer(list(yaml_here.load_all(built.stdout)))
+        self.api = ApiServer(list(yaml.safe_load_all(built.stdout)))
         self.addCleanup(self.api.close)
         (self.folder / "config").write_text(self.api.kubeconfig(), encoding="utf-8")
         lookup, = commands(re.search(r"\| WORKLOAD \|.*", runbook()).group())

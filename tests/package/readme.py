@@ -1,11 +1,12 @@
 #!/usr/bin/env python3
 """Follows docs/first-limit.md to the letter on bare machines, as a user with sudo: `readme.py BASES [unittest arguments]`.
 
-Each machine builds the last commit. `scripts/check readme` calls this file. Needs root, and the network for Debian's packages.
+Each machine builds the last commit. `scripts/check readme` calls this file. Needs root, micromamba, and the network for packages.
 """
 
 import pathlib
 import re
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -28,7 +29,9 @@ class Readme(unittest.TestCase):
         bundle = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())) / "starling.bundle"
         subprocess.run(["git", "-C", tree, "bundle", "create", "--quiet", bundle, "HEAD"], check=True)
         machine.run("sh", "-ec", f"""
-            apt-get install --yes --no-install-recommends git sudo
+            apt-get install --yes --no-install-recommends ca-certificates git sudo
+            install {machine.copy(pathlib.Path(shutil.which("micromamba")))} /usr/local/bin
+            cp {machine.copy(pathlib.Path("/etc/ssl/certs/ca-certificates.crt"))} /etc/ssl/certs
             useradd --create-home reader
             echo 'reader ALL=(ALL) NOPASSWD: ALL' >/etc/sudoers.d/reader
             git clone {machine.copy(bundle)} /home/reader/starling

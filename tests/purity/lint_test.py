@@ -105,7 +105,7 @@ class Lint(unittest.TestCase):
         code, found, last = self.lint()
         self.assertEqual((code, found), (0, []), last)
 
-    @unittest.skipUnless(shutil.which("clang-format-14") and shutil.which("ruff"), "clang-format-14 or ruff is not installed")
+    @unittest.skipUnless(shutil.which("clang-format-22") and shutil.which("ruff"), "clang-format-22 or ruff is not installed")
     def test_only_new_lines_of_cpp_and_new_python_files_must_be_formatted(self) -> None:
         shutil.copy(TREE / ".clang-format", self.tree)
         self.write("src/a.cpp", "int  old();\n")

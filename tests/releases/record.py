@@ -4,7 +4,7 @@
 Lets a released binary write what later versions must read, into the folder of its version. The default is all parts:
 
     counts    every kind of row, override and lease, for `unit/host/node/released_state_test.cpp`
-    xds       rules from an xDS server and their counts, for `integration/test_released_files.py`; needs python3-grpcio
+    xds       rules from an xDS server and their counts, for `integration/test_released_files.py`; needs grpcio
     keys      a key file, for the same test
     packets   the largest packet of each kind between two nodes, for `unit/cluster/wire/recorded_test.cpp`; needs root
 

@@ -2,8 +2,8 @@
 """Usage: generate.py [--check]
 
 Writes prometheusrule.yaml from alerts.yaml, and dashboard.json from panels.py, in the folder of this script. Both results are kept
-as files because kubectl reads only files. Also writes the alerts into k8s/runbook.md, which needs PyYAML
-(python3-yaml). --check writes nothing and reports which files are out of date.
+as files because kubectl reads only files. Also writes the alerts into k8s/runbook.md, which needs PyYAML.
+--check writes nothing and reports which files are out of date.
 
 Exit codes: 0 done, 1 out of date, 2 wrong usage.
 """

@@ -27,7 +27,7 @@ Listens = tuple[str, int]
 
 
 def find_envoy(build_dir: pathlib.Path) -> str | None:
-    folders = f"{os.environ.get('PATH', '')}:{build_dir}/interop/venv/bin"
+    folders = f"{os.environ.get('PATH', '')}:{build_dir}/venv/bin"
     return shutil.which(os.environ.get("STARLING_ENVOY", "envoy"), path=folders)
 
 

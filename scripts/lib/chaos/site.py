@@ -199,7 +199,7 @@ class ServfailServer:
         while not self._ending:
             try:
                 question, client = self._socket.recvfrom(4096)
-            except socket.timeout:  # noqa: UP041  (no TimeoutError in Python 3.9)
+            except TimeoutError:
                 continue
             if len(question) >= 12:
                 flags = struct.unpack("!H", question[2:4])[0] | 0x8000

@@ -42,7 +42,7 @@ line_linters = {
             "--globals", "kong", "core", "filter", "--"],
     "Go": ["go", "vet"],
 }
-clang_format_program = "clang-format-14"  # other versions break lines differently
+clang_format_program = "clang-format-22"  # other versions break lines differently
 escape_pattern = re.compile(r"\x1b\[[\d;]*m")
 moved = "\x1b[34m"  # blue: see git_colors
 git_colors = [f"color.diff.{name}=normal" for name in ("meta", "frag", "func", "context", "whitespace", "old", "oldMoved", "new")] + [
@@ -116,8 +116,8 @@ def changes(since: str) -> Iterator[File]:
 
 
 def ruff(files: list[File]) -> list[str]:
-    result = subprocess.run(["ruff", "check", "--isolated", "--no-cache", "--output-format=json", *(file.path for file in files)],
-                            cwd=tree, capture_output=True, text=True, check=False)
+    result = subprocess.run(["ruff", "check", "--isolated", "--no-cache", "--target-version=py315", "--output-format=json",
+                             *(file.path for file in files)], cwd=tree, capture_output=True, text=True, check=False)
     if result.returncode not in (0, 1):
         return [f"ruff has failed: {result.stderr.strip()}"]
     new = {str(tree / file.path): file for file in files}

@@ -5,10 +5,7 @@ are ignored: here a pod is a process in its own namespaces.
 """
 
 import dataclasses
-import sys
 from typing import Any
-
-debians_packages = "/usr/lib/python3/dist-packages"
 
 
 class YamlError(Exception):
@@ -43,13 +40,10 @@ class PodTemplate:
 
 def read(text: str, name: str) -> Any:
     """Returns the first document of `text`."""
-    sys.path.append(debians_packages)  # the python3 in PATH may not be Debian's; PyYAML runs on any, without its part in C
     try:
         import yaml  # here, so that --help and --stop work without it
     except ImportError:
-        raise YamlError("expected PyYAML (Debian package python3-yaml), found none; install it") from None
-    finally:
-        sys.path.pop()
+        raise YamlError("expected PyYAML, found none; run scripts/install-deps --for test") from None
 
     class Loader(yaml.SafeLoader):
         def construct_mapping(self, node: Any, deep: bool = False) -> Any:

@@ -1,7 +1,5 @@
 """Finds the nginx and HAProxy that scripts/lib/unpack-gateways has put into a build folder, or else those of the machine."""
 
-from __future__ import annotations
-
 import os
 import pathlib
 

@@ -1,7 +1,5 @@
 """Starts child processes that end with the process that started them, even if that one is killed."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import ctypes
@@ -11,11 +9,11 @@ import signal
 import subprocess
 import time
 from collections.abc import Callable, Iterable
-from typing import Any, Union
+from typing import Any
 
 from launch.waiting import patience
 
-Path = Union[str, os.PathLike[str]]  # noqa: UP007  (the demo also runs on Python 3.9)
+Path = str | os.PathLike[str]
 exit_deadline_s = 20.0
 _system_path = os.pathsep.join([os.environ.get("PATH", ""), "/usr/sbin", "/sbin"])
 _libc = ctypes.CDLL(None, use_errno=True)

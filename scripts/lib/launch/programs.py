@@ -1,7 +1,5 @@
 """Where the scripts find Starling's own programs."""
 
-from __future__ import annotations
-
 import argparse
 import os
 import pathlib

@@ -1,6 +1,6 @@
 """Draws the results of scripts/loadtest: the requests allowed in each window and the limit, one panel per pattern.
 
-scripts/loadtest runs it with a Python that has matplotlib:   plot.py FILE.png|FILE.svg < report.json
+scripts/loadtest runs it as a program, because matplotlib is slow to load:   plot.py FILE.png|FILE.svg < report.json
 The colours can be distinguished with colour blindness (Okabe and Ito). The picture has its own background, so that it is
 readable on light and dark pages.
 """

@@ -17,8 +17,7 @@ licences = {
     "cli11": "BSD-3-Clause",
     "flatbuffers": "Apache-2.0",
     "fmtlib": "MIT",
-    "gcc-12": "GPL-3.0-or-later WITH GCC-exception-3.1",
-    "gcc-12-cross": "GPL-3.0-or-later WITH GCC-exception-3.1",
+    "gcc": "GPL-3.0-or-later WITH GCC-exception-3.1",
     "glibc": "LGPL-2.1-or-later",
     "libsodium": "ISC",
     "libuv1": "MIT",
@@ -39,6 +38,8 @@ def libraries(image: pathlib.Path) -> Iterator[tuple[str, ...]]:
     manifest, = json.loads(parts["manifest.json"])
     architecture = json.loads(parts[manifest["Config"]])["architecture"]
     for path, content in oci_archive.unpack(parts[manifest["Layers"][0]]).items():
+        if path == "usr/share/doc/gcc/copyright":  # its first line ends with the version
+            yield architecture, "libstdc++", content.decode().splitlines()[0].split()[-1], "gcc", licences["gcc"]
         if not path.startswith("var/lib/dpkg/status.d/"):
             continue
         package = email.message_from_bytes(content)

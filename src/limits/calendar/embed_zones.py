@@ -7,8 +7,6 @@ Images and static binaries run where there is no such database, and all nodes of
 needed from 2001 on is kept: the offsets of a zone since then, and the rule for the time after the last known change.
 """
 
-from __future__ import annotations
-
 import dataclasses
 import pathlib
 import struct

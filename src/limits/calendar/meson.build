@@ -1,6 +1,6 @@
 zone_data = custom_target('zone_data',
   output: 'zone_data.cpp',
-  command: [find_program('python3'), files('embed_zones.py'), '@OUTPUT@'])
+  command: [build_python, files('embed_zones.py'), '@OUTPUT@'])
 
 calendar_lib = static_library('starling_calendar', 'calendar.cpp', 'time_zones.cpp', zone_data,
   dependencies: [base_dep, absl_time_dep], override_options: whole_folder)

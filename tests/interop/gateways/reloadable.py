@@ -9,7 +9,8 @@ import shutil
 import signal
 import unittest
 
-from harness import HTTP_PORT, skip, wait_until
+import yaml
+from harness import HTTP_PORT, wait_until
 
 from . import nginx_module, shipped
 from .case import NODE, backend_host, backend_port, first_gateway_host, gateway_port
@@ -19,11 +20,6 @@ from .nginx_conf import nginx_conf
 from .phases import phases
 from .process import Process, lua_modules, program
 from .workers import catches, kill_with_workers
-
-try:
-    from debian_yaml import yaml
-except ImportError:
-    skip("expected python3-yaml, found none; run scripts/interop --install --only renewals")
 
 with_lua = unittest.skipUnless(
     program("nginx") and lua_modules[1].exists(), "no nginx with Lua; scripts/interop --install brings one"

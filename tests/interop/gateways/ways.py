@@ -13,9 +13,11 @@ import json
 import re
 import socket
 import subprocess
+import sys
 from types import MappingProxyType
 
 from harness import patience, wait_equal, wait_until
+from python_libraries import has_libraries
 
 from . import spellings
 from .backend import Backend
@@ -179,10 +181,10 @@ class Way:
                    [("", ""), ("real", "limit"), ("", ""), ("trial", "limit")])
 
     def test_a_denied_client_of_a_grpc_service_is_told_why(self):
-        if subprocess.run(["/usr/bin/python3", "-c", "import grpc"], capture_output=True, check=False).returncode != 0:
+        if not has_libraries("grpc"):
             self.skipTest("no grpcio; scripts/interop --install brings it")
         _, listen = self._start_plain_site(self.one_rule(0))
-        said = subprocess.run(["/usr/bin/python3", "-c", grpc_client, f"{listen}:{self.http_2_port}"], env={}, capture_output=True, text=True, check=True)
+        said = subprocess.run([sys.executable, "-c", grpc_client, f"{listen}:{self.http_2_port}"], env={}, capture_output=True, text=True, check=True)
         self.assertEqual(said.stdout.strip(), self.grpc_code)
 
     def test_clients_behind_a_balancer_have_their_own_limits(self):

@@ -6,17 +6,13 @@ import pathlib
 import re
 import shutil
 import subprocess
-import sys
 import tempfile
+
+import yaml
 
 tree = pathlib.Path(__file__).resolve().parents[3]
 folder = tree / "k8s"
 kubectl_minor_min = 27  # older ones have a kustomize before 5, without options of patches such as allowKindChange
-
-for site in glob.glob(str(tree / f"build*/interop/venv/lib/python{sys.version_info[0]}.{sys.version_info[1]}/site-packages")):
-    # Where scripts/interop installs what comes from PyPI. Before Debian's packages: docker-compose brings an old jsonschema, with which
-    # kubernetes-validate fails.
-    sys.path.insert(1, site)
 
 
 def program(name):
@@ -42,13 +38,10 @@ class Kustomize:
 
     def __init__(self):
         self._command, self.why_not = _command()
-        if self.why_not is None:
-            try:
-                from debian_yaml import yaml  # here, because it may be missing
 
-                self.load = lambda text: [each for each in yaml.safe_load_all(text) if each]
-            except ImportError:
-                self.why_not = "expected python3-yaml, found none; run scripts/interop --install --only kubernetes"
+    @staticmethod
+    def load(text):
+        return [each for each in yaml.load_all(text, yaml.CSafeLoader) if each]
 
     def build(self, resource, *more_components):
         """The documents of an overlay of k8s/, with components added as a user adds them: by a kustomization of one's own."""

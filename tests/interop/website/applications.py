@@ -5,12 +5,12 @@ import pwd
 import re
 import shutil
 import subprocess
+import sys
 
 from gateways import Process, wait_until
 from gateways.case import backend_port
 from gateways.process import program
 from harness import patience, request
-from python_packages import python_with
 
 from .proxies import section
 
@@ -57,7 +57,7 @@ class Django(Application):
     further_pages = ("/admin/auth/user/", "/admin/auth/user/1/change/")
 
     def prepare(self):
-        python = python_with("django")
+        python = sys.executable
         self.run(python, "-m", "django", "startproject", "shop", ".")
         with (self.folder / "shop/settings.py").open("a", encoding="utf-8") as settings:
             print('ALLOWED_HOSTS = ["*"]', file=settings)
@@ -130,7 +130,7 @@ runpy.run_module("radicale", run_name="__main__")
         config = self.folder / "config"
         config.write_text("[auth]\n" + "".join(f"{each} = 0\n" for each in delays), encoding="utf-8")
         flags = [f"--{name}={value}" for name, value in settings.items()]
-        return [python_with("radicale"), "-c", self.launcher, f"--config={config}", *flags]
+        return [sys.executable, "-c", self.launcher, f"--config={config}", *flags]
 
 
 class JupyterLab(Application):
@@ -150,4 +150,4 @@ class JupyterLab(Application):
             "LabApp.extension_manager": "readonly",
         }
         flags = [f"--{name}={value}" for name, value in settings.items()]
-        return [python_with("jupyterlab"), "-m", "jupyterlab", "--no-browser", "--allow-root", *flags]
+        return [sys.executable, "-m", "jupyterlab", "--no-browser", "--allow-root", *flags]

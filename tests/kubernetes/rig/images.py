@@ -25,7 +25,7 @@ class Image:
     folder: pathlib.Path
 
     @classmethod
-    def named(cls, store: pathlib.Path, name: str) -> "Image":
+    def named(cls, store: pathlib.Path, name: str) -> Image:
         return cls(store / name.replace("/", "+"))
 
     @property
@@ -63,13 +63,14 @@ def starling(store: pathlib.Path, name: str, binary: pathlib.Path) -> Image:
 
 
 def tools(store: pathlib.Path, name: str, node: Image, build: pathlib.Path) -> Image:
-    """The stage `tools` of k8s/Dockerfile. A few unpacked packages stand in for Debian's image."""
+    """The stage `tools` of k8s/Dockerfile. A few unpacked packages and conda-forge's Python stand in for its base image."""
     stage = re.findall(r"(?ms)^FROM \S+ AS tools$.*?(?=^FROM )", (tree / "k8s/Dockerfile").read_text(encoding="utf-8"))[0]
     image = Image.named(store, name)
     packages = re.findall(r"--no-install-recommends ([\w -]+)", stage)[0].split()
     programs.unpack_with_dependencies(["coreutils", "dash", "libstdc++6", *packages], image.root)
     shutil.copytree(node.root / "usr", image.root / "usr", dirs_exist_ok=True)
-    programs.run(tree / "scripts/lib/loadtest/install", image.root, build)
+    programs.run("env", f"STARLING_TOOLCHAIN={image.root}/usr/local", tree / "scripts/lib/fetch-toolchain", "python")
+    programs.run(tree / "scripts/lib/install-tools", image.root, build)
     (image.root / "tmp").mkdir(exist_ok=True)
     (image.root / "tmp").chmod(0o1777)
     settings = oci_archive.settings(re.sub(r"(?m)^RUN (?:.*\\\n)*.*", "", stage))

@@ -23,4 +23,4 @@ embedded_page = custom_target('embedded_page',
     'main.js',
   ],
   depend_files: files('embed.py'),
-  command: [find_program('python3'), files('embed.py'), '@OUTPUT@', '@INPUT@'])
+  command: [build_python, files('embed.py'), '@OUTPUT@', '@INPUT@'])

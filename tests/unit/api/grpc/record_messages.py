@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Prints recorded_messages.hpp: messages of Envoy's Rate Limit Service as Google's protobuf writes them.
 
-Usage: record_messages.py > recorded_messages.hpp   (needs Debian's python3-protobuf)
+Usage: record_messages.py > recorded_messages.hpp   (needs protobuf from PyPI)
 The schema is put together here, field by field, from Envoy's rls.proto and ratelimit.proto; so what is recorded checks
 our field numbers and our bytes against a library that has nothing in common with ours.
 """
@@ -40,8 +40,7 @@ def classes():
     for needed in (wrappers_pb2, duration_pb2):
         pool.AddSerializedFile(needed.DESCRIPTOR.serialized_pb)
     pool.Add(file)
-    factory = message_factory.MessageFactory(pool)
-    return {name: factory.GetPrototype(pool.FindMessageTypeByName("test." + name)) for name in MESSAGES}
+    return {name: message_factory.GetMessageClass(pool.FindMessageTypeByName("test." + name)) for name in MESSAGES}
 
 
 def messages():
