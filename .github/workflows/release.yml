@@ -10,6 +10,7 @@ jobs:
   # A job of its own, because the tests install programs of others, which must not get the right to publish.
   test:
     uses: ./.github/workflows/ci.yml
+    with: {flags: --all-themes}
 
   publish:
     needs: test

@@ -204,6 +204,7 @@ foreach name, part : {
   'help': 'Explains',
   'install-deps': 'InstallDeps',
   'toolchain': 'Toolchain',
+  'large themes': 'LargeThemes',
   'bench': 'Bench',
   'release': 'Release',
   'unsigned char': 'UnsignedChar',

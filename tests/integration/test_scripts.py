@@ -358,6 +358,54 @@ class Toolchain(PaperMachine):
         self.enter("install-deps", "--for", "build").check_returncode()
 
 
+class LargeThemes(ClusterCase):
+    rows = tuple((themes.split(","), paths) for themes, *paths in (
+        line.split() for line in (tree / ".ci/large-themes").read_text(encoding="utf-8").splitlines() if line and not line.startswith("#")))
+    themes = frozenset(theme for themes, _ in rows for theme in themes)
+
+    def test_each_path_exists_and_each_theme_has_its_test_among_them(self):
+        self.assertEqual([path for _, paths in self.rows for path in paths if not (tree / path).exists()], [])
+        for theme in self.themes:
+            self.assertIn(f"tests/interop/test_{theme.replace('-', '_')}.py", [path for themes, paths in self.rows if theme in themes for path in paths])
+
+    def test_a_theme_that_is_left_out_loses_its_own_tests_and_programs_and_no_others(self):
+        tests = json.loads((pathlib.Path(binary()).parents[2] / "meson-info/intro-tests.json").read_bytes())
+        for name in (theme.replace("-", "_") for theme in self.themes):
+            own = [test["name"] for test in tests if any(word.endswith(f"/interop/test_{name}.py") for word in test["cmd"])]
+            self.assertTrue(own, name)
+            self.assertEqual([test["name"] for test in tests if f"starling:{name}" in test["suite"]], own)
+
+        def listed(*flags):
+            return {line.split()[0] for line in run(tree / "scripts/interop", "--list", *flags).stdout.splitlines()}
+        self.assertEqual(listed() - listed("--without", ",".join(self.themes)), self.themes)
+
+    def test_a_theme_runs_when_one_of_its_files_is_changed_added_or_deleted(self):
+        def git(*arguments):
+            environment = {name: value for name, value in os.environ.items() if not name.startswith("GIT_")}
+            run("git", "-c", "user.name=test", "-c", "user.email=test@invalid", *arguments, environment=environment,
+                directory=self.directory).check_returncode()
+
+        def unchanged(revision="passed"):
+            result = run("scripts/lib/unchanged-themes", "table", revision, directory=self.directory)
+            self.assertEqual((result.returncode, result.stderr), (0, ""))
+            return result.stdout.strip()
+
+        run("cp", "--parents", "scripts/lib.sh", "scripts/lib/unchanged-themes", self.directory, directory=tree).check_returncode()
+        (self.directory / "folder").mkdir()
+        for name, text in {"table": "# a  other\n\na,b  shared\na  own\nc  folder\n", "shared": "", "own": "", "other": ""}.items():
+            (self.directory / name).write_text(text, encoding="ascii")
+        for command in (["init"], ["add", "."], ["commit", "-m", "first"], ["tag", "passed"], ["rm", "other"]):
+            git(*command)
+        self.assertEqual((unchanged(), unchanged("0" * 40)), ("a,b,c", ""))
+        (self.directory / "own").write_text("new", encoding="ascii")
+        git("commit", "-am", "second")
+        self.assertEqual(unchanged(), "b,c")
+        (self.directory / "folder/new").touch()
+        self.assertEqual(unchanged(), "b")
+        (self.directory / "shared").unlink()
+        self.assertEqual(unchanged(), "")
+
+
 class Bench(unittest.TestCase):
     """Whether it measures, not what: a tenth of a second on a machine that does other things says nothing."""
 
