@@ -85,10 +85,6 @@ compile_jobs() {
   printf '%s\n' $((fitting < 1 ? 1 : fitting < cores ? fitting : cores))
 }
 
-# Lets g++ collect its garbage less often, which saves an eighth of its time. It needs more memory, so users' builds go without it.
-# shellcheck disable=SC2034
-FEWER_COLLECTIONS=--param=ggc-min-heapsize=700000
-
 has_apt() { command -v dpkg-query >/dev/null && command -v apt-get >/dev/null; }
 
 # Prints those of its arguments that dpkg does not list as installed.

@@ -6,14 +6,14 @@ cli_rows_lib = static_library('starling_cli_rows',
   'terminal/paint.cpp',
   'views/usage_rows.cpp',
   'views/usage_view.cpp',
-  dependencies: [base_dep, json_dep, yaml_cpp_dep], override_options: whole_folder)
+  dependencies: [base_dep, json_dep, yaml_cpp_dep, precompiled['base']], override_options: whole_folder)
 cli_lists_lib = static_library('starling_cli_lists',
   'lists/address_list.cpp',
   'lists/address_set.cpp',
   'lists/list_entry.cpp',
   'lists/list_header.cpp',
   'lists/list_json.cpp',
-  dependencies: [admin_dep, json_dep], override_options: whole_folder)
+  dependencies: [admin_dep, json_dep, precompiled['base']], override_options: whole_folder)
 cli_lib = static_library('starling_cli',
   'client/asking.cpp',
   'client/caller_words.cpp',

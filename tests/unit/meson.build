@@ -46,30 +46,27 @@ doctest_args = ['-DDOCTEST_CONFIG_SUPER_FAST_ASSERTS', '-DDOCTEST_COUNTER=__COUN
 doctest_args += '-Wno-unused-result'
 if cpp.get_id() == 'clang'
   doctest_args += cpp.get_supported_arguments('-Wno-c2y-extensions', '-Wno-unused-value')
-elif cpp.get_id() == 'gcc'
-  doctest_args += '--param=ggc-min-heapsize=700000'  # KiB; fewer garbage collections save a tenth of the time
 endif
 
 # doctest's own code is compiled only once. Test code is not optimised, because compiling takes longer than running.
 doctest_main = static_library('doctest_main', 'main.cpp', override_options: ['optimization=0'])
 doctest_dep = declare_dependency(link_whole: doctest_main, compile_args: doctest_args)
 
-# Meson precompiles a header once for each target, which costs more than it saves. So an empty library has the only copy, and g++
-# finds it through the include path. If it does not fit a program's flags, g++ reads the header itself.
-precompiled_dep = []
+# As in src/meson.build, but without optimisation. If a copy does not fit a program's flags, g++ reads the header itself.
+precompiled_tests = {'base': [], 'engine': []}
 if cpp.get_id() == 'gcc' and get_option('b_pch')
-  precompiled = static_library('precompiled', configure_file(output: 'empty.cpp', configuration: {}),
-    cpp_pch: 'cluster/engine/precompiled/engine_tests.hpp', cpp_args: doctest_args,
-    dependencies: [engine_dep, rules_file_dep, threads_dep],
-    pic: false, override_options: ['optimization=0'])
-  # The stamp makes Ninja compile the tests after the header, and again when a file in it changes.
-  precompiled_dep = declare_dependency(
-    sources: custom_target(output: 'precompiled_stamp.hpp', depends: precompiled, command: ['touch', '@OUTPUT@']),
-    compile_args: ['-iquote', precompiled.full_path() + '.p', '-include', 'engine_tests.hpp', '-include', 'precompiled_stamp.hpp',
-      '-Wno-invalid-pch'],
-    include_directories: 'cluster/engine/precompiled', dependencies: threads_dep)
+  foreach name, folder : {'base': 'base/precompiled', 'engine': 'cluster/engine/precompiled'}
+    header = name + '_tests.hpp'
+    holder = static_library(name + '_tests', configure_file(output: name + '_empty.cpp', configuration: {}), cpp_pch: folder / header,
+      cpp_args: doctest_args, dependencies: [name == 'base' ? base_dep : rules_file_dep, threads_dep],
+      pic: false, override_options: ['optimization=0'])
+    stamp = custom_target(output: name + '_tests_stamp.hpp', depends: holder, command: ['touch', '@OUTPUT@'])
+    precompiled_tests += {name: declare_dependency(sources: stamp, include_directories: folder, dependencies: threads_dep,
+      compile_args: ['-iquote', holder.full_path() + '.p', '-include', header, '-include', name + '_tests_stamp.hpp',
+        '-Wno-invalid-pch'] + doctest_args)}
+  endforeach
 endif
-# The other layers include so little of that header that it would cost them time.
+# The other layers include so little of the engine's header that it would cost them time.
 large_layers = ['rules', 'usage', 'limiter', 'overrides', 'callers', 'top', 'strict', 'engine', 'config', 'health', 'node', 'embed',
   'grpc', 'check', 'spoe', 'admin', 'metrics', 'rls', 'cli']
 
@@ -85,7 +82,7 @@ foreach folder, layer_dep : unit_layers
   subdir(folder)
   if unit_sources.length() > 0
     unit_program = executable('unit_' + layer, unit_sources,
-      dependencies: [layer_dep, doctest_dep, layer in large_layers ? precompiled_dep : []],
+      dependencies: [layer_dep, doctest_dep, precompiled_tests[layer in large_layers ? 'engine' : 'base']],
       cpp_args: unit_args, override_options: whole_folder + ['optimization=0'])
     # Cases whose names begin with "long:" take several seconds each.
     has_long = layer in ['counter', 'rules', 'rules_file', 'import', 'wire', 'membership', 'engine', 'cli']

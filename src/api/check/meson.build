@@ -17,5 +17,5 @@ check_lib = static_library('starling_check',
   'request_path.cpp',
   'rls_api.cpp',
   'rls_json.cpp',
-  dependencies: [base_dep, limiter_dep, frontend_dep, http_dep, json_dep, fmt_dep], override_options: whole_folder)
+  dependencies: [base_dep, limiter_dep, frontend_dep, http_dep, json_dep, fmt_dep, precompiled['base']], override_options: whole_folder)
 check_dep = declare_dependency(link_with: check_lib, dependencies: [base_dep, limiter_dep, frontend_dep, http_dep, json_dep, fmt_dep])

@@ -9,5 +9,5 @@ frontend_lib = static_library('starling_frontend',
   'rls_answer.cpp',
   'rls_decider.cpp',
   'rls_request.cpp',
-  dependencies: [base_dep, fmt_dep], override_options: whole_folder)
+  dependencies: [base_dep, fmt_dep, precompiled['base']], override_options: whole_folder)
 frontend_dep = declare_dependency(link_with: frontend_lib, dependencies: [base_dep, fmt_dep])

@@ -10,5 +10,5 @@ grpc_lib = static_library('starling_grpc',
   'server.cpp',
   'session.cpp',
   'session_answers.cpp',
-  dependencies: [base_dep, frontend_dep, io_dep, nghttp2_dep, fmt_dep], override_options: whole_folder)
+  dependencies: [base_dep, frontend_dep, io_dep, nghttp2_dep, fmt_dep, precompiled['base']], override_options: whole_folder)
 grpc_dep = declare_dependency(link_with: grpc_lib, dependencies: [base_dep, frontend_dep, io_dep, nghttp2_dep, fmt_dep])

@@ -24,5 +24,5 @@ http_lib = static_library('starling_http',
   'response_queue.cpp',
   'server.cpp',
   'url.cpp',
-  dependencies: [base_dep, frontend_dep, io_dep, tls_dep, fmt_dep, llhttp_dep, cares_dep], override_options: whole_folder)
+  dependencies: [base_dep, frontend_dep, io_dep, tls_dep, fmt_dep, llhttp_dep, cares_dep, precompiled['base']], override_options: whole_folder)
 http_dep = declare_dependency(link_with: http_lib, dependencies: [base_dep, frontend_dep, io_dep, tls_dep, fmt_dep])

@@ -9,5 +9,5 @@ metrics_lib = static_library('starling_metrics',
   'process_usage.cpp',
   'rule_families.cpp',
   'unmatched_families.cpp',
-  dependencies: [base_dep, frontend_dep, node_dep], override_options: whole_folder)
+  dependencies: [base_dep, frontend_dep, node_dep, precompiled['engine']], override_options: whole_folder)
 metrics_dep = declare_dependency(link_with: metrics_lib, dependencies: [base_dep, frontend_dep, node_dep])

@@ -23,5 +23,5 @@ engine_lib = static_library('starling_engine', overrides_sources, callers_source
   'start_guard.cpp',
   'table_upkeep.cpp',
   'vitals_exchange.cpp',
-  dependencies: [limiter_dep, gossip_dep], override_options: whole_folder)
+  dependencies: [limiter_dep, gossip_dep, precompiled['engine']], override_options: whole_folder)
 engine_dep = declare_dependency(link_with: engine_lib, dependencies: [limiter_dep, gossip_dep])

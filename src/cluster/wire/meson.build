@@ -10,5 +10,5 @@ wire_lib = static_library('starling_wire',
   'seal.cpp',
   'sealer.cpp',
   starling_fbs,
-  dependencies: [base_dep, flatbuffers_dep, sodium_dep], override_options: whole_folder)
+  dependencies: [base_dep, flatbuffers_dep, sodium_dep, precompiled['base']], override_options: whole_folder)
 wire_dep = declare_dependency(link_with: wire_lib, dependencies: [base_dep, flatbuffers_dep])

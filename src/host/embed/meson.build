@@ -7,7 +7,7 @@ embed_lib = static_library('starling_embed',
   'program_text.cpp',
   'public_view.cpp',
   'stopper.cpp',
-  dependencies: [node_dep], override_options: whole_folder)
+  dependencies: [node_dep, precompiled['engine']], override_options: whole_folder)
 embed_dep = declare_dependency(link_with: embed_lib, dependencies: [node_dep])
 
 # What `meson install` gives to programs that embed: the headers, one archive, one pkg-config file.

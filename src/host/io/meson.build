@@ -16,12 +16,12 @@ io_lib = static_library('starling_io',
   'unix_address.cpp',
   'unix_datagrams.cpp',
   'unix_socket.cpp',
-  dependencies: [base_dep, uv_dep, threads_dep, fmt_dep], override_options: whole_folder)
+  dependencies: [base_dep, uv_dep, threads_dep, fmt_dep, precompiled['base']], override_options: whole_folder)
 io_dep = declare_dependency(link_with: io_lib, dependencies: [base_dep, uv_dep, threads_dep, fmt_dep])
 
 # A library of its own, so that a program that embeds a node needs no OpenSSL.
 if has_binary
   tls_lib = static_library('starling_io_tls', 'tls_acceptor.cpp', 'tls_context.cpp', 'tls_session.cpp',
-    dependencies: [io_dep, openssl_dep], override_options: whole_folder)
+    dependencies: [io_dep, openssl_dep, precompiled['base']], override_options: whole_folder)
   tls_dep = declare_dependency(link_with: tls_lib, dependencies: [io_dep, openssl_dep])
 endif

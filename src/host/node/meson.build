@@ -11,5 +11,5 @@ node_lib = static_library('starling_node', discovery_sources, config_sources, he
   'service_manager.cpp',
   'state_keeper.cpp',
   'waiting_clients.cpp',
-  dependencies: [engine_dep, rules_file_dep, log_dep, cares_dep], override_options: whole_folder)
+  dependencies: [engine_dep, rules_file_dep, log_dep, cares_dep, precompiled['engine']], override_options: whole_folder)
 node_dep = declare_dependency(link_with: node_lib, dependencies: [engine_dep, rules_file_dep, log_dep, cares_dep])

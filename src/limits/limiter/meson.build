@@ -20,5 +20,5 @@ limiter_lib = static_library('starling_limiter', rules_sources, usage_sources,
   'rule_changes.cpp',
   'rule_tallies.cpp',
   'vendor_levels.cpp',
-  dependencies: [counter_dep, calendar_dep, absl_hash_map_dep], override_options: whole_folder)
+  dependencies: [counter_dep, calendar_dep, absl_hash_map_dep, precompiled['base']], override_options: whole_folder)
 limiter_dep = declare_dependency(link_with: limiter_lib, dependencies: [counter_dep, calendar_dep, absl_hash_map_dep])

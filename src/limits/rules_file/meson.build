@@ -20,5 +20,5 @@ rules_file_lib = static_library('starling_rules_file',
   'sent_reader.cpp',
   'sharing_check.cpp',
   'yaml_reader.cpp',
-  dependencies: [limiter_dep, yaml_dep], override_options: whole_folder)
+  dependencies: [limiter_dep, yaml_dep, precompiled['base']], override_options: whole_folder)
 rules_file_dep = declare_dependency(link_with: rules_file_lib, dependencies: [limiter_dep, yaml_dep])
