@@ -5,7 +5,7 @@ import os
 import time
 
 default_deadline_s = 20.0
-poll_interval_s = 0.01
+poll_interval_s_min, poll_interval_s_max = 0.01, 0.05
 
 
 class Timeout(AssertionError):
@@ -23,7 +23,8 @@ def wait_until(what, condition, deadline_s=default_deadline_s):
     A node that does not answer yet (OSError, half an HTTP answer) means "not yet"; every other error passes through.
     `what` finishes the sentence "expected ..." for the person who reads the failure.
     """
-    ends = time.monotonic() + deadline_s * patience()
+    began = time.monotonic()
+    ends = began + deadline_s * patience()
     while True:
         try:
             last = condition()
@@ -33,7 +34,8 @@ def wait_until(what, condition, deadline_s=default_deadline_s):
             last = problem
         if time.monotonic() > ends:
             raise Timeout(f"expected {what} within {deadline_s * patience():g} s; last seen: {last!r}")
-        time.sleep(poll_interval_s)
+        # A long wait asks less often, because its questions take the processor from other tests.
+        time.sleep(min(max(poll_interval_s_min, (time.monotonic() - began) / 20), poll_interval_s_max))
 
 
 def wait_equal(what, read, expected, deadline_s=default_deadline_s):
