@@ -18,7 +18,8 @@ if benchmark_dep.found()
     'core_networks.cpp',
     'core_rules.cpp',
     'core_world.cpp',
-    dependencies: [engine_dep, rules_file_dep, check_dep, wire_dep, benchmark_dep], override_options: one_by_one,
+    dependencies: [engine_dep, rules_file_dep, check_dep, wire_dep, benchmark_dep, precompiled['engine']],
+    override_options: one_by_one,
     build_by_default: false)
 endif
 # An alias needs a target also where google-benchmark is missing.
