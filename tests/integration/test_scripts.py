@@ -7,6 +7,7 @@
 import json
 import os
 import pathlib
+import re
 import shutil
 import subprocess
 import sys
@@ -371,7 +372,8 @@ class LargeThemes(ClusterCase):
     def test_a_theme_that_is_left_out_loses_its_own_tests_and_programs_and_no_others(self):
         tests = json.loads((pathlib.Path(binary()).parents[2] / "meson-info/intro-tests.json").read_bytes())
         for name in (theme.replace("-", "_") for theme in self.themes):
-            own = [test["name"] for test in tests if any(word.endswith(f"/interop/test_{name}.py") for word in test["cmd"])]
+            files = re.compile(rf"/tests/(interop/test_{name}|{name}/test_\w+)\.py$")
+            own = [test["name"] for test in tests if any(map(files.search, test["cmd"]))]
             self.assertTrue(own, name)
             self.assertEqual([test["name"] for test in tests if f"starling:{name}" in test["suite"]], own)
 

@@ -1,7 +1,8 @@
 # Tests of Starling with real proxies, clients and tools, on private loopback networks. A file whose counterpart is not
 # installed is skipped and prints what to install. Only nginx and HAProxy are outside the suite `long`, because scripts/test
 # brings them to every machine. A theme of .ci/large-themes is also a suite, so that it can be left out.
-large_themes = ['basic_auth', 'descriptions', 'generators', 'helm', 'litellm', 'litellm_keys', 'llama']
+large_themes = ['basic_auth', 'descriptions', 'generators', 'helm', 'incidents', 'litellm', 'litellm_keys', 'llama', 'monitoring',
+  'page', 'page_lookup', 'prometheus', 'scanners']
 foreach theme : [
   'apisix',
   'applications',
@@ -103,7 +104,7 @@ foreach theme : ['page', 'page_lookup', 'incidents', 'xds', 'envoy_gateway', 're
     args: files('test_@0@.py'.format(theme)),
     env: integration_env,
     depends: starling_exe,
-    suite: ['interop', 'long'] + (theme == 'incidents' ? ['covered'] : []),
+    suite: ['interop', 'long'] + (theme == 'incidents' ? ['covered'] : []) + (theme in large_themes ? [theme] : []),
     timeout: 240,
     is_parallel: true)
 endforeach
