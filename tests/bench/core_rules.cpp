@@ -16,7 +16,7 @@ void tell(benchmark::State& state, const std::vector<double>& rounds) {
   state.counters["p90_ns"] = quantile(rounds, 0.9);
 }
 
-constexpr std::size_t round_decisions = 1'024;
+constexpr std::size_t round_checks = 1'024;
 constexpr std::size_t callers_count = 64;
 
 enum class Apart { by_path, by_domain, by_key };
@@ -56,9 +56,9 @@ void decide(benchmark::State& state, Apart apart) {
   }
   std::vector<double> rounds;
   std::size_t at = 0;
-  while (state.KeepRunningBatch(static_cast<std::int64_t>(round_decisions))) {
+  while (state.KeepRunningBatch(static_cast<std::int64_t>(round_checks))) {
     const double begin = cpu_ns();
-    for (std::size_t i = 0; i < round_decisions; ++i, at = (at + 1) % names.size()) {
+    for (std::size_t i = 0; i < round_checks; ++i, at = (at + 1) % names.size()) {
       const std::string_view caller = callers[at % callers.size()].view();
       const std::string_view name = names[at];
       const std::array<Entry, 2> entries{
@@ -68,7 +68,7 @@ void decide(benchmark::State& state, Apart apart) {
       STARLING_CHECK(world.counters.size() == 1);
       if (i % World::decisions_per_turn == 0) world.turn();
     }
-    rounds.push_back((cpu_ns() - begin) / static_cast<double>(round_decisions));
+    rounds.push_back((cpu_ns() - begin) / static_cast<double>(round_checks));
   }
   tell(state, rounds);
 }
@@ -91,15 +91,15 @@ void decide_overridden(benchmark::State& state) {
   for (const std::uint32_t i : random_order(count, callers_count, count)) names.push_back(tenant(i));
   std::vector<double> rounds;
   std::size_t at = 0;
-  while (state.KeepRunningBatch(static_cast<std::int64_t>(round_decisions))) {
+  while (state.KeepRunningBatch(static_cast<std::int64_t>(round_checks))) {
     const double begin = cpu_ns();
-    for (std::size_t i = 0; i < round_decisions; ++i, at = (at + 1) % names.size()) {
+    for (std::size_t i = 0; i < round_checks; ++i, at = (at + 1) % names.size()) {
       const std::array<Entry, 1> entries{Entry{.key = "tenant", .value = names[at]}};
       STARLING_CHECK(world.ask(entries, ""));
       STARLING_CHECK(world.counters.size() == 1);
       if (i % World::decisions_per_turn == 0) world.turn();
     }
-    rounds.push_back((cpu_ns() - begin) / static_cast<double>(round_decisions));
+    rounds.push_back((cpu_ns() - begin) / static_cast<double>(round_checks));
   }
   tell(state, rounds);
 }

@@ -8,7 +8,6 @@ bench_programs = [
 
 # What the core costs, by google-benchmark: `ninja -C build-release tests/bench/core_bench`.
 benchmark_dep = dependency('benchmark', required: false)
-one_by_one = ['unity=off']  # the files use the same names for their own numbers
 by_hand = []
 if benchmark_dep.found()
   by_hand += executable('core_bench',
@@ -19,7 +18,7 @@ if benchmark_dep.found()
     'core_rules.cpp',
     'core_world.cpp',
     dependencies: [engine_dep, rules_file_dep, check_dep, wire_dep, benchmark_dep, precompiled['engine']],
-    override_options: one_by_one,
+    override_options: whole_folder,
     build_by_default: false)
 endif
 # An alias needs a target also where google-benchmark is missing.
