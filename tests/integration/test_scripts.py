@@ -250,7 +250,7 @@ class InstallDeps(PaperMachine):
     def test_the_demo_gets_only_what_it_needs(self):
         self.apt_get(0)
         self.assertEqual(self.install("--for", "demo").returncode, 0)
-        self.assertEqual(self.asked[-1], "install --yes --no-install-recommends curl dnsmasq-base python3")
+        self.assertEqual(self.asked[-1], "install --yes --no-install-recommends curl dnsmasq-base")
         self.assertFalse(self.pip_calls.exists())
 
     def test_python_libraries_come_from_the_one_list_into_the_build_folder(self):
@@ -341,6 +341,17 @@ class Toolchain(PaperMachine):
         self.enter("install-deps", "--for", "demo").check_returncode()
         self.enter("install-deps", "--for", "build", CXX="clang++-22").check_returncode()
         self.assertEqual(self.fetched.read_text(encoding="ascii"), "python=3.15\n")
+
+    def test_the_system_gets_a_python_of_its_own_only_beside_a_fetched_one(self):
+        self.conda("micromamba")
+        self.enter("install-deps", "--for", "demo").check_returncode()
+        self.assertIn("python3", self.installed.read_text(encoding="ascii").split())
+
+        self.installed.write_text("", encoding="ascii")
+        shutil.rmtree(self.toolchain)
+        self.program("python3", ":")  # a current one that is no package, as in the image of the tools
+        self.enter("install-deps", "--for", "demo").check_returncode()
+        self.assertNotIn("python3", self.installed.read_text(encoding="ascii").split())
 
     def test_the_compiler_takes_the_libraries_of_the_system_and_a_static_program_gets_no_path(self):
         self.conda("micromamba")
