@@ -2,7 +2,9 @@
 """HAProxy with Lua, as scripts/gateways/haproxy has it."""
 
 import collections
+import contextlib
 import itertools
+import os
 import re
 import signal
 import socket
@@ -48,6 +50,7 @@ class HaProxy(Contract, Scripted, GatewayCase):
         del substitutes[TIMEOUT]
         if variant == "cramped":
             substitutes["\nglobal\n"] = "\nglobal\n    maxconn 50\n"
+            substitutes["#maxconn "] = ""
             substitutes["mode http"] = "mode http\n    backlog 1024"  # or clients wait for the retries of their kernel
         if variant == "unix":
             substitutes[NODE] = f"unix@{self.socket_path()}"
@@ -63,6 +66,24 @@ class HaProxy(Contract, Scripted, GatewayCase):
         super().assert_log_is_quiet(process)
         self.assertNotIn("ALERT", process.log())
         self.assertNotIn("WARNING", process.log())
+
+    def test_the_sockets_of_checks_leave_room_for_those_to_the_service(self):
+        node = self.beside(1000)
+        process = self.gateway(node, variant="cramped")
+        self.backend().close()  # it would answer, and so free its sockets
+        with contextlib.ExitStack() as stack:
+            service = stack.enter_context(socket.create_server((self.subnet.host(backend_host), backend_port), backlog=64))
+            service.settimeout(20 * patience())
+            node.pause()  # so that each check needs a socket of its own
+            for _ in range(50):
+                client = stack.enter_context(socket.create_connection((self.subnet.host(first_gateway_host + 1), gateway_port)))
+                client.sendall(b"GET / HTTP/1.1\r\nHost: a\r\n\r\n")
+            wait_until("a socket for each client and each check, or on a slow machine the end of the checks",
+                       lambda: len(os.listdir(f"/proc/{process.pid()}/fd")) > 100 or self.unchecked_mark in "\n" + process.log())
+            node.resume()
+            for _ in range(50):
+                stack.enter_context(service.accept()[0])
+        self.assertNotIn("not enough free sockets", process.log())
 
     def test_a_check_that_times_out_while_the_node_answers_is_sent_again(self):
         service, numbers = types.SimpleNamespace(address=self.subnet.host(9)), itertools.count()
