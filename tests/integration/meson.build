@@ -102,7 +102,7 @@ foreach theme : [
     depends: [starling_exe, starling_load],
     suite: ['integration'] + (theme in long_themes ? ['long'] : []),
     timeout: 120,
-    priority: theme == 'regions' ? 2 : 0,
+    priority: theme == 'regions' ? 3 : 0,
     is_parallel: theme != 'regions')  # waiting for a CPU adds to the 40 ms that its bound is meant for
 endforeach
 
@@ -150,7 +150,7 @@ foreach part : ['Settings', 'Wires', 'Machines', 'Overload']
     depends: [starling_exe, starling_dynamic],
     suite: ['integration', 'long'],
     timeout: 400,
-    priority: part == 'Overload' ? 2 : 0,  # what runs alone goes first, where it waits for no long test to end
+    priority: part == 'Overload' ? 3 : 0,  # what runs alone goes first, where it waits for no long test to end
     is_parallel: part != 'Overload')  # a node that has to share its CPU is starved, not overloaded
 endforeach
 
@@ -270,7 +270,7 @@ test('next steps',
   depends: [starling_exe, starling_load],
   suite: ['scripts', 'long'],
   timeout: 240,
-  priority: 2,
+  priority: 3,
   is_parallel: false)
 
 # Not in parallel: it runs an installation, and all installations of a build folder share one log.
@@ -281,5 +281,5 @@ test('install',
   depends: [starling_exe, starling_lib],
   suite: ['integration', 'long'],
   timeout: 240,
-  priority: 2,
+  priority: 3,
   is_parallel: false)

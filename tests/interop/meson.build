@@ -74,7 +74,8 @@ endforeach
 foreach theme : ['addresses', 'contract', 'crawlers', 'gateway_guides', 'load_balancers', 'model_platform', 'ordinary_days',
   'queue', 'renewals', 'supplied_files', 'verify', 'verify_answers', 'verify_proofs']
   test(theme.replace('_', ' '), python, args: files('test_@0@.py'.format(theme)), env: integration_env, depends: starling_exe,
-    suite: ['interop', 'long'] + (theme.startswith('verify') ? ['covered'] : []), priority: 1, timeout: 600)
+    suite: ['interop', 'long'] + (theme.startswith('verify') ? ['covered'] : []), timeout: 600,
+    priority: theme.startswith('verify') or theme == 'ordinary_days' ? 2 : 1)  # These mostly wait, so they run beside two simulations.
 endforeach
 
 foreach gateway : ['Caddy', 'Envoy', 'HaProxy', 'Nginx', 'Traefik']
