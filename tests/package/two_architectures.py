@@ -11,10 +11,12 @@ tree = pathlib.Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(tree / "tests/integration"))
 from harness import ClusterCase, main
 from harness.burst import together
+from launch.admin_token import AdminToken
 
 
 class TwoArchitectures(ClusterCase):
     def test_they_hold_one_strict_limit_over_encrypted_gossip(self):
+        self.remote_token = AdminToken(self.directory)  # under qemu-user, a node cannot ask the kernel who its client is
         keys = self.rules(self.starling("keygen").stdout, "keys")
         os.chmod(keys, 0o600)
         rules = self.rules('rules: [{name: login, match: {user: "*"}, limits: [{requests: 25, per: 366d}], admission: strict}]')

@@ -2,9 +2,11 @@
 
 #include <arpa/inet.h>
 #include <doctest/doctest.h>
+#include <linux/netlink.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include <cerrno>
 #include <memory>
 #include <utility>
 
@@ -45,9 +47,22 @@ struct OwnConnection {
   Handle<ClientStream> accepted;
 };
 
+/// qemu-user, which runs the tests for arm64, does not pass this protocol to the kernel.
+bool lacks_sock_diag() {
+  const int kernel = socket(AF_NETLINK, SOCK_DGRAM, NETLINK_SOCK_DIAG);
+  if (kernel < 0) return errno == EPROTONOSUPPORT;
+  close(kernel);
+  return false;
+}
+
 TEST_SUITE("io.client_user") {
   TEST_CASE("the kernel names the user of an open connection, also if its client has finished sending") {
     const OwnConnection connection;
+    if (lacks_sock_diag()) {
+      CHECK(why_users_are_untold(connection.listens_at) == "Protocol not supported");
+      CHECK(user_of(*connection.accepted) == ClientUser::untold);
+      return;
+    }
     CHECK(why_users_are_untold(connection.listens_at).empty());
     CHECK(user_of(*connection.accepted) == ClientUser::own_or_root);
     REQUIRE(shutdown(connection.client, SHUT_WR) == 0);
