@@ -180,6 +180,7 @@ class Deployment(Case):
             self.sent_count += 2
             self.passed_count += sum(pod.check(user="alice").status == 200 for _ in range(2))
         self.wait_totals(self.pods, self.sent_count, customer="acme")
+        self.wait_totals(self.pods, self.passed_count, user="alice")  # her last hits may travel in a later packet
 
     def assert_has_everything(self, pod):
         self.assertEqual(pod.total(customer="acme"), self.sent_count)
