@@ -40,6 +40,7 @@ class Check(unittest.TestCase):
             (self.tree / name).mkdir()
         self.program("meson", paper_meson)
         self.program("ninja", "#!/bin/sh\n")
+        self.program("../scripts/install-deps", "#!/bin/sh\n")
         self.program("clang++", "#!/bin/sh\n")  # not every machine has one
 
     def program(self, name, text):
